@@ -8,7 +8,7 @@ const leases = inFile('node/ops/maintenance/leases.ts')
 const recoverer = inFile('consensus/chain/recovery/recoverer.ts')
 const generation = inFile('consensus/cell-state/generation.ts')
 const swap = inFile('node/mesh/cell/recovery/directory-swap.ts')
-const validating = inFile('node/mesh/chain/validating.ts')
+const participation = inFile('consensus/chain/participation/machine.ts')
 const reportPool = inFile('consensus/chain/report-pool.ts')
 const ownReports = inFile('node/sensing/coherence/reports/own-reports.ts')
 const newcomers = inFile('node/mesh/chain/newcomers.ts')
@@ -48,8 +48,8 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
   },
   restored: {
     ABSTAINS_ONLY_BEYOND_ITS_LOG: [
-      validating('isForgotten || this.#isCatchingUp', 'isForgotten'),
-      validating('wal.append(height + 2, [])', 'wal.append(height + 1, [])'),
+      participation('hasLostVotes: true', 'hasLostVotes: false'),
+      participation('after.height + 2', 'after.height + 1'),
     ],
     IGNORES_LOST_ENTRIES: [inFile('consensus/raft/lost-entries.ts')('isVote && index < this.#had', 'false')],
   },

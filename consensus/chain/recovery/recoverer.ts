@@ -3,11 +3,12 @@ import { equalBytes } from '../../light/bytes.ts'
 import type { Checkpoint } from '../../light/text.ts'
 import type { EpochPorts } from '../check-block.ts'
 import { hex } from '../cid.ts'
+import { findRequest, findTerms, hasSigned, type RecoveryFacts } from '../participation/machine.ts'
 import { DOMAIN } from '../signed-bytes.ts'
 import { cidOfState, encodedState, stateCodec } from '../state-codec.ts'
 import type { MeshState } from '../types.ts'
 import { includesKey, powerOf, totalPower } from '../validators.ts'
-import { floorAbove, floorAt, floorSpread, heightLimit, MIN_SKIP } from './heights.ts'
+import { floorAbove, floorAt, floorSpread, heightLimit } from './heights.ts'
 import { planRecovery, type Pledged } from './plan.ts'
 import { openRecovery, sealRecovery, signedBody, statementOf, type Recovery, type Statement } from './statement.ts'
 import type {
@@ -26,8 +27,6 @@ const FRESH_MS = 10_000
 /** Peers whose status is kept; the one that was heard longest ago is dropped. */
 const MAX_HEARD = 1024
 const MAX_TRUSTED = 64
-/** A chain whose time lies in the future gains 1 ms per epoch. When it has gained this much, the clocks have caught up. */
-const CAUGHT_UP_MS = 600_000
 /** No wrong clock is this far ahead. A request or a recovery with such a date would leave no room for a later one. */
 const MAX_AHEAD_MS = 100 * 365 * 86_400_000
 
@@ -84,6 +83,8 @@ export interface RecovererPorts {
   follow(recovery: Recovery): Promise<void>
 }
 
+type Changes = Partial<RecoveryMemory>
+
 interface PeerStatus {
   readonly peer: RecoveryPeer
   readonly standing: RecoveryStatus
@@ -91,8 +92,9 @@ interface PeerStatus {
 }
 
 /**
- * One node's part in the recoveries of the chain (../adr/0002-recovery-of-a-halted-chain.md). It has no timer and no
- * socket. While `isActive`, the caller exchanges `standing` with other nodes and calls `step`.
+ * Agrees with other nodes on the statement of a recovery (../adr/0002-recovery-of-a-halted-chain.md). The state machine
+ * says whether this node takes part. This class has no timer and no socket.
+ * While `isActive`, the caller exchanges `standing` with other nodes and calls `step`.
  */
 export class Recoverer {
   /** Why the last step did not complete the recovery. */
@@ -106,23 +108,21 @@ export class Recoverer {
   /** False until the engine has stopped in this process. */
   #hasStopped = false
   readonly #turn = new Semaphore(1)
+  readonly #writes = new Semaphore(1)
 
   constructor(ports: RecovererPorts, memory: RecoveryMemory) {
     this.#ports = ports
     this.#memory = memory
   }
 
-  /** The cells that this node is recovering without. While there are any such terms, it must not vote. */
-  get without(): readonly string[] | undefined {
-    const request = this.#request
-    if (request?.isWithdrawn === false) return request.without
-    if (this.hasSigned) return this.#memory.stopped?.without
-    return this.#ports.isDue() ? [] : undefined
+  /** What is on the disk. */
+  get memory(): RecoveryMemory {
+    return this.#memory
   }
 
-  /** Whether this node has signed a recovery that may still be completed. */
-  get hasSigned(): boolean {
-    return this.#memory.signed !== null && this.#ports.state().height + 1 < this.#ports.votedHeight()
+  /** The cells that this node is recovering without. */
+  get without(): readonly string[] | undefined {
+    return findTerms(this.#facts)
   }
 
   /** Whether a step may have something to do. */
@@ -151,7 +151,7 @@ export class Recoverer {
   }
 
   /** Whether the chain names this node as a member of an operator. */
-  get isRecordedMember(): boolean {
+  get #isRecordedMember(): boolean {
     return this.#ports.state().operators.some(({ members }) => includesKey(members, this.#ports.self.key))
   }
 
@@ -181,6 +181,19 @@ export class Recoverer {
     })
   }
 
+  /**
+   * Moves the request to an epoch that this node is about to store, and makes it newer than the copies in its cell. It does
+   * not wait for a step, because a step may be waiting for that epoch.
+   */
+  renew(at: number): Promise<void> {
+    return this.#save(({ request }) => ({ request: request && { ...request, at, issued: request.issued + 1 } }))
+  }
+
+  /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
+  maySkipTo(state: MeshState): boolean {
+    return this.accepted.length === 0 && !this.#isSuperseded(state)
+  }
+
   /** Records that the operator has supplied the checkpoint of a recovery epoch. */
   trust(checkpoint: Checkpoint): Promise<void> {
     return this.#turn.run(() => this.#trust(checkpoint))
@@ -197,26 +210,27 @@ export class Recoverer {
       const newest = this.#newestRequest
       if (newest !== this.#memory.request) await this.#save({ request: newest })
       // The chain here has passed the statement, by the recovery itself or without it.
-      if (this.#memory.signed !== null && !this.hasSigned) await this.#forget()
+      if (this.#memory.signed !== null && !hasSigned(this.#facts)) await this.#forget()
       await this.#recallSignature()
       const [offer] = this.accepted
       if (offer !== undefined) await this.#followOffer(offer)
       const { without } = this
       if (without === undefined) return this.#resume()
       await this.#stop(without)
+      await this.#dropDecided()
       // A node does not begin a second recovery while it is about to follow one.
       this.obstacles = this.accepted.length > 0 ? [{ kind: 'catching-up' }] : await this.#advance()
     })
   }
 
-  /** A request lapses when the chain goes on, unless it is to bring back the time of a chain that is running. */
+  get #facts(): RecoveryFacts {
+    const ports = this.#ports
+    const ownRecovery = ports.isDue() ? 'due' : undefined
+    return { memory: this.#memory, chain: ports.state(), logHeight: ports.votedHeight(), ownRecovery }
+  }
+
   get #request(): RecoveryRequest | null {
-    const { request } = this.#memory
-    if (request === null) return null
-    const { height, time, recovery } = this.#ports.state()
-    const { at, futureTime = -Infinity } = request
-    const isStillAhead = (recovery?.height ?? 0) <= at && time < futureTime + CAUGHT_UP_MS
-    return height < at + MIN_SKIP || isStillAhead ? request : null
+    return findRequest({ memory: this.#memory, chain: this.#ports.state() })
   }
 
   get #newestRequest(): RecoveryRequest | null {
@@ -267,12 +281,16 @@ export class Recoverer {
     else if (this.#mayFollowVouched(statement)) await this.#follow(recovery)
   }
 
+  /** A member of an older generation stays out of a recovery that another generation of its cell has made. */
+  #isSuperseded({ operators }: MeshState): boolean {
+    const { generation = 0 } = operators.find(({ cell }) => cell === this.#ports.self.cell) ?? {}
+    return generation > (this.#ports.generation() ?? Infinity)
+  }
+
   #mayFollowVouched({ state: recovered }: Statement): boolean {
     const ports = this.#ports
-    // A member of an older generation stays out of a recovery that another generation of its cell has made.
-    const { generation = 0 } = recovered.operators.find(({ cell }) => cell === ports.self.cell) ?? {}
-    if (generation > (ports.generation() ?? Infinity)) return false
-    if (!this.isRecordedMember || ports.isStalled()) return true
+    if (this.#isSuperseded(recovered)) return false
+    if (!this.#isRecordedMember || ports.isStalled()) return true
     // A stolen node can sign a statement by itself and name any last epoch in it. The members of its cell leave a chain
     // that is alive only for signers who could have halted that chain.
     const { validators } = ports.state()
@@ -307,6 +325,13 @@ export class Recoverer {
     const precommitted = await ports.stopVoting()
     await this.#save({ stopped: { ...this.#readClock(), precommitted, ...stopped, without } })
     this.#hasStopped = true
+  }
+
+  /** A node that catches up during a recovery abandons nothing that it had precommitted, because those heights are decided. */
+  async #dropDecided(): Promise<void> {
+    const stopped = this.#memory.stopped!
+    if (stopped.precommitted.length > 0 && this.#ports.votedHeight() < this.#ports.state().height)
+      await this.#save({ stopped: { ...stopped, precommitted: [] } })
   }
 
   #readClock(): Pick<Stopped, 'floor' | 'time'> {
@@ -448,9 +473,11 @@ export class Recoverer {
     return true
   }
 
-  async #save(changes: Partial<RecoveryMemory>): Promise<void> {
-    const memory = { ...this.#memory, ...changes }
-    await this.#ports.save(memory)
-    this.#memory = memory
+  #save(changes: Changes | ((memory: RecoveryMemory) => Changes)): Promise<void> {
+    return this.#writes.run(async () => {
+      const memory = { ...this.#memory, ...(typeof changes === 'function' ? changes(this.#memory) : changes) }
+      await this.#ports.save(memory)
+      this.#memory = memory
+    })
   }
 }

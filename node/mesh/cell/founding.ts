@@ -1,7 +1,7 @@
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
 import type { CellServiceInit } from './init.ts'
-import { isUsed } from '../chain/index.ts'
+import { isUsed } from '../../../consensus/chain/participation/machine.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { DurableLog } from './log/log.ts'
 

@@ -1,7 +1,9 @@
+import { isOverdue } from '../../../consensus/chain/age.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Confidence } from './catch-up/trust.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { heldBack } from './newcomers.ts'
+import { explainMissingVote } from './participation-text.ts'
 import { entryOf, isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
 import type { ChainService } from './types.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -42,7 +44,8 @@ export async function checkChain(parts: Pick<Parts, 'chain' | 'membership'>, now
   ]
 }
 
-function growth({ height, behind, problem, finalizedMs }: ChainSummary): Finding {
+function growth(summary: ChainSummary): Finding {
+  const { height, behind, problem, finalizedMs } = summary
   if (problem !== null) {
     const remedy = problem.hint ?? 'look up the code in the list of errors, and check the log'
     return bad('record', `${problem.message} (${problem.code})`, remedy)
@@ -52,7 +55,7 @@ function growth({ height, behind, problem, finalizedMs }: ChainSummary): Finding
     return bad('record', `at epoch ${height}, ${behind} behind its peers`, remedy)
   }
   const pace = finalizedMs === null ? '' : `, final after ${Math.round(finalizedMs.p50)} ms`
-  return good('record', `at epoch ${height}${pace}`)
+  return good('record', `at epoch ${height}${pace}${explainMissingVote(summary)}`)
 }
 
 /** Only a validator can judge the quorum, because a follower need not be connected to the validators. */
@@ -96,7 +99,7 @@ function clock({ time, behind, problem }: ChainSummary, { state }: ChainService,
     const message = `this clock is ${Math.round(-age / 1000)} s behind the last epoch: it is slow, or the validators' clocks were ahead`
     return bad('record clock', message, `${remedy}; if it is right, check the clocks of the validators`)
   }
-  const isSilent = age > LARGEST_OFFSET_MS + 3 * state.policy.idleEpochMs
+  const isSilent = isOverdue(age - LARGEST_OFFSET_MS, state.policy)
   // When no epoch becomes final, its age says nothing about clocks; another finding tells why.
   if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('record clock', 'agrees with the validators')
   const message = `the last epoch is ${Math.round(age / 1000)} s old by this clock: either the clock is ahead, or the chain has stalled`

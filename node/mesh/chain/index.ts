@@ -5,7 +5,6 @@ export { nodeWordPairs, readBounded, trustFlags, type NodeWord, type TrustFlags 
 export { formerSigners, verifyTrusting, type ProofTrust } from './proofs/cli-trust.ts'
 export { sendMotion, whenFlags, type When } from './cli-validators.ts'
 export { resolutionsInExport, verifyEpochFile } from './epochs/epoch-file.ts'
-export { isUsed } from './reports/hear-others.ts'
 export { chainReasons } from './operations.ts'
 export { readMemory } from './recovery/memory-file.ts'
 export { changeToAccept, healsItself } from './recovery/own-cell.ts'

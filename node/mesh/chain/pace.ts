@@ -1,5 +1,6 @@
 import type { Clock } from '../../../consensus/bft/index.ts'
 import { hex, isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
+import { isOverdue } from '../../../consensus/chain/age.ts'
 import { isPending } from '../../../consensus/chain/governance.ts'
 import { MAX_MOTIONS_OF_CELL } from '../../../consensus/chain/limits.ts'
 import { hasWakeUps, isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
@@ -8,8 +9,6 @@ import { MAX_WAKE_EPOCHS, type PaceMessage } from '../../../protocols/pace/index
 
 /** A wake-up that asks for nothing new is sent or forwarded at most this often. */
 const REPEAT_MS = 1000
-/** The time of a healthy chain lags by fewer idle epochs than this. */
-const OVERDUE_EPOCHS = 3
 /** An epoch takes its time from the votes on the previous one. */
 const EPOCHS_TO_NEW_TIME = 2
 
@@ -192,8 +191,8 @@ export class ChainPace {
 
   /** The timer of an idle epoch does not run while a machine is off. A clock that is ahead causes only a few epochs. */
   #wakeIfOverdue({ height, time, policy }: MeshState): void {
-    const isOverdue = (this.#init.now?.() ?? time) - time > OVERDUE_EPOCHS * policy.idleEpochMs
-    this.#overdueAt = isOverdue ? (this.#overdueAt ?? height) : undefined
+    const ageMs = (this.#init.now?.() ?? time) - time
+    this.#overdueAt = isOverdue(ageMs, policy) ? (this.#overdueAt ?? height) : undefined
     if (this.#overdueAt !== undefined && height < this.#overdueAt + EPOCHS_TO_NEW_TIME) this.wake(EPOCHS_TO_NEW_TIME)
   }
 }

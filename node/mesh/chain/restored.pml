@@ -1,5 +1,5 @@
 /*
- * A node whose directory is put back from an older copy: as a validator (validating.ts) and as a Raft voter
+ * A node whose directory is put back from an older copy: as a validator (consensus/chain/participation) and as a Raft voter
  * (consensus/raft/lost-entries.ts). The other nodes appear only as what they have decided.
  *
  * Assumption: a better informed peer answers first. The defects 1 and 2 show the failures without it.

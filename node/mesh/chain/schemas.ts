@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { DUTIES, ROUTES } from '../../../consensus/chain/participation/types.ts'
 import { RESOLUTION_DOCUMENT, RESOLUTION_NAME } from '../../../consensus/chain/resolutions.ts'
 import { complex, count, errorDocument, isoTime, lineOfText, peer } from '../../base/http/shapes.ts'
 
@@ -30,12 +31,18 @@ const verdict = z.object({
 /** What an epoch says beside T. Only a lock under the reference `mesh` has a frequency and dissenters. */
 export type Verdict = z.output<typeof verdict>
 
+export const participationDocument = z.object({
+  duty: z.enum(DUTIES).describe('Whether this node votes, or why it does not'),
+  route: z.enum(ROUTES).describe('How this node gets the epochs that others have decided'),
+})
+
 export const chainSummary = z
   .object({
     height: count,
     cid: z.string().describe('Of the head'),
     time: isoTime.nullable().describe('Time of the latest epoch, ISO 8601; null at height 0'),
     role: z.enum(['validator', 'follower']).describe('This node’s part in the next epoch'),
+    participation: participationDocument.exactOptional(),
     finalizedMs: z
       .object({ p50: z.number(), p99: z.number() })
       .nullable()

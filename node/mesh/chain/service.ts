@@ -1,14 +1,15 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
+import { isStalled } from '../../../consensus/chain/participation/machine.ts'
+import type { Participant } from '../../../consensus/chain/participation/participant.ts'
 import { asReport } from '../../../consensus/chain/summaries/summary.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { CodedError } from '../../../protocols/shared/errors.ts'
 import { requireReleased } from './member-exit.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { MeshOperations, ChainService, ChainServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
@@ -20,9 +21,10 @@ import { EpochReader } from './epochs/epoch-reader.ts'
 import { LocalChain } from './epochs/local-chain.ts'
 import type { Gaps } from './gaps.ts'
 import { epochSources } from './epoch-sources.ts'
-import { createFollowing, followProblem, syncClient, type ChainSync } from './sync/sync.ts'
+import { createFollowing, syncClient, type ChainSync } from './sync/sync.ts'
 import { Motions } from './governance.ts'
-import { hearOthers, waitMsOf } from './reports/hear-others.ts'
+import { explainDuplicate, explainHindrance } from './hindrances.ts'
+import { createParticipant } from './participation.ts'
 import { ChainPace } from './pace.ts'
 import { createNaming } from './peer-names.ts'
 import { readMemory } from './recovery/memory-file.ts'
@@ -34,14 +36,13 @@ import { WholeEpochs } from './epochs/thin-epochs.ts'
 import { createServing, createMeshWire } from './wire.ts'
 import { ChainCounters } from './counters.ts'
 import { Validating } from './validating.ts'
-import { aheadOfEpochs } from './wal.ts'
 
 /** The default number of epochs that each role keeps. A witness that an earlier release set up keeps all. */
 const KEPT = { validator: 100_000, certificates: 64, evidence: 5_000_000 } as const
 /** A node that keeps up may still be this many epochs behind, because they are in flight. */
 const UNDER_WAY = 2
 
-/** The chain on this node. It stores the epochs, validates or follows them, and answers queries about them. */
+/** The chain on this node. It starts and connects the parts, and answers queries. `#participant` decides what they do. */
 export class NodeChain implements ChainService {
   readonly name = 'mesh'
   recovery!: RecoveryOperations
@@ -58,6 +59,7 @@ export class NodeChain implements ChainService {
   #reader!: EpochReader
   #motions!: Motions
   #catchUp!: CatchUp
+  #participant!: Participant
   #recovery: ChainRecovery | undefined
   #transport: BftTransport | undefined
   #validating: Validating | undefined
@@ -65,9 +67,6 @@ export class NodeChain implements ChainService {
   #sync: Handler | undefined
   #follow: ChainSync | undefined
   readonly #stopped = new AbortController()
-  /** Ends the wait for other nodes, when the node stops or follows a recovery. */
-  #waits = new AbortController()
-  #releasing: Promise<void> | undefined
   #last: LastEpoch | undefined
 
   constructor(init: ChainServiceInit) {
@@ -87,7 +86,7 @@ export class NodeChain implements ChainService {
         this.#localChain.application.awaited = height
         this.#validating?.look()
       },
-      onBehind: (height) => (init.pollMs === undefined ? this.#follow?.behind(height + 1) : this.#follow?.look()),
+      onBehind: (height) => (init.pollMs === undefined ? this.#noteBehind(height + 1) : this.#follow?.wake()),
       pollMs: init.pollMs,
     })
     const isConnected = (peer: PeerId): boolean => libp2p.getConnections(peer).length > 0
@@ -144,30 +143,28 @@ export class NodeChain implements ChainService {
 
   async #openRecovery(): Promise<ChainRecovery> {
     const localChain = this.#localChain
+    const participant = createParticipant({
+      ...this.#init,
+      localChain,
+      pace: this.pace,
+      recovery: () => this.#recovery!,
+      engine: () => this.#validating!,
+      wake: () => this.#follow?.wake(),
+    })
+    this.#participant = participant
     const recovery = new ChainRecovery({
       ...this.#init,
       localChain,
+      participant,
       epochs: this.#ports,
-      pace: this.pace,
       memory: await readMemory(this.#init.directory),
-      validating: () => this.#validating,
-      hasCheckpoint: () => this.#catchUp.navigator.hasCheckpoint,
-      isBeginning: () => this.#catchUp.navigator.isBeginning,
-      onBehind: (height) => this.#follow?.behind(height),
       follow: (recovered) => this.#recover(recovered),
     })
     this.#recovery = recovery
     const { signal } = this.#stopped
     const problem = (): CodedError | undefined => this.#problem
-    const shared = { ...this.#init, recovery, localChain, signal }
-    this.#catchUp = new CatchUp({
-      ...shared,
-      // A witness fetches every epoch that it can get, even if it will prune it.
-      keep: this.#init.role === 'evidence' ? 0 : this.keep,
-      verify: this.#ports.verify,
-      validating: () => this.#validating,
-      onBehind: (height) => this.#follow?.behind(height),
-    })
+    const shared = { ...this.#init, participant, recovery, localChain, signal }
+    this.#catchUp = new CatchUp({ ...shared, verify: this.#ports.verify })
     this.recovery = new RecoveryOperations({ ...shared, catchUp: this.#catchUp, naming: this.#naming, problem })
     return recovery
   }
@@ -175,21 +172,13 @@ export class NodeChain implements ChainService {
   /** Stops everything that writes epochs, stores the recovery epoch, and resumes from there. */
   async #recover(recovery: Recovery): Promise<void> {
     const { height, after, removed } = recovery.statement.record
-    this.#waits.abort()
     await this.#follow?.stop()
-    await this.#releasing
-    await this.#validating?.withhold()
     if (this.#stopped.signal.aborted) return
-    this.#waits = new AbortController()
-    const hasSigned = this.#localChain.wal?.height === height + 1
-    if (this.state.height < height) {
+    await this.#participant.recover(height, async () => {
       await this.#localChain.recover(recovery)
       this.#log.warn('the chain continues after a recovery', { height, after, removed: removed.join(' ') })
-    }
-    await this.#startFollowing()
-    // A signer's log proves that it has not voted since, so it need not ask others first.
-    if (hasSigned) await this.#validating?.release()
-    else this.#releaseSoon()
+    })
+    this.#startFollowing()
   }
 
   async #takePart(): Promise<void> {
@@ -204,57 +193,32 @@ export class NodeChain implements ChainService {
       })
       await this.#sync.start()
     }
-    await this.#startFollowing()
+    await this.#participant.send({ type: 'started' })
+    this.#startFollowing()
     libp2p.addEventListener('peer:connect', this.#onConnect)
-    this.#releaseSoon()
   }
 
-  async #startFollowing(): Promise<void> {
+  #startFollowing(): void {
     const recovery = this.#recovery!
     this.#follow = createFollowing({
       ...this.#init,
-      localChain: this.#localChain,
-      validating: this.#validating,
-      isValidator: () => this.#isValidator,
-      isRecovering: () => recovery.isUnderWay,
-      epochSources: () => recovery.epochSources(),
-      navigator: this.#catchUp.navigator,
+      participant: this.#participant,
+      peers: () => recovery.epochSources(),
+      describe: (peer) => ({ isFellow: recovery.isFellow(String(peer)), isAcross: recovery.isAcross(String(peer)) }),
+      skip: (sources, isBlocked, signal) => this.#catchUp.skips.take(sources, isBlocked, signal),
       onDiverged: (peer) => recovery.ask(peer),
       tally: this.#tally,
     })
-    await this.#follow.start()
-  }
-
-  #releaseSoon(): void {
-    if (this.#validating !== undefined) this.#releasing = this.#release(this.#validating).catch(this.#init.onFatal)
-  }
-
-  /** Lets the validator vote, but only after it has asked its peers for their heights. */
-  async #release(validating: Validating): Promise<void> {
-    const { knowsPeers, membership } = this.#init
-    const { signal } = this.#waits
-    const waitMs = waitMsOf({
-      height: this.state.height,
-      validators: this.#isValidator ? this.state.validators.length : 1,
-      knowsPeers,
-      genesisAgeMs: (this.#init.system ?? machineTime)() - membership.genesis.created,
-    })
-    if (waitMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, waitMs, signal)
-    if (signal.aborted) return
-    await validating.release()
-    if (!validating.mayStart && this.#recovery?.mayVote === true)
-      this.#log.error('this node may have voted in later epochs than it has: it follows until it has them', {})
+    this.#follow.start()
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
     this.pace.stop()
     await this.#recovery?.stop()
-    this.#waits.abort()
     this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
     await this.#follow?.stop()
-    await this.#releasing
-    await this.#validating?.stop()
+    await (this.#participant as Participant | undefined)?.send({ type: 'stopping' })
     await this.#attester?.stop()
     await this.#transport?.stop()
     await this.#sync?.stop()
@@ -306,16 +270,13 @@ export class NodeChain implements ChainService {
       return { isCutOff: false, silenceMs: 0 }
     const isAlone = this.#init.pollMs === undefined && epochSources(this.#init).length === 0
     const lacksQuorum = this.#isValidator && missingQuorum(state, this.#naming) !== undefined
-    return { isCutOff: isAlone || lacksQuorum || this.#recovery?.isStalled === true, silenceMs: this.pace.silenceMs }
+    return { isCutOff: isAlone || lacksQuorum || isStalled(this.#participant.facts), silenceMs: this.pace.silenceMs }
   }
 
   /** Handles the `HEIGHT:CID` in a peer's status, which is an unverified hint. */
   heard(head: string | undefined): void {
     const height = Number(/^(\d{1,15}):/.exec(head ?? '')?.[1])
-    if (!(height > 0)) return
-    this.#follow?.heard(height)
-    // A returning validator learns from this hint that it is behind, before it hears any votes.
-    if (this.#isValidator) this.#follow?.behind(height)
+    if (height > 0) this.#participant.hint({ type: 'status', height })
   }
 
   readonly onFinal: ChainService['onFinal'] = (listener) => this.#localChain.onFinal(listener)
@@ -344,8 +305,8 @@ export class NodeChain implements ChainService {
   readonly cidAt: ChainService['cidAt'] = (height) => this.#localChain.chain.valueAt(height)
   readonly wholeEpoch: ChainService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
-  readonly summary = (): ChainSummary =>
-    summaryOf({
+  readonly summary = (): ChainSummary => ({
+    ...summaryOf({
       state: this.state,
       last: this.#last,
       trust: this.#localChain.chain.head.trust,
@@ -354,7 +315,9 @@ export class NodeChain implements ChainService {
       problem: this.#problem,
       isSelf: this.#naming.isSelf,
       naming: this.#naming,
-    })
+    }),
+    participation: { duty: this.#participant.state.duty, route: this.#participant.state.route },
+  })
 
   /**
    * Called before a member of this node's cell leaves.
@@ -406,8 +369,7 @@ export class NodeChain implements ChainService {
       wal: localChain.wal!,
       transport,
       tally: this.#tally,
-      mayVote: () => this.#recovery?.mayVote === true && !this.#catchUp.navigator.isBeginning,
-      onBehind: (height) => this.#follow?.behind(height),
+      onBehind: (height) => this.#noteBehind(height),
       log: this.#log,
     })
     await transport.start()
@@ -426,11 +388,13 @@ export class NodeChain implements ChainService {
     this.#tally.counters.evidence += final.block.evidence.length
     this.#transport?.reached(state.height)
     this.#init.membership.noteRecord(state)
+    this.#participant.refresh()
   }
 
-  readonly #onConnect = (): void => {
-    // A validator is kept at the head by consensus.
-    if (!this.#isValidator) this.#follow?.look()
+  readonly #onConnect = (): void => this.#participant.hint({ type: 'connected' })
+
+  #noteBehind(height: number): void {
+    this.#participant.hint({ type: 'behind', height })
   }
 
   get #isValidator(): boolean {
@@ -440,22 +404,18 @@ export class NodeChain implements ChainService {
   /** A validator believes a height that more than a third of the power claims. Other nodes believe any peer. */
   get #behind(): number {
     const { behind = 0 } = this.#validating?.status ?? {}
-    if (this.#isValidator && this.#validating?.isRunning === true) return Math.max(0, behind - 1 - this.state.height)
-    return this.#follow?.progress.behind ?? 0
+    if (this.#participant.state.duty === 'voting') return Math.max(0, behind - 1 - this.state.height)
+    return this.#follow?.behind ?? 0
   }
 
   get #problem(): CodedError | undefined {
-    const { wal } = this.#localChain
-    if (this.#validating?.hasTwin === true) return twin()
-    const recovering = this.recovery.problem
-    if (recovering !== undefined) return recovering
-    // Any peer can claim to be far ahead, so a validator believes it only while its own chain stands still.
-    const { problem: stuck, isBeginning } = this.#catchUp.navigator
-    if (stuck !== undefined && (isBeginning || !this.#isValidator || this.#recovery!.isStalled)) return stuck
-    if (this.#validating?.mayStart === false && wal !== undefined)
-      return aheadOfEpochs(this.state.height + 1, wal.height)
-    if (this.#isValidator) return missingQuorum(this.state, this.#naming) ?? this.recovery.silence
-    return (this.#follow && followProblem(this.#follow.progress)) ?? this.recovery.silence
+    if (this.#participant.state.duty === 'duplicate') return explainDuplicate()
+    return (
+      this.recovery.problem ??
+      explainHindrance(this.#participant) ??
+      (this.#isValidator ? missingQuorum(this.state, this.#naming) : undefined) ??
+      this.recovery.silence
+    )
   }
 }
 
@@ -463,10 +423,4 @@ export class NodeChain implements ChainService {
 function retentionOf({ role, config }: ChainServiceInit): { keep: number; keepIfNew?: number } {
   if (role !== 'evidence') return { keep: config.keep_epochs ?? KEPT[role] }
   return config.witness_epochs === undefined ? { keep: 0, keepIfNew: KEPT[role] } : { keep: config.witness_epochs }
-}
-
-function twin(): CodedError {
-  return new CodedError('E_KEY_TWICE', 'another machine signs epochs with the key of this node', {
-    hint: 'stop one of the two permanently; the other votes again after a restart',
-  })
 }

@@ -3,6 +3,7 @@ import type { Policy } from '../../../consensus/chain/types.ts'
 import type { ChainSummary, Dissenter, EpochDocument, EpochRow, ValidatorsDocument, Verdict } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable, table, humanDuration, counted } from '../../base/cli/text.ts'
+import { explainMissingVote } from './participation-text.ts'
 import type { MotionDocument } from './types.ts'
 
 type Pair = [label: string, value: string]
@@ -46,9 +47,10 @@ function remedyOf({ code, hint }: NonNullable<ChainSummary['problem']>): string 
   return hint !== undefined && /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVER)/.test(code) ? `; ${hint}` : ''
 }
 
-function partText({ role, validators }: ChainSummary): string {
+function partText(chain: ChainSummary): string {
+  const { role, validators } = chain
   if (role === 'follower') return `follows ${counted(validators, 'validator')}`
-  return validators === 1 ? 'the only validator' : `one of ${validators} validators`
+  return `${validators === 1 ? 'the only validator' : `one of ${validators} validators`}${explainMissingVote(chain)}`
 }
 
 const HEADER = ['HEIGHT', 'TIME', 'ROUND', 'PROPOSER', 'REPORTS', '|T|²', 'STATE', 'CHANGES', 'EVIDENCE', 'CID']

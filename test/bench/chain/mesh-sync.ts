@@ -9,10 +9,11 @@ import { cidText } from '../../../consensus/light/index.ts'
 import { EpochIntake } from '../../../node/mesh/chain/epochs/block-import.ts'
 import { createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { LocalChain } from '../../../node/mesh/chain/epochs/local-chain.ts'
-import { createChainSync } from '../../../node/mesh/chain/sync/sync.ts'
+import { ChainSync } from '../../../node/mesh/chain/sync/sync.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { verifyAside } from '../../../protocols/shared/signature.ts'
 import { createSyncClient, SYNC_PROTOCOL } from '../../../protocols/sync/index.ts'
+import { observeChain } from '../../helpers/chain/participant.ts'
 import { startLibp2p } from '../../helpers/network/libp2p-pair.ts'
 import { genesisOf, type TestChain } from '../../unit/consensus/light/record.ts'
 import type { Figure } from '../figure.ts'
@@ -45,26 +46,28 @@ export async function freshSync(record: TestChain): Promise<Figure> {
   })
   const done = Promise.withResolvers<void>()
   kept.onFinal((_, { height }) => height === epochs && done.resolve())
+  const observer = observeChain(kept)
+  kept.onFinal(() => observer.participant.refresh())
   const intake = new EpochIntake({
     state: () => kept.state,
     verify: verifyAside,
     builds: () => true,
-    commit: (decided) => kept.application.commitAll(decided),
+    commit: (decided) => observer.participant.commit(decided),
     now: () => performance.now(),
   })
-  const follow = createChainSync({
+  const follow = new ChainSync({
+    ...observer,
     client: createSyncClient((peer, signal) => openStream(fresh, peer, SYNC_PROTOCOL, { signal })),
     peers: () => fresh.getPeers(),
     chain: intake,
     verify: (epochs) => intake.verify(epochs),
     take: () => intake.take(),
-    isValidator: () => false,
     judge: (_peer, verdict) => done.reject(new Error(JSON.stringify(verdict))),
     onFatal: (cause) => done.reject(cause),
     log: fresh.logger.forComponent('follow'),
   })
   const began = performance.now()
-  await follow.start()
+  follow.start()
   await done.promise
   const seconds = (performance.now() - began) / 1000
   await follow.stop()

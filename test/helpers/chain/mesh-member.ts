@@ -25,6 +25,7 @@ import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { ACCEPT } from '../../../protocols/shared/verdict.ts'
 import { MemorySublevel } from '../storage/memory-sublevel.ts'
+import { observeChain } from './participant.ts'
 import { Pen } from './mesh-pen.ts'
 import { eventually } from '../processes.ts'
 
@@ -112,11 +113,8 @@ export class MeshMember {
       judge: () => undefined,
       log,
       onFatal: fail,
-      localChain,
-      validating: undefined,
-      isValidator: () => false,
-      isRecovering: () => false,
-      epochSources: () => epochSources({ libp2p: network.libp2p, membership }),
+      ...observeChain(localChain),
+      peers: () => epochSources({ libp2p: network.libp2p, membership }),
       onDiverged: () => undefined,
       tally: new ChainCounters(),
     })
@@ -196,8 +194,8 @@ export class MeshMember {
       maxInboundStreams: 64,
     })
     await this.network.start?.()
-    await this.#follow.start()
-    libp2p.addEventListener('peer:connect', () => this.#follow.look())
+    this.#follow.start()
+    libp2p.addEventListener('peer:connect', () => this.#follow.wake())
   }
 
   async #read(stream: Stream, from: string): Promise<void> {

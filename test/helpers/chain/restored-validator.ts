@@ -1,50 +1,36 @@
-import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import { BftDriver } from '../../../consensus/bft/index.ts'
-import { Validating } from '../../../node/mesh/chain/validating.ts'
+import { startParticipant } from './participant.ts'
 
-const privateKey = await generateKeyPairFromSeed('Ed25519', new Uint8Array(32))
+const validators = [0, 1, 2, 3].map((number) => ({ key: new Uint8Array(32).fill(number), power: 1 }))
 
-/** The real `Validating` of one of four validators, on a disk of two numbers and with a driver that only stores epochs. */
+/** The real state machine of one of four validators, on a disk of two numbers. */
 export function validatorOn(disk: { epochs: number; wal: number }) {
-  const commit = async (_block, { height }) => void (disk.epochs = height)
-  const application = {
-    commit,
-    commitAll: (decided) => commit(undefined, decided.at(-1).certificate),
-    async nameAnew() {},
-  }
-  const localChain = {
-    application,
-    get state() {
-      return { height: disk.epochs, validators: [1, 2, 3, 4] }
+  const facts = {
+    get chain() {
+      return { height: disk.epochs, validators, nextValidators: validators }
     },
-  }
-  const wal = {
-    get height() {
+    get logHeight() {
       return disk.wal
     },
-    async append(height) {
+  }
+  const participant = startParticipant(facts, {
+    commit: async (epochs) => void (disk.epochs = epochs.at(-1).certificate.height),
+    async moveLog(height) {
       if (height < disk.wal) throw new Error('the log cannot go back')
       disk.wal = height
     },
-    reports: async () => [],
-  }
-  const log = { warn() {}, error() {} }
-  const validating = new Validating({ privateKey, localChain, wal, log, config: {}, mayVote: () => true })
-  async function withoutEngine(action) {
-    const { start } = BftDriver
-    BftDriver.start = () => ({ synced: commit, async stop() {} })
-    await action().finally(() => (BftDriver.start = start))
-  }
+  })
   const decided = (isSigned, at) => ({
-    certificate: {
-      height: disk.epochs + 1 + at,
-      signatures: isSigned ? [{ validator: privateKey.publicKey.raw }] : [],
-    },
+    certificate: { height: disk.epochs + 1 + at, signatures: isSigned ? [{ validator: validators[0].key }] : [] },
   })
   return {
-    isVoting: () => validating.isRunning,
-    release: () => withoutEngine(() => validating.release()),
+    isVoting: () => participant.state.duty === 'voting',
+    /** A peer answers that it has no later epoch. */
+    async release() {
+      const fetched = disk.epochs
+      await participant.send({ type: 'ready', fetched })
+      await participant.send({ type: 'surveyed', fetched, heads: [{ id: 'peer', height: fetched, lowest: 1 }] })
+    },
     /** Takes the next epochs. Each argument says whether the certificate has this validator's signature. */
-    fetch: (...signed: boolean[]) => withoutEngine(() => validating.synced(signed.map(decided))),
+    fetch: (...signed: boolean[]) => participant.commit(signed.map(decided)),
   }
 }

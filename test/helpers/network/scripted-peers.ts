@@ -2,11 +2,12 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import { defaultLogger } from '@libp2p/logger'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import { createChainSync, type ChainSync } from '../../../node/mesh/chain/sync/sync.ts'
-import type { FollowInit, FollowOptions, FollowProgress } from '../../../node/mesh/chain/sync/sync-peers.ts'
+import { ChainSync } from '../../../node/mesh/chain/sync/sync.ts'
+import type { FollowInit, FollowOptions } from '../../../node/mesh/chain/sync/sync-peers.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { SyncClient, SyncEpoch, SyncFollowed, SyncHead } from '../../../protocols/sync/index.ts'
+import { startParticipant } from '../chain/participant.ts'
 
 /** The only valid epoch of a height in these tests. */
 export function epochAt(height: number, size = 8): SyncEpoch {
@@ -129,12 +130,13 @@ export class ScriptedPeers implements SyncClient {
 export class ScriptedNode {
   height: number
   isValidator = false
-  /** how often it looked whether it is one */
+  /** how often it looked at its chain */
   looks = 0
   readonly follow: ChainSync
   readonly taken: number[] = []
   readonly verdicts: [string, Verdict][] = []
-  readonly progress: FollowProgress[] = []
+  readonly participant
+  readonly routes: string[] = []
   readonly fatal: unknown[] = []
   failAt = Infinity
   writing = Promise.resolve()
@@ -146,23 +148,33 @@ export class ScriptedNode {
     { height = 0, ...options }: Partial<FollowOptions> & { height?: number } = {},
   ) {
     this.height = height
+    const readChain = () => {
+      this.looks++
+      return { height: this.height, validators: this.isValidator ? [{ key: new Uint8Array(32), power: 1 }] : [] }
+    }
+    this.participant = startParticipant(Object.defineProperty({ logHeight: 0 }, 'chain', { get: readChain }), {
+      wake: () => this.follow.wake(),
+      onTransition: (_from, { route }) => void this.routes.push(route),
+    })
     const init: FollowInit = {
+      participant: this.participant,
+      describe: () => ({ isFellow: false, isAcross: false }),
+      skip: async () => [],
       client,
       peers,
       chain: this,
       verify: async (epochs) => this.verify(epochs),
       take: () => this.take(),
-      isValidator: () => {
-        this.looks++
-        return this.isValidator
-      },
       judge: (peer, verdict) => void this.verdicts.push([peer.toString(), verdict]),
-      onProgress: (progress) => void this.progress.push(progress),
       onFatal: (cause) => void this.fatal.push(cause),
       log: defaultLogger().forComponent('follow'),
       options: { retryMs: 10, checkMs: 50, moreHeadsMs: 5, graceMs: 100, pauseMs: 20, maxPauseMs: 100, ...options },
     }
-    this.follow = createChainSync(init)
+    this.follow = new ChainSync(init)
+  }
+
+  get state() {
+    return this.participant.state
   }
 
   verify(epochs: readonly SyncEpoch[]): number | string {
@@ -179,6 +191,7 @@ export class ScriptedNode {
     await Promise.resolve()
     this.height = heights.at(-1)!
     this.taken.push(...heights)
+    await this.participant.send({ type: 'changed' })
   }
 
   settled(): Promise<void> {

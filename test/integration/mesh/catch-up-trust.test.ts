@@ -1,21 +1,24 @@
 import type { Libp2p } from '@libp2p/interface'
 import { expect } from 'chai'
 import { join } from 'node:path'
+import { isBeyondTrust } from '../../../consensus/chain/age.ts'
 import { certificateCodec, plain } from '../../../consensus/chain/index.ts'
 import { cidText, type Checkpoint } from '../../../consensus/light/text.ts'
 import { Epochs } from '../../../node/app/page/browser/light/epochs.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
 import { createLog } from '../../../node/base/telemetry/log.ts'
-import { Navigator, type NavigatorInit, type Skip } from '../../../node/mesh/chain/catch-up/navigator.ts'
+import { Skips, type Skip } from '../../../node/mesh/chain/catch-up/skips.ts'
 import { ChainTrust } from '../../../node/mesh/chain/catch-up/trust.ts'
 import { ChainCounters } from '../../../node/mesh/chain/counters.ts'
 import { EpochReader, type EpochReaderInit } from '../../../node/mesh/chain/epochs/epoch-reader.ts'
 import { LocalChain, type LocalChainInit } from '../../../node/mesh/chain/epochs/local-chain.ts'
 import { Landmarks } from '../../../node/mesh/chain/epochs/landmarks.ts'
+import { explainHindrance } from '../../../node/mesh/chain/hindrances.ts'
 import { syncClient } from '../../../node/mesh/chain/sync/sync.ts'
 import { createServing } from '../../../node/mesh/chain/wire.ts'
 import { PATH_PROTOCOL } from '../../../protocols/sync/constants.ts'
 import { askPath } from '../../../protocols/sync/index.ts'
+import { startParticipant } from '../../helpers/chain/participant.ts'
 import { connect, startLibp2p, until } from '../../helpers/network/libp2p-pair.ts'
 import { CREATED, keysOf, TestMesh, TestNode } from '../../unit/consensus/chain/mesh.ts'
 import { MeshDirectory } from '../../unit/mesh/chain/mesh-directory.ts'
@@ -101,41 +104,64 @@ describe('whom a node believes when it catches up', () => {
   }
 
   /** Lets a node of this height meet one peer. The outcome is the basis of its skip, `replays` or `waits`. */
-  async function meet(height: number, { peerId: peer }: Libp2p, given: Partial<NavigatorInit> = {}, of = mesh) {
-    const [localChain, client] = [await localChainOf(of, height, 64), syncClient(self)]
-    const { now = () => SOON } = given
+  async function meet(height: number, { peerId: peer }: Libp2p, given = {}, of = mesh) {
+    const localChain = await localChainOf(of, height, 64)
+    const { now = () => SOON, elapsed = () => 0, client = syncClient(self), isFellow = false, ...more } = given
     const signal = AbortSignal.timeout(30_000)
     let skipped: Skip | undefined
-    const navigator = new Navigator({
-      localChain,
-      client,
-      now,
-      trust: new ChainTrust({ localChain, client, now, fellows: () => [] }),
-      verify: mesh.ports.verify,
+    const facts = {
       self: { key: new TestNode('alpha', 'sensor').key, cell: 'alpha' },
       keep: 64,
-      configured: undefined,
-      ticket: undefined,
-      inviter: undefined,
-      isFellow: () => false,
-      isStalled: () => false,
-      isRecovering: () => false,
-      isAcross: () => false,
-      mayCross: async () => false,
-      askForRecoveries: () => undefined,
-      askPath: (source, from) => askPath(self, source, from, signal),
-      skipTo: (skip) => localChain.skipTo((skipped = skip), 'checkpoint'),
-      elapsed: () => 0,
-      ...given,
+      logHeight: 0,
+      isExpired: isBeyondTrust(now() - localChain.state.time, localChain.state.policy),
+      ...more,
+      get chain() {
+        return localChain.state
+      },
+      get nowMs() {
+        return elapsed()
+      },
+    }
+    const participant = startParticipant(facts, {
+      commit: (epochs) => localChain.application.commitAll(epochs),
+      markUnconfirmed: () => localChain.chain.setUnconfirmed(true),
     })
-    const chosen = await navigator.choose([{ peer, ...(await client.head(peer, signal)) }], signal)
+    const skips = new Skips({
+      participant,
+      client,
+      now,
+      verify: mesh.ports.verify,
+      mayCross: async () => false,
+      askPath: (source, from) => askPath(self, source, from, signal),
+      store: (skip) => localChain.skipTo((skipped = skip), 'checkpoint'),
+    })
+    /** Runs one round. @returns the peers from which the node would take epochs */
+    async function choose(sources) {
+      const chosen = []
+      const take = async (from) => void chosen.push(...[from].flat().map((one) => one.peer))
+      participant.hint({ type: 'behind', height: HEAD + 1 })
+      const survey = async () => sources.map((one) => ({ ...one, id: String(one.peer), isFellow }))
+      const skip = (from, isBlocked) => skips.take(from, isBlocked, signal)
+      await participant.fetch(
+        { fetched: () => localChain.state.height, survey, skip, replay: take, follow: take },
+        signal,
+      )
+      return chosen
+    }
+    function replayNext() {
+      const { bytes, block, certificate } = of.finals[localChain.state.height]
+      return participant.commit([{ block: { value: block.value, bytes }, certificate }])
+    }
+    const chosen = await choose([{ peer, ...(await syncClient(self).head(peer, signal)) }])
     expect(localChain.state.height).to.equal(skipped === undefined ? height : HEAD)
-    return { outcome: skipped?.basis ?? (chosen!.length > 0 ? 'replays' : 'waits'), skipped, navigator, localChain }
+    const outcome = skipped?.basis ?? (chosen.length > 0 ? 'replays' : 'waits')
+    return { outcome, skipped, participant, choose, replayNext, localChain }
   }
 
   const outcome = async (...meeting: Parameters<typeof meet>) => (await meet(...meeting)).outcome
   const late = { now: () => LATE }
-  const fellow = { isFellow: () => true }
+  const fellow = { isFellow: true }
+  const stalled = { pace: { silenceMs: 60_000, signEveryMs: 1000 } }
 
   it('follows signatures through pruned changes of the validators, from every height', async () => {
     for (const height of [0, 3, 5, 6, 7, 13, 14, 15, 25])
@@ -144,7 +170,7 @@ describe('whom a node believes when it catches up', () => {
   })
 
   it('refuses a history that former validators have made', async () => {
-    expect(await outcome(9, peers.forked, { isStalled: () => true })).to.equal('waits')
+    expect(await outcome(9, peers.forked, stalled)).to.equal('waits')
     expect(await outcome(0, peers.forked, { ticket: at(20) })).to.equal('waits')
     expect(await outcome(0, peers.forked, { ...fellow, configured: at(20) })).to.equal('waits')
   })
@@ -153,7 +179,7 @@ describe('whom a node believes when it catches up', () => {
     for (const peer of [peers.pruned, peers.whole, peers.forked]) {
       const met = await meet(3, peer, late)
       expect(met.outcome).to.equal('waits')
-      expect(met.navigator.problem!.hint).to.contain('kairos chain follow')
+      expect(explainHindrance(met.participant).hint).to.contain('kairos chain follow')
     }
     expect(await outcome(3, peers.pruned, { ...late, ticket: at(20) })).to.equal('waits')
   })
@@ -167,7 +193,7 @@ describe('whom a node believes when it catches up', () => {
   })
 
   it('uses a pruned checkpoint, also when it has epochs', async () => {
-    const expired = { trust: { isExpired: true } }
+    const expired = { isExpired: true }
     expect(await outcome(0, peers.pruned, { ...expired, ticket: at(8) })).to.equal('checkpoint')
     expect(await outcome(3, peers.pruned, { ...expired, configured: at(8) })).to.equal('checkpoint')
     expect(await outcome(3, peers.whole, { ...expired, configured: at(9) })).to.equal('checkpoint')
@@ -176,7 +202,7 @@ describe('whom a node believes when it catches up', () => {
   it('believes its cell without a path only while its own chain stands still', async () => {
     expect(await outcome(17, peers.released)).to.equal('signatures')
     expect(await outcome(3, peers.released, fellow)).to.equal('waits')
-    expect(await outcome(3, peers.released, { ...fellow, isStalled: () => true })).to.equal('own cell')
+    expect(await outcome(3, peers.released, { ...fellow, ...stalled })).to.equal('own cell')
   })
 
   it('lets a witness wait for a peer with all epochs, and keeps its epochs when it skips', async () => {
@@ -215,13 +241,13 @@ describe('whom a node believes when it catches up', () => {
     for (const finals of [upToHead, [...upToHead, unsigned]]) {
       const met = await meet(3, peer, { ...validator, ...stripping(finals) }, four)
       expect(met.outcome).to.equal('waits')
-      expect(met.navigator.problem.message).to.contain(`epoch ${HEAD} without its vote extensions`)
+      expect(met.participant.state.refusal).to.contain(`epoch ${HEAD} without its vote extensions`)
     }
     expect(await outcome(3, peer, { ...validator, ...stripping(four.finals) }, four)).to.equal('signatures')
     expect(await outcome(3, peer, validator, four)).to.equal('signatures')
     const configured = { height: HEAD, cid: upToHead.at(-1).block.value }
     expect(await outcome(3, peer, { ...validator, ...stripping(upToHead), configured }, four)).to.equal('checkpoint')
-    const recovering = { ...validator, isRecovering: () => true }
+    const recovering = { ...validator, ownRecovery: 'due' }
     expect(await outcome(3, peer, { ...recovering, ...stripping(upToHead) }, four)).to.equal('signatures')
   })
 
@@ -232,16 +258,15 @@ describe('whom a node believes when it catches up', () => {
 
   it('skips after all if the peer that claims the next epoch has brought it no further for 30 s', async () => {
     let ms = 0
-    const { navigator, localChain } = await meet(3, peers.whole, { elapsed: () => ms })
+    const { choose, replayNext, localChain } = await meet(3, peers.whole, { elapsed: () => ms })
     const [peer, signal] = [peers.pruned.peerId, AbortSignal.timeout(30_000)]
     const liar = { peer: peers.whole.peerId, height: 5, lowest: 1 }
     const sources = [liar, { peer, ...(await syncClient(self).head(peer, signal)) }]
-    const { bytes, block, certificate } = mesh.finals[3]
-    await localChain.application.commit({ value: block.value, bytes }, certificate)
+    await replayNext()
     // The new epoch starts the count again, and so does a minute without peers.
-    for (ms of [20_000, 40_000, 100_000, 129_000]) expect(await navigator.choose(sources, signal)).to.deep.equal([liar])
+    for (ms of [20_000, 40_000, 100_000, 129_000]) expect(await choose(sources)).to.deep.equal([liar.peer])
     ms = 130_000
-    await navigator.choose(sources, signal)
+    await choose(sources)
     expect(localChain.state.height).to.equal(HEAD)
   })
 
@@ -265,15 +290,14 @@ describe('whom a node believes when it catches up', () => {
 
   it('goes on replaying from its inviter until it has first caught up', async () => {
     const { peerId: peer } = peers.whole
-    const { navigator, localChain } = await meet(0, peers.whole, { ...alone, inviter: peer.toString() })
-    const { bytes, block, certificate } = mesh.finals[0]!
-    await localChain.application.commit({ value: block.value, bytes }, certificate)
+    const { choose, replayNext } = await meet(0, peers.whole, { ...alone, inviter: peer.toString() })
+    await replayNext()
     const signal = AbortSignal.timeout(30_000)
-    expect(await navigator.choose([{ peer, ...(await syncClient(self).head(peer, signal)) }], signal)).to.have.length(1)
+    expect(await choose([{ peer, ...(await syncClient(self).head(peer, signal)) }])).to.have.length(1)
   })
 
   it('marks what a witness replays late as unconfirmed, until a checkpoint or its cell confirms it', async () => {
-    const { navigator, localChain } = await meet(28, peers.whole, { ...alone, keep: 0, configured: at(HEAD) })
+    const { replayNext, localChain } = await meet(28, peers.whole, { ...alone, keep: 0, configured: at(HEAD) })
     const trust = (now: number, ...fellows: Libp2p[]) =>
       new ChainTrust({
         localChain,
@@ -281,7 +305,7 @@ describe('whom a node believes when it catches up', () => {
         now: () => now,
         fellows: () => fellows.map((one) => one.peerId),
       })
-    await navigator.beforeReplay()
+    await replayNext()
     await trust(LATE).compare(at(28))
     expect([await trust(SOON).confidence(), await trust(SOON).checkpoint()]).to.deep.equal(['unconfirmed', undefined])
     // A fellow whose answer comes late leaves the epochs unconfirmed.
@@ -292,7 +316,7 @@ describe('whom a node believes when it catches up', () => {
       })
     expect(await answerOf(peers.forked)).to.equal('contradicted')
     expect(await answerOf(peers.pruned)).to.equal('confirmed')
-    await navigator.beforeReplay()
+    await replayNext()
     await trust(SOON).compare(at(28))
     expect(await trust(SOON).confidence()).to.equal('confirmed')
   })

@@ -123,7 +123,7 @@ describe('/kairos/sync/1.0.0', () => {
     const node = new ScriptedNode(peers.client, () => [peers.server(0), peers.server(1), peers.server(2)], {
       graceMs: 5_000,
     })
-    await node.follow.start()
+    node.follow.start()
     try {
       await until(() => node.height > 1_000)
       peers.nodes[0]!.getConnections(peers.server(0)).forEach((connection) => connection.abort(new Error('cut')))

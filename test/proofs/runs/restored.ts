@@ -1,4 +1,4 @@
-// The real `Validating` and `LostEntries`. The engines behind them are replaced by their rules for a vote.
+// The real `Participant` and `LostEntries`. The engines behind them are replaced by their rules for a vote.
 import { LostEntries } from '../../../consensus/raft/lost-entries.ts'
 import { MESSAGE } from '../../../wasm/raft/messages.ts'
 import { validatorOn } from '../../helpers/chain/restored-validator.ts'

@@ -75,7 +75,7 @@ export function eventsOf({ observer, trace, time, keys }: World, node: MeshNode,
       observer.decided(node, height, round)
     },
     onSynced: (height) => trace.note('synced', time.now, node.id, height),
-    onBehind: () => life.isAlive && life.following.begin(),
+    onBehind: (height) => life.participant.hint({ type: 'behind', height }),
     onTrap: (cause) => observer.report('the engine never traps', `${node.id}: ${String(cause)}`),
     onRefused: (code, from) => {
       trace.note(code, node.id)
@@ -92,7 +92,7 @@ export function eventsOf({ observer, trace, time, keys }: World, node: MeshNode,
       if (!isSameValue(first.value, second.value)) life.accused.add(number)
       observer.accused(node, number)
     },
-    onFatal: (cause) => life.isAlive && observer.fatal(node, life.failedAt !== undefined, cause),
+    onFatal: life.fail,
   }
 }
 

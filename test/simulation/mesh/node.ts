@@ -10,6 +10,7 @@ import type { World } from './world.ts'
 export type Role = 'honest' | 'twin' | 'liar'
 
 const LEAST_MS = 0.01
+const MAX_LATE = 64
 
 export interface NodeInit {
   readonly world: World
@@ -82,7 +83,6 @@ export class MeshNode {
     world.observer.opened(this)
     this.life = begin(this.#world, this)
     this.life.reporting.enter()
-    this.life.following.watch()
   }
 
   crash(): void {
@@ -95,7 +95,7 @@ export class MeshNode {
     this.#backlog = []
     this.disk.crash()
     // Its engine is freed; it may be at work at this moment.
-    this.#world.time.later(0, () => void life.mesh.stop())
+    this.#world.time.later(0, () => void life.mesh?.stop())
   }
 
   pause(): void {
@@ -172,24 +172,32 @@ export class MeshNode {
 
   describe(): string {
     const { status } = this.life?.mesh ?? {}
-    const where = status === undefined ? 'down' : `${status.step} ${status.height}/${status.round}`
+    const where =
+      status === undefined
+        ? (this.life?.participant.state.duty ?? 'down')
+        : `${status.step} ${status.height}/${status.round}`
     return `node ${this.id} (${this.role} ${this.identity.number}) ${where}, ${this.height} final`
   }
 
   #take(life: Life, from: MeshNode, packet: Packet): void {
     const { key } = from.identity
-    const { application, mesh, reporting, following } = life
-    if (packet.type === 'message') mesh.receive(key, packet.height, packet.bytes)
-    else if (packet.type === 'block') mesh.receiveBlock(packet.height, packet.round, packet.block)
+    const { application, reporting, sync, late } = life
+    const deliver = (run: Life['late'][number]): void => {
+      if (life.mesh !== undefined) run(life.mesh)
+      else if (late.push(run) > MAX_LATE) late.shift()
+    }
+    if (packet.type === 'message') deliver((mesh) => mesh.receive(key, packet.height, packet.bytes))
+    else if (packet.type === 'block') deliver((mesh) => mesh.receiveBlock(packet.height, packet.round, packet.block))
     else if (packet.type === 'want-block') this.#giveBlock(from, packet)
     else if (packet.type === 'report') reporting.take(packet.bytes)
     else if (packet.type === 'want-reports') reporting.give(from, packet.epoch, packet.digests)
     else if (packet.type === 'governance') application.pending.putGovernance(packet.bytes)
     else if (packet.type === 'attestation') application.pending.putAttestation(packet.bytes)
-    else if (packet.type === 'standing')
+    else if (packet.type === 'standing') {
       life.recovering!.recoverer.hear({ key, cell: this.#world.cells!.cellOf(from) }, packet.standing)
-    else if (packet.type === 'want-epochs') following.give(from, packet.from, packet.ticket)
-    else following.take(packet.epochs, packet.ticket)
+      life.participant.hint({ type: 'behind', height: packet.height + 1 })
+    } else if (packet.type === 'want-epochs') sync.give(from, packet)
+    else sync.take(from, packet)
   }
 
   #giveBlock(to: MeshNode, { height, value }: Extract<Packet, { type: 'want-block' }>): void {

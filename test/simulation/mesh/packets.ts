@@ -15,6 +15,11 @@ export type Packet =
   | { readonly type: 'want-reports'; readonly epoch: number; readonly digests: readonly Uint8Array[] }
   | { readonly type: 'governance'; readonly bytes: Uint8Array }
   | { readonly type: 'attestation'; readonly bytes: Uint8Array }
-  | { readonly type: 'standing'; readonly standing: RecoveryStatus }
-  | { readonly type: 'want-epochs'; readonly from: number; readonly ticket: number }
-  | { readonly type: 'epochs'; readonly epochs: readonly SyncedEpoch[]; readonly ticket: number }
+  | { readonly type: 'standing'; readonly height: number; readonly standing: RecoveryStatus }
+  | { readonly type: 'want-epochs'; readonly from: number; readonly count: number; readonly ticket: object }
+  | {
+      readonly type: 'epochs'
+      readonly height: number
+      readonly epochs: readonly SyncedEpoch[]
+      readonly ticket: object
+    }

@@ -12,6 +12,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import type { Life } from './life.ts'
 import type { MeshNode } from './node.ts'
+import { SyncWire } from './sync-wire.ts'
 import type { World } from './world.ts'
 
 const ROUND_MS = 150
@@ -36,43 +37,24 @@ export class Recovering {
   readonly #world: World
   readonly #node: MeshNode
   readonly #life: Life
-  readonly #drive: (isVoting: boolean) => void
-  #isVoting: boolean
 
-  /** @param drive - starts another driver, which votes or only follows */
-  constructor(world: World, node: MeshNode, life: Life, drive: (isVoting: boolean) => void) {
+  constructor(world: World, node: MeshNode, life: Life) {
     this.#world = world
     this.#node = node
     this.#life = life
-    this.#drive = drive
     this.recoverer = new Recoverer(this.#ports(), node.disk.image.recovery ?? NO_RECOVERY)
-    this.#isVoting = this.#mayVote
-    drive(this.#isVoting)
     node.after(life, 0, () => this.#round())
-  }
-
-  get #mayVote(): boolean {
-    return this.recoverer.without === undefined && this.#life.application.height + 1 >= this.#node.disk.image.height
   }
 
   #round(): void {
     const node = this.#node
     const { standing } = this.recoverer
     for (const peer of node.others)
-      node.say(peer, { type: 'standing', standing: this.#world.cells!.tell(node, standing) })
-    this.#life.following.begin()
+      node.say(peer, { type: 'standing', height: node.height, standing: this.#world.cells!.tell(node, standing) })
     this.recoverer
       .step()
       .then(() => node.after(this.#life, ROUND_MS, () => this.#round()))
-      .catch((cause) => this.#world.observer.fatal(node, false, cause))
-  }
-
-  async #restart(isVoting: () => boolean, between?: () => Promise<void>): Promise<void> {
-    await this.#life.mesh.stop()
-    await between?.()
-    if (!this.#life.isAlive) return NEVER
-    this.#isVoting = isVoting()
-    this.#drive(this.#isVoting)
+      .catch(this.#life.fail)
   }
 
   async #save(memory: RecoveryMemory): Promise<void> {
@@ -83,11 +65,13 @@ export class Recovering {
     if (!node.step(this.#life)) return NEVER
   }
 
-  async #store(recovery: Recovery): Promise<void> {
-    const { application } = this.#life
-    if (application.height >= recovery.certificate.height) return
+  async #follow(recovery: Recovery): Promise<void> {
+    const life = this.#life
+    await life.sync.stop()
     this.before = recovery.statement.state
-    await application.recover(recovery)
+    await life.participant.recover(recovery.certificate.height, () => life.application.recover(recovery))
+    life.sync = new SyncWire(this.#world, this.#node, life)
+    life.sync.start()
   }
 
   #ports(): RecovererPorts {
@@ -117,24 +101,18 @@ export class Recovering {
       save: (memory) => this.#save(memory),
       votedHeight: () => node.disk.image.height,
       stopVoting: async () => {
-        await this.#restart(() => false)
+        await life.participant.send({ type: 'pledging' })
         const { height, records } = node.disk.image
         return height > life.application.height ? precommittedIn(records, key) : []
       },
-      resumeVoting: async () => {
-        if (!this.#isVoting && this.#mayVote) await this.#restart(() => this.#mayVote)
-      },
+      resumeVoting: async () => void (await life.participant.send({ type: 'released' })),
       voteFrom: (height) => life.disk.append(height, [], []),
       sign: async (domain, body) => keys.sign(node.identity, domain, body),
       fetch: async (peer, height) => {
         const other = nodes.find(({ identity }) => identity === keys.ofKey(peer.key))
         return other?.life && other.disk.image.chain[height - 1]?.recovery
       },
-      follow: (recovery) =>
-        this.#restart(
-          () => false,
-          () => this.#store(recovery),
-        ),
+      follow: (recovery) => this.#follow(recovery),
     }
   }
 }

@@ -119,7 +119,7 @@ class RecoverySchedule {
     const { nodes, time } = this.#world
     this.#lost = nodes.slice(0, 2)
     const isAhead = ({ height }: MeshNode): boolean =>
-      this.#remaining.every((node) => node.height < height && node.life?.mesh.status.step === 'deciding')
+      this.#remaining.every((node) => node.height < height && node.life?.mesh?.status.step === 'deciding')
     for (const end = time.now + HEAL_MS; time.now < end && !this.#lost.some(isAhead);) await this.#pass(0.5)
     for (const node of nodes) node.crash()
     return (await this.#heal()) ? this.#judge() : undefined

@@ -98,7 +98,7 @@ export class MeshSchedule {
   /** All honest nodes are at one height: rounds count from here. @returns whether they are */
   #expect(): boolean {
     const { observer } = this.#world
-    const statuses = this.#honest.flatMap(({ life }) => life?.mesh.status ?? [])
+    const statuses = this.#honest.flatMap(({ life }) => life?.mesh?.status ?? [])
     const height = Math.max(...statuses.map(({ height }) => height))
     if (statuses.length < this.#honest.length || statuses.some((one) => one.height < height)) return false
     observer.expect({ height, round: Math.max(...statuses.map(({ round }) => round)) })

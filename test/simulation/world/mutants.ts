@@ -7,6 +7,8 @@ interface Mutant extends Pick<Variant, 'changes'> {
   check: RegExp
 }
 
+const MACHINE = 'consensus/chain/participation/machine.ts'
+
 export const MUTANTS: Record<string, Mutant> = {
   'revocations-ignored': {
     changes: [
@@ -75,26 +77,27 @@ export const MUTANTS: Record<string, Mutant> = {
     check: /a folder loses a file/,
   },
   'sole-validator-holds-back': {
-    changes: [['node/mesh/chain/sync/sync.ts', ' && !validating.willNameAnew(state)', '']],
+    changes: [[MACHINE, "way === 'replay' && runsEngine(state)", "way === 'replay'"]],
     check: /two final epochs conflict/,
   },
   'recovery-needs-extensions': {
-    changes: [
-      ['node/mesh/chain/sync/sync.ts', ' && !init.isRecovering()', ''],
-      ['node/mesh/chain/catch-up/navigator.ts', 'this.#init.isRecovering() || ', ''],
-    ],
+    changes: [[MACHINE, 'if (findTerms(facts) !== undefined) return false', '']],
     check: /the advice does not mend "record/,
   },
   'promise-counts-as-progress': {
-    changes: [...SCALED, ['node/mesh/chain/catch-up/navigator.ts', 'isHeldUp && ', 'false && ']],
+    changes: [...SCALED, [MACHINE, "lacksProgress(state, facts, 'replay')", 'false']],
     check: /a node gets no new epoch/,
   },
   'skip-without-extensions': {
-    changes: [['node/mesh/chain/catch-up/navigator.ts', 'this.#needsExtensions(found.state)', 'false']],
+    changes: [[MACHINE, '[...after.lastValidators, ...after.validators].some(isOwn)', 'false']],
+    check: /a node gets no new epoch/,
+  },
+  'request-lapses-in-a-skip': {
+    changes: [...SCALED, [MACHINE, 'when(isOlder && ', 'when(false && ']],
     check: /a node gets no new epoch/,
   },
   'no-catching-up': {
-    changes: [...SCALED, ['node/mesh/chain/sync/sync.ts', /choose: navigator.*/, '']],
+    changes: [...SCALED, [MACHINE, 'if (from.length === 0) return', 'return']],
     check: /the chain does not grow|the advice does not mend "record/,
   },
 }

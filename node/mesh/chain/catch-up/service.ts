@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { MeshState, Verify } from '../../../../consensus/chain/index.ts'
-import { parseCheckpoint, type Checkpoint } from '../../../../consensus/light/text.ts'
+import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
+import type { Checkpoint } from '../../../../consensus/light/text.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { askPath } from '../../../../protocols/sync/index.ts'
@@ -11,8 +12,7 @@ import type { ChainRecovery } from '../recovery/service.ts'
 import { HEADS_AT_ONCE } from '../sync/sync-peers.ts'
 import { syncClient } from '../sync/sync.ts'
 import type { ChainServiceInit } from '../types.ts'
-import type { Validating } from '../validating.ts'
-import { Navigator, type Skip } from './navigator.ts'
+import { Skips, type Skip } from './skips.ts'
 import { ChainTrust } from './trust.ts'
 
 /** How long `kairos chain follow` waits for the node to reach the checkpoint. */
@@ -22,56 +22,40 @@ const POLL_MS = 100
 export interface CatchUpInit extends ChainServiceInit {
   localChain: LocalChain
   recovery: ChainRecovery
-  keep: number
+  participant: Participant
   verify: Verify
-  validating: () => Validating | undefined
-  /** Other nodes have the epochs before this height. */
-  onBehind: (height: number) => void
   /** Aborts when the node stops. */
   signal: AbortSignal
 }
 
-/** Connects the `Navigator` to this node's store, cell and peers, and applies the checkpoints that people give. */
+/** Connects `Skips` to this node's store and peers, and applies the checkpoints that people give. */
 export class CatchUp {
   readonly trust: ChainTrust
-  readonly navigator: Navigator
+  readonly skips: Skips
   readonly #init: CatchUpInit
-  readonly #configured: Checkpoint | undefined
 
   constructor(init: CatchUpInit) {
-    const { libp2p, membership, localChain, recovery, config, latest: now } = init
+    const { libp2p, localChain, recovery, latest: now } = init
     const client = syncClient(libp2p)
     const isFellow = (peer: PeerId): boolean => recovery.isFellow(peer.toString())
     this.#init = init
-    this.#configured = config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint)
     this.trust = new ChainTrust({ localChain, client, now, fellows: () => epochSources(init).filter(isFellow) })
-    this.navigator = new Navigator({
+    this.skips = new Skips({
       ...init,
       client,
       now,
-      isFellow,
-      trust: this.trust,
-      self: { key: init.privateKey.publicKey.raw, cell: membership.self.cell },
-      configured: this.#configured,
-      ticket: init.ticketCheckpoint,
-      inviter: membership.inviter,
-      isStalled: () => recovery.isStalled,
-      isRecovering: () => recovery.isUnderWay,
       mayCross: (peer, state) => recovery.maySkipTo(peer, state),
-      askForRecoveries: (peer) => recovery.ask(peer),
-      isAcross: (peer) => recovery.across().has(peer.toString()),
       askPath: (source, from, signal) => askPath(libp2p, source, from, signal),
-      skipTo: (skip) => this.#skipTo(skip),
-      elapsed: () => performance.now(),
+      store: (skip) => this.#store(skip),
     })
   }
 
   /** @throws {CodedError} E_MESH_CHECKPOINT if the stored epochs contradict `mesh.checkpoint` */
   async start(): Promise<void> {
-    const { localChain, onFatal, ticketCheckpoint, signal } = this.#init
+    const { localChain, onFatal, signal } = this.#init
     await this.#compare()
     localChain.onFinal((_final, { height }: MeshState) => {
-      if ([this.#configured, ticketCheckpoint, this.navigator.given].some((one) => one?.height === height))
+      if (this.#checkpoints.some((one) => one.height === height))
         this.#compare().catch((error: unknown) => signal.aborted || onFatal(error))
     })
   }
@@ -103,7 +87,7 @@ export class CatchUp {
     const { localChain, libp2p, signal } = this.#init
     const prove = async (peer: PeerId): Promise<Checkpoint> => {
       const source = { peer, ...(await syncClient(libp2p).head(peer, signal)) }
-      const newest = await this.navigator.check(source, checkpoint, signal)
+      const newest = await this.skips.check(source, checkpoint, signal)
       if (newest.height >= localChain.chain.head.oldest) return newest
       throw new Error(`this node no longer keeps epoch ${checkpoint.height}, and the peer has no later one to compare`)
     }
@@ -115,9 +99,8 @@ export class CatchUp {
   }
 
   async #reach(checkpoint: Checkpoint): Promise<void> {
-    const { localChain, signal, onBehind } = this.#init
-    this.navigator.given = checkpoint
-    onBehind(checkpoint.height + 1)
+    const { localChain, signal, participant } = this.#init
+    participant.hint({ type: 'checkpoint', checkpoint })
     const deadline = performance.now() + TIMEOUT_MS
     while (localChain.state.height < checkpoint.height) {
       if (signal.aborted || performance.now() > deadline)
@@ -128,24 +111,24 @@ export class CatchUp {
     }
   }
 
-  async #compare(): Promise<void> {
-    const { localChain, ticketCheckpoint } = this.#init
-    if (this.#configured !== undefined) await checkAgainst(localChain.chain, this.#configured)
-    for (const checkpoint of [this.#configured, ticketCheckpoint, this.navigator.given])
-      if (checkpoint !== undefined) await this.trust.compare(checkpoint)
+  get #checkpoints(): Checkpoint[] {
+    const { state, facts } = this.#init.participant
+    return [facts.configured, facts.ticket, state.given].filter((one) => one !== undefined)
   }
 
-  async #skipTo(skip: Skip): Promise<void> {
-    const { localChain, validating, log } = this.#init
-    const { state, basis, signed } = skip
-    const store = async (): Promise<void> => {
-      const from = localChain.state.height
-      // Consensus may have brought a validator there meanwhile.
-      if (state.height <= from) return
-      await localChain.skipTo(skip, basis === 'signatures' ? localChain.chain.head.trust : 'checkpoint')
-      if (basis !== 'signatures') await localChain.chain.setUnconfirmed(false)
-      log.forComponent('kairos:mesh').info('skipped to a later epoch', { from, height: state.height, trust: basis })
-    }
-    await (validating()?.skip(state, signed, store) ?? store())
+  async #compare(): Promise<void> {
+    const { localChain, participant } = this.#init
+    const { configured } = participant.facts
+    if (configured !== undefined) await checkAgainst(localChain.chain, configured)
+    for (const checkpoint of this.#checkpoints) await this.trust.compare(checkpoint)
+  }
+
+  async #store(skip: Skip): Promise<void> {
+    const { localChain, log } = this.#init
+    const { state, basis } = skip
+    const from = localChain.state.height
+    await localChain.skipTo(skip, basis === 'signatures' ? localChain.chain.head.trust : 'checkpoint')
+    if (basis !== 'signatures') await localChain.chain.setUnconfirmed(false)
+    log.forComponent('kairos:mesh').info('skipped to a later epoch', { from, height: state.height, trust: basis })
   }
 }

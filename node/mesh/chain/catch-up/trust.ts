@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { isBeyondTrust } from '../../../../consensus/chain/age.ts'
 import { headerOf, type MeshState } from '../../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, type Checkpoint } from '../../../../consensus/light/text.ts'
@@ -91,8 +92,7 @@ export class ChainTrust {
     return undefined
   }
 
-  /** The time of the newest epoch of a quiet chain can lag by two idle periods. */
   #isOld(time: number, { policy }: MeshState): boolean {
-    return this.#init.now() - time > Math.max(policy.trustingMs, 3 * policy.idleEpochMs)
+    return isBeyondTrust(this.#init.now() - time, policy)
   }
 }

@@ -17,6 +17,8 @@ export interface IntakeInit {
   /** Returns the state after this node's last final epoch. */
   readonly state: () => MeshState
   readonly verify: VerifyAside
+  /** The simulator plants its defects here. */
+  readonly checkRun?: typeof checkRunAside | undefined
   /** Whether this node needs the vote extensions of the state's last epoch, because it may have to build on it. */
   readonly builds: (state: MeshState) => boolean
   /** Whether blocks may come without their summaries, because this node serves no epochs. */
@@ -64,7 +66,7 @@ export class EpochIntake {
   async verify(epochs: readonly SyncEpoch[]): Promise<number | string> {
     const finals = epochs.map(({ block, certificate }) => [block, certificate, this.#init.mayBeThin === true] as const)
     if (this.#isLate) this.#ahead = []
-    const results = await checkRunAside(this.#state, finals, this.#init.verify)
+    const results = await (this.#init.checkRun ?? checkRunAside)(this.#state, finals, this.#init.verify)
     if (typeof results === 'string') return results
     const at = this.#init.now()
     this.#checked = results.map((result, index) => ({ block: epochs[index]!.block, result, at }))

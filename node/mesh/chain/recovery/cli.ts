@@ -5,6 +5,7 @@ import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { list, printable } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
+import { describeParticipation } from '../participation-text.ts'
 import { cancelRecovery, followRecovery, recoverChain, showRecovery, type RecoveryDocument } from './routes.ts'
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
@@ -64,10 +65,11 @@ function exitCodeOf({ state, waiting }: RecoveryDocument): ExitCode {
 type Pair = [label: string, value: string]
 
 function recoveryText(document: RecoveryDocument, width?: number): string {
-  const { problem, waiting, recoveries, offered, needUpgrade, generation, state, checkpoint } = document
+  const { problem, waiting, recoveries, offered, needUpgrade, generation, state, checkpoint, participation } = document
   const pairs: Pair[] = [
     ['chain', headline(document)],
     ...(problem === null || state === 'recovering' ? [] : problemPairs(problem)),
+    ...(participation === undefined ? [] : [['this node', describeParticipation(participation)] satisfies Pair]),
     ...(checkpoint === undefined ? [] : [['recent checkpoint', checkpoint] satisfies Pair]),
     ...waiting.map(({ text }): Pair => ['waiting', text]),
     ...needUpgrade.map(({ name }): Pair => ['needs upgrade', `${name} runs a release that cannot follow a recovery`]),

@@ -1,5 +1,15 @@
 import type { PeerId } from '@libp2p/interface'
 import { isQuorum, totalPower, type Change, type MeshState, type Recovery } from '../../../../consensus/chain/index.ts'
+import {
+  awaitsRecovery,
+  findTerms,
+  hasSigned,
+  isHalted,
+  isStalled,
+  isValidator,
+} from '../../../../consensus/chain/participation/machine.ts'
+import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
+import type { Facts } from '../../../../consensus/chain/participation/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
@@ -20,10 +30,9 @@ import type { ChainRecovery } from './service.ts'
 /** How long a command waits for what the nodes can do by themselves. */
 const TIMEOUT_MS = 25_000
 const POLL_MS = 200
-/** After this silence beyond a stall, the chain counts as halted even if all validators are connected. */
-const HALTED_MARGIN_MS = 30_000
 
 export interface RecoveryOperationsInit extends Pick<ChainServiceInit, 'membership' | 'cell' | 'now'> {
+  participant: Participant
   recovery: ChainRecovery
   catchUp: Pick<CatchUp, 'follow' | 'trust'>
   localChain: LocalChain
@@ -38,36 +47,39 @@ export interface RecoveryOperationsInit extends Pick<ChainServiceInit, 'membersh
 export class RecoveryOperations {
   readonly #init: RecoveryOperationsInit
   readonly #cell: string
+  readonly #facts: Facts
 
   constructor(init: RecoveryOperationsInit) {
     this.#init = init
+    this.#facts = init.participant.facts
     this.#cell = init.membership.self.cell
   }
 
   /** Why a recovery keeps the chain from growing here. */
   get problem(): CodedError | undefined {
     const { recovery, naming } = this.#init
-    const { without, told, accepted } = recovery.recoverer
+    const { told, accepted } = recovery.recoverer
+    const without = findTerms(this.#facts)
     const last = told.at(-1)
     // Any member can claim a recovery, so a claim matters only while this node's own chain stands still.
-    const isStill = recovery.isStalled || (this.#state.height <= (last?.after ?? 0) + 1 && this.#lacksQuorum)
+    const isStill = isStalled(this.#facts) || (this.#state.height <= (last?.after ?? 0) + 1 && this.#lacksQuorum)
     if (last !== undefined && accepted.length === 0 && isStill) return problems.leftBehind(last, this.#state, naming)
     if (without !== undefined)
       return problems.recovering(
         without,
         this.#waiting.map(({ text }) => text),
       )
-    if (recovery.isUndecided) return problems.undecided()
+    if (this.#init.participant.state.duty === 'undecided') return problems.undecided()
     return this.#withholdsQuorum ? problems.abstaining(this.#state) : undefined
   }
 
   /** A node that is not connected to the validators can tell only by the silence that the chain has halted. */
   get silence(): CodedError | undefined {
-    const { recovery, naming, cell } = this.#init
-    if (!recovery.isStalled) return undefined
+    const { naming, cell } = this.#init
+    if (!isStalled(this.#facts)) return undefined
     const missing = cell === undefined ? undefined : missingQuorum(this.#state, naming)
-    const isLong = recovery.silenceMs > 3 * recovery.signEveryMs + HALTED_MARGIN_MS
-    return missing ?? (isLong ? problems.halted(this.#state, naming, recovery.silenceMs) : undefined)
+    const { silenceMs } = this.#facts.pace
+    return missing ?? (isHalted(this.#facts) ? problems.halted(this.#state, naming, silenceMs) : undefined)
   }
 
   async status(): Promise<RecoveryDocument> {
@@ -78,14 +90,16 @@ export class RecoveryOperations {
     const outdated = matters ? await recovery.survey() : []
     const checkpoint = await this.#init.catchUp.trust.checkpointToShow()
     const problem = this.#init.problem()
+    const { duty, route } = this.#init.participant.state
     const offered = new Map(recoverer.told.map((told) => [problems.checkpointText(told), told]))
     return {
       state: stateOf(problem, recoverer.without),
+      participation: { duty, route },
       height: this.#state.height,
       ...(checkpoint !== undefined && { checkpoint }),
       problem: problem === undefined ? null : problemOf(problem),
       without: recoverer.without === undefined ? null : [...recoverer.without],
-      hasSigned: recoverer.hasSigned,
+      hasSigned: hasSigned(this.#facts),
       waiting: this.#waiting,
       recoveries: localChain.recoveries.map((one) => recoveryRow(one, naming)),
       offered: [...offered].map(([checkpoint, { height, after, by }]) => {
@@ -155,12 +169,12 @@ export class RecoveryOperations {
     const { recoverer } = recovery
     await recovery.survey()
     const isSigned = recoverer.pledges.some(({ cell, pledge }) => cell === this.#cell && pledge.signed !== null)
-    if (recoverer.hasSigned || isSigned) throw alreadySigned()
+    if (hasSigned(this.#facts) || isSigned) throw alreadySigned()
     if (recoverer.standing.request?.isWithdrawn !== false)
       throw refusal('this operator has not asked for a recovery', '`kairos chain status` shows the state of the chain')
     await recoverer.request({ without: [], accept: [], isWithdrawn: true })
     await recovery.round()
-    if (recoverer.hasSigned) throw alreadySigned()
+    if (hasSigned(this.#facts)) throw alreadySigned()
     return this.status()
   }
 
@@ -268,9 +282,7 @@ export class RecoveryOperations {
 
   /** Only a validator is sure to be connected to all other validators. */
   get #isHalted(): boolean {
-    const { recovery, naming } = this.#init
-    const isValidator = this.#state.validators.some(({ key }) => naming.isSelf(key))
-    return !recovery.mayVote || this.silence !== undefined || (isValidator && this.#lacksQuorum)
+    return awaitsRecovery(this.#facts) || this.silence !== undefined || (isValidator(this.#facts) && this.#lacksQuorum)
   }
 
   get #waiting(): RecoveryDocument['waiting'] {
@@ -307,7 +319,7 @@ export class RecoveryOperations {
   }
 
   #requireRecoverable(without: readonly string[]): void {
-    const { recovery, naming, cell } = this.#init
+    const { naming, cell } = this.#init
     const state = this.#state
     if (cell === undefined || operatorOf(this.#cell, state) === undefined)
       throw refusal('only a full node of an operator can recover the chain', 'run the command on such a node')
@@ -319,9 +331,15 @@ export class RecoveryOperations {
         `${this.#cell} is the cell of this node`,
         'name only the cells of operators that are permanently gone',
       )
-    if (recovery.isStalled && !this.#lacksQuorum) return
+    if (isStalled(this.#facts) && !this.#lacksQuorum) return
     const isRewind = without.length === 0 && this.#isAhead
-    if (recovery.mayVote && !this.#lacksQuorum && !this.#withholdsQuorum && !this.#othersHavePledged && !isRewind)
+    if (
+      !awaitsRecovery(this.#facts) &&
+      !this.#lacksQuorum &&
+      !this.#withholdsQuorum &&
+      !this.#othersHavePledged &&
+      !isRewind
+    )
       throw refusal(
         'the chain is not halted: validators with more than two thirds of the power are connected',
         'a running chain removes an operator by a motion: `kairos validator move remove-operator CELL`',
@@ -333,7 +351,7 @@ export class RecoveryOperations {
         `if they are gone for good, run \`${problems.recoverCommand(absent)}\``,
       )
     const present = without.find((name) => !absent.includes(name))
-    if (present !== undefined && !recovery.isStalled)
+    if (present !== undefined && !isStalled(this.#facts))
       throw refusal(
         `a node of cell ${present} is connected`,
         'name only the cells of operators that are permanently gone',

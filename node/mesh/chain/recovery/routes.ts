@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../../base/http/route.ts'
 import { count, errorDocument, nothing, peer } from '../../../base/http/shapes.ts'
+import { participationDocument } from '../schemas.ts'
 
 const cell = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/, 'a-z, 0-9 and -; at most 32')
 const node = z.object({ peerId: z.string(), name: z.string() })
@@ -15,6 +16,7 @@ const recoveryDocument = z
     state: z
       .enum(['running', 'halted', 'recovering', 'left-behind'])
       .describe('`left-behind`: other nodes continue after a recovery that this node does not follow'),
+    participation: participationDocument.exactOptional(),
     height: count,
     checkpoint: z
       .string()

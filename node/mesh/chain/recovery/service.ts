@@ -11,42 +11,37 @@ import {
   type RecoveryPeer,
   type RecoveryStatus,
 } from '../../../../consensus/chain/index.ts'
-import { parseCheckpoint } from '../../../../consensus/light/text.ts'
+import {
+  isAcross,
+  isBeginning,
+  isCurrent,
+  isStalled,
+  maySupply,
+  type Told,
+} from '../../../../consensus/chain/participation/machine.ts'
+import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { LocalChain } from '../epochs/local-chain.ts'
-import { waitMsOf } from '../reports/hear-others.ts'
+import { isFellow } from '../../membership/index.ts'
 import { epochSources } from '../epoch-sources.ts'
-import type { ChainPace } from '../pace.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { syncClient } from '../sync/sync.ts'
 import type { ChainServiceInit } from '../types.ts'
-import type { Validating } from '../validating.ts'
 import { Task } from '../../../base/host/task.ts'
 import { writeMemory } from './memory-file.ts'
-import { entryOf, mayHaveOtherOperators, needsRecovery } from './own-cell.ts'
+import { entryOf } from './own-cell.ts'
 
 const PLEDGED_ROUND_MS = 500
 const TOLD_ROUND_MS = 1_000
-/** A peer that says it has later epochs, and gives none for this long, no longer holds up a recovery. */
-const NO_PROGRESS_MS = 15_000
-/** Added to two missed signs of life: after this silence the chain counts as stalled. */
-const STALL_MARGIN_MS = 5_000
 
 export interface ChainRecoveryInit extends ChainServiceInit {
   localChain: LocalChain
   epochs: EpochPorts
-  pace: Pick<ChainPace, 'silenceMs' | 'signEveryMs'>
   memory: RecoveryMemory
-  validating: () => Validating | undefined
-  /** Whether the node is still looking for the epoch of `mesh.checkpoint`. */
-  isBeginning: () => boolean
-  /** Whether the node has a checkpoint of a later epoch, which may lie beyond a recovery. */
-  hasCheckpoint: () => boolean
-  /** Other nodes have the epochs before this height. */
-  onBehind: (height: number) => void
+  participant: Participant
   follow: (recovery: Recovery) => Promise<void>
 }
 
@@ -57,9 +52,6 @@ export class ChainRecovery {
   readonly #wire: RecoveryWire
   readonly #cell: string
   readonly #stopped = new AbortController()
-  readonly #startedAt = performance.now()
-  /** When this node first saw that a peer is ahead of its present height. */
-  #behindSince: { readonly height: number; readonly at: number } | undefined
   readonly #rounds: Task
   /** Whether the recoverer has taken the step with which each series of rounds begins. */
   #hasBegun = false
@@ -94,11 +86,14 @@ export class ChainRecovery {
   }
 
   async start(): Promise<void> {
-    const { localChain, cell } = this.#init
-    const wake = (): void => this.wake()
+    const { localChain, cell, participant } = this.#init
+    const wake = (): void => {
+      participant.refresh()
+      this.wake()
+    }
     const onKeys = (keys: readonly string[]): void =>
       void (keys.some((key) => memberChangedBy(key) !== undefined) && wake())
-    this.#ends = [localChain.onFinal(wake), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
+    this.#ends = [localChain.onFinal(() => this.wake()), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
     await this.#wire.start()
     this.#rounds.start()
   }
@@ -110,52 +105,15 @@ export class ChainRecovery {
     await this.recoverer.settled()
   }
 
-  /** Whether this node takes part in a recovery that is not complete yet. */
-  get isUnderWay(): boolean {
-    return this.recoverer.without !== undefined
-  }
-
-  get mayVote(): boolean {
-    return !this.isUnderWay && !this.#needsRecovery
-  }
-
-  /** How long the chain has given no sign of life here, ms. */
-  get silenceMs(): number {
-    return this.#init.pace.silenceMs
-  }
-
-  /** The longest silence of a healthy chain, ms. */
-  get signEveryMs(): number {
-    return this.#init.pace.signEveryMs
-  }
-
-  get isStalled(): boolean {
-    return this.silenceMs > 2 * this.signEveryMs + STALL_MARGIN_MS
-  }
-
-  /** Whether the chain of a single operator needs a recovery that the cell does not start by itself. */
-  get isUndecided(): boolean {
-    const { cell, localChain } = this.#init
-    return this.#needsRecovery && mayHaveOtherOperators(this.#cell, cell!.tree, localChain.state)
-  }
-
-  /** Connected nodes that can have this node's next epoch: not those that are across a recovery from it. */
+  /** Connected nodes that can have this node's next epoch. */
   epochSources(): PeerId[] {
-    const all = epochSources(this.#init)
-    const { told, accepted } = this.recoverer
-    if (told.length === 0 || (accepted.length === 0 && this.#init.hasCheckpoint())) return all
-    const across = this.across()
-    // A node that is about to follow a recovery takes no epochs from peers that may have continued the old chain. A
-    // member of an operator does take them, or one stolen node of its cell could starve it until it follows.
-    const isOpen = accepted.length === 0 || this.recoverer.isRecordedMember
-    const allowed = isOpen ? undefined : new Set(told.map(({ by }) => peerIdOf(by.key)))
-    return all.filter((peer) => !across.has(peer.toString()) && allowed?.has(peer.toString()) !== false)
+    const { state, facts } = this.#init.participant
+    const told = this.#told
+    return epochSources(this.#init).filter((peer) => maySupply(state, facts, told, peer.toString()))
   }
 
-  /** The ids of the peers that follow a recovery at which the epochs here end. */
-  across(): Set<string> {
-    const { height } = this.#init.localChain.state
-    return new Set(this.recoverer.told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
+  isAcross(peerId: string): boolean {
+    return isAcross(this.#init.participant.facts, this.#told, peerId)
   }
 
   /** Asks a peer whether it follows a recovery, because its epochs do not continue those here. */
@@ -187,6 +145,7 @@ export class ChainRecovery {
     const peers = libp2p.getPeers().filter(isAsked)
     await Promise.all(peers.map((peer) => this.#wire.exchange(peer)))
     if (!this.#stopped.signal.aborted) await this.recoverer.step()
+    await this.#init.participant.send({ type: 'changed' })
   }
 
   async #run(): Promise<void> {
@@ -203,62 +162,48 @@ export class ChainRecovery {
     this.wake()
   }
 
-  get #needsRecovery(): boolean {
-    const { cell, localChain } = this.#init
-    return cell !== undefined && needsRecovery(this.#cell, cell.tree, localChain.state)
+  get #told(): Told {
+    const { told, accepted } = this.recoverer
+    return {
+      recoveries: told.map(({ by, after }) => ({ id: peerIdOf(by.key), after })),
+      isAccepted: accepted.length > 0,
+    }
   }
 
   #speaksForCell({ key }: RecoveryPeer): boolean {
-    return !this.#init.isBeginning() && this.isFellow(peerIdOf(key))
+    return !isBeginning(this.#init.participant.facts) && this.isFellow(peerIdOf(key))
   }
 
-  /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
-  async maySkipTo(peer: PeerId, { operators }: MeshState): Promise<boolean> {
-    const { cell } = this.#init
+  /** Asks the peer for its recoveries first, because this node may be able to follow them. */
+  async maySkipTo(peer: PeerId, state: MeshState): Promise<boolean> {
     await this.#wire.exchange(peer)
-    const { generation = 0 } = operators.find((operator) => operator.cell === this.#cell) ?? {}
-    const isSuperseded = cell !== undefined && generation > (generationOf(cell.tree)?.number ?? 0)
-    return this.recoverer.accepted.length === 0 && !isSuperseded
+    return this.recoverer.maySkipTo(state)
   }
 
   /** Whether the peer is a full node of this node's cell. */
   isFellow(peerId: string): boolean {
     const { membership, cell } = this.#init
-    const member = membership.member(peerId)
-    if (member?.role !== 'full' || member.cell !== this.#cell) return false
+    if (!isFellow(membership.self, membership.member(peerId))) return false
     return cell === undefined || (memberOf(cell.tree, peerId)?.status ?? 'removed') !== 'removed'
   }
 
   async #isCurrent(upTo: number | undefined): Promise<boolean> {
-    const { libp2p, localChain, onBehind, isBeginning } = this.#init
-    // A node that begins at a checkpoint takes no earlier epochs.
-    if (isBeginning()) return upTo !== undefined
+    const { libp2p, participant } = this.#init
     const client = syncClient(libp2p)
     const asked = this.epochSources().map((peer) => client.head(peer, this.#stopped.signal).catch(() => undefined))
-    const heads = (await Promise.all(asked)).filter((head) => head !== undefined)
+    const claims = (await Promise.all(asked)).filter((head) => head !== undefined)
     if (this.#stopped.signal.aborted) return false
-    if (heads.length === 0) return upTo !== undefined || performance.now() - this.#startedAt >= this.#waitMs
-    const { height } = localChain.state
-    const ahead = heads.filter((head) => head.height > height && (upTo === undefined || head.lowest <= height + 1))
-    if (ahead.length === 0) return true
-    onBehind(Math.max(...ahead.map((head) => head.height)) + 1)
-    if (this.#behindSince?.height !== height) this.#behindSince = { height, at: performance.now() }
-    return performance.now() - this.#behindSince.at > NO_PROGRESS_MS
-  }
-
-  /** A node that has just started waits for others to connect, because they may have later epochs. */
-  get #waitMs(): number {
-    const { localChain, knowsPeers, membership } = this.#init
-    const genesisAgeMs = (this.#init.system ?? machineTime)() - membership.genesis.created
-    return waitMsOf({ height: localChain.state.height, validators: 1, knowsPeers, genesisAgeMs })
+    participant.hint({ type: 'claims', claims, upTo })
+    return isCurrent(participant.state, participant.facts, claims, upTo)
   }
 
   #ports(): RecovererPorts {
-    const { localChain, cell, privateKey, directory, config, epochs, validating, follow, onBehind } = this.#init
-    const key = privateKey.publicKey.raw
+    const { localChain, cell, privateKey, directory, epochs, participant, follow } = this.#init
+    const { facts } = participant
+    const { key } = facts.self
     return {
-      self: { key, cell: this.#cell },
-      checkpoint: config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint),
+      self: facts.self,
+      checkpoint: facts.configured,
       epochs,
       state: () => localChain.state,
       followed: () =>
@@ -275,20 +220,18 @@ export class ChainRecovery {
       elapsed: () => performance.now(),
       entry: (without) => cell && entryOf(this.#cell, cell.tree, localChain.state, without),
       generation: () => cell && (generationOf(cell.tree)?.number ?? 0),
-      isDue: () => this.#needsRecovery && !this.isUndecided,
+      isDue: () => facts.ownRecovery === 'due',
       speaksForCell: (peer) => this.#speaksForCell(peer),
-      isStalled: () => this.isStalled,
+      isStalled: () => isStalled(facts),
       isCurrent: (upTo) => this.#isCurrent(upTo),
       save: (memory) => writeMemory(directory, memory),
       votedHeight: () => localChain.wal?.height ?? 0,
       async stopVoting() {
-        await validating()?.hold()
+        await participant.send({ type: 'pledging' })
         const { wal, state } = localChain
-        // The others may go on without this node, so it begins to follow them.
-        onBehind(state.height + 2)
         return wal === undefined || wal.height <= state.height ? [] : precommittedIn(await wal.read(wal.height), key)
       },
-      resumeVoting: async () => validating()?.resume(),
+      resumeVoting: async () => void (await participant.send({ type: 'released' })),
       voteFrom: (height) => localChain.wal!.append(height, []),
       sign: (domain, body) => sign(privateKey, domain, body),
       fetch: (peer, height) => this.#wire.fetch(peerOf(peer.key), height),

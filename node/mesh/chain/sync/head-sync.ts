@@ -26,7 +26,7 @@ export async function followOne(run: SyncRun, source: Source): Promise<void> {
       if (chain.height < reached) return
       if ('head' in followed) peers.heard(source.peer, followed.head.height)
       else if (!(await accept(run, source, followed.epoch))) return
-      if (run.isValidator()) return
+      if (run.participant.state.duty === 'voting') return
       reached = Math.max(reached, chain.height)
     }
   } finally {
@@ -52,17 +52,12 @@ async function* read<T>(stream: AsyncGenerator<T>, onFailed: (error: unknown) =>
 }
 
 /** @returns false if the epoch is invalid */
-async function accept(
-  { chain, verify, take, peers, onTaken }: SyncRun,
-  source: Source,
-  epoch: SyncEpoch,
-): Promise<boolean> {
+async function accept({ chain, verify, take, peers }: SyncRun, source: Source, epoch: SyncEpoch): Promise<boolean> {
   peers.heard(source.peer, epoch.height)
   if (epoch.height <= chain.height) return true
   const held = await verify([epoch])
   if (typeof held === 'number') {
     await take()
-    onTaken(1)
     peers.helped(source.peer)
   } else if (epoch.height > chain.height) {
     peers.lied(source.peer, held)

@@ -79,7 +79,6 @@ class CatchUp {
       const held = await verify(rest)
       if (typeof held === 'number') {
         await take()
-        this.#run.onTaken(held)
         rest = rest.slice(held)
       } else if (rest[0]!.height > chain.height) {
         this.#distrust(range, rest[0]!.height, source, held)

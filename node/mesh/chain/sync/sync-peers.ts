@@ -1,4 +1,6 @@
 import type { Logger, PeerId } from '@libp2p/interface'
+import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
+import type { Head, Refusal } from '../../../../consensus/chain/participation/types.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import type { SyncClient, SyncEpoch, SyncHead } from '../../../../protocols/sync/index.ts'
@@ -7,6 +9,7 @@ import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { shuffled } from '../../../../protocols/shared/shuffled.ts'
 
 export interface FollowInit {
+  participant: Participant
   client: SyncClient
   /** Returns the connected nodes that keep epochs. It is called again for each attempt. */
   peers(): readonly PeerId[]
@@ -28,38 +31,18 @@ export interface FollowInit {
   verify(epochs: readonly SyncEpoch[]): Promise<number | string>
   /** Accepts the epochs from the last `verify`, except those decided meanwhile. They are durable after `settled`. */
   take(): Promise<void>
-  /** Chooses the peers whose epochs may be replayed. It resolves with undefined if it has skipped to a later epoch. */
-  choose?: ((sources: readonly Source[], signal: AbortSignal) => Promise<readonly Source[] | undefined>) | undefined
-  /** Consensus keeps a validator up to date, so it syncs only after a hint that it is behind. */
-  isValidator(): boolean
+  describe(peer: PeerId): Pick<Head, 'isFellow' | 'isAcross'>
+  /** @returns why each offer of a later epoch was refused; undefined if the node has skipped */
+  skip(sources: readonly KnownSource[], isBlocked: boolean, signal: AbortSignal): Promise<Refusal[] | undefined>
   /** Invalid data is rejected. A failure that may be innocent is ignored, and the peer is not asked for a while. */
   judge(peer: PeerId, verdict: Verdict): void
-  /** Called at each change of state, and at most twice a second while epochs arrive. */
-  onProgress?(progress: FollowProgress): void
   /** Called when `take` has failed. Syncing has stopped. */
   onFatal(cause: unknown): void
   log: Logger
   options?: Partial<FollowOptions>
-  /** Fetches new epochs this often, instead of following a peer. */
+  /** The time between two polls of a node in low power. */
   pollMs?: number | undefined
 }
-
-export interface FollowProgress {
-  readonly state: FollowState
-  /** The height of this node's last final epoch. */
-  readonly height: number
-  /** The highest height that any peer claims. It is not verified. */
-  readonly best: number
-  /** The number of missing epochs according to that claim. */
-  readonly behind: number
-  /** The number of epochs imported per second while catching up. */
-  readonly perSecond: number
-  /** E_SYNC_NOBODY if no peer answered; E_SYNC_PRUNED if none of those that answered has the next epoch. */
-  readonly problem: string | undefined
-}
-
-/** The state is `idle` on a validator that consensus keeps up to date, and `waiting` if no peer can help. */
-export type FollowState = 'idle' | 'waiting' | 'catching-up' | 'following' | 'stopped'
 
 export interface FollowOptions {
   /** The delay before peers are asked again after none could help. */
@@ -90,10 +73,9 @@ export const FOLLOW_OPTIONS: FollowOptions = {
 export const HEADS_AT_ONCE = 8
 
 /** What a run of `catchUp` or `followOne` works with. */
-export interface SyncRun extends Pick<FollowInit, 'client' | 'chain' | 'verify' | 'take' | 'isValidator'> {
+export interface SyncRun extends Pick<FollowInit, 'client' | 'chain' | 'verify' | 'take' | 'participant'> {
   peers: FollowPeers
   options: FollowOptions
-  onTaken(epochs: number): void
   signal: AbortSignal
 }
 
@@ -103,6 +85,8 @@ export interface Source {
   readonly height: number
   readonly lowest: number
 }
+
+export type KnownSource = Source & Head
 
 /** Codes that only a faulty or malicious peer can cause, as those of `verify`. */
 const FAULT = /^E_(FRAME_.*|SYNC_PROTOCOL|SYNC_SHORT)$/

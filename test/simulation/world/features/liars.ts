@@ -3,7 +3,7 @@ import { decode, encode } from '@ipld/dag-cbor'
 import type { SyncChain, SyncEpoch } from '../../../../protocols/sync/index.ts'
 import { decodeMessage } from '../../../../wasm/bft/messages.ts'
 import type { Feature, Node } from '../types.ts'
-import { isFull, isRunning, type World } from '../world.ts'
+import { isFull, isRunning } from '../world.ts'
 
 /** A liar that hides its later epochs keeps this many of the earlier ones, even if its store prunes them. */
 const REMEMBERED_EPOCHS = 8
@@ -28,7 +28,7 @@ const LIES: Record<string, Lie> = {
   }),
 }
 
-export function createFeature(world: World): Feature {
+export function createFeature(): Feature {
   /** These are keyed by the machine's home directory. */
   const chains = new Map<string, SyncChain>()
   const lies = new Map<string, Lie[]>()
@@ -43,7 +43,11 @@ export function createFeature(world: World): Feature {
   Object.assign(globalThis, {
     falsifyChain(home: string, honest: SyncChain): SyncChain {
       chains.set(home, honest)
-      const told = () => (lies.get(home) ?? []).reduce((chain, lie) => ({ ...chain, ...lie(chain) }), honest)
+      function told(): SyncChain {
+        const chain = { ...honest }
+        for (const lie of lies.get(home) ?? []) Object.assign(chain, lie({ ...chain }))
+        return chain
+      }
       const epoch: SyncChain['epoch'] = async (height, mayBeThin) => {
         const found = await told().epoch(height, mayBeThin)
         return withheldHeights.get(home) === height ? stripExtensions(found) : found

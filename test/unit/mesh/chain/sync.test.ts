@@ -10,7 +10,7 @@ describe('a node that follows the chain', () => {
   const all = (): PeerId[] => [...peers.peers.values()].map(({ peer }) => peer)
   const start = async (options: ConstructorParameters<typeof ScriptedNode>[2] = {}): Promise<void> => {
     node = new ScriptedNode(peers, all, options)
-    await node.follow.start()
+    node.follow.start()
   }
   const inOrder = (): void => {
     expect(node.taken).to.deep.equal(Array.from({ length: node.taken.length }, (_, i) => node.taken[0]! + i))
@@ -24,7 +24,7 @@ describe('a node that follows the chain', () => {
   it('takes 10 000 epochs from three peers at once, in order, and then follows one', async () => {
     const three = await Promise.all([10_000, 10_000, 10_000].map((height) => peers.add(height)))
     await start()
-    await until(() => node.follow.progress.state === 'following')
+    await until(() => node.state.route === 'following')
     expect(node.taken).to.have.length(10_000)
     inOrder()
     for (const { ranges } of three) expect(ranges.length).to.be.above(10)
@@ -32,7 +32,7 @@ describe('a node that follows the chain', () => {
     peers.grow(10_003)
     await until(() => node.height === 10_003)
     expect(node.verdicts).to.deep.equal([])
-    expect(node.follow.progress).to.include({ height: 10_003, best: 10_003, behind: 0 })
+    expect(node.follow.behind).to.equal(0)
   })
 
   it('drops a peer that forges an epoch, and takes that range from another', async () => {
@@ -104,27 +104,27 @@ describe('a node that follows the chain', () => {
   it('says so when nobody keeps what it needs, and gets on when somebody does', async () => {
     await peers.add(400, { lowest: 200 })
     await start()
-    await until(() => node.follow.progress.problem === 'E_SYNC_PRUNED')
-    expect(node.follow.progress).to.include({ state: 'waiting', height: 0, best: 400, behind: 400 })
+    await until(() => node.state.isStuck && node.state.route === 'waiting')
+    expect([node.height, node.follow.behind]).to.deep.equal([0, 400])
     await peers.add(400)
     await until(() => node.height === 400)
-    await until(() => node.follow.progress.problem === undefined)
+    await until(() => !node.state.isStuck)
   })
 
   it('waits while there is nobody, and begins when told of a peer', async () => {
     await start({ retryMs: 60_000 })
-    await until(() => node.follow.progress.problem === 'E_SYNC_NOBODY')
+    await until(() => node.state.isAlone)
     await peers.add(20)
-    node.follow.heard(20)
+    node.participant.hint({ type: 'status', height: 20 })
     await until(() => node.height === 20)
   })
 
   it('is not behind because somebody says so: what a peer has it must bring when it is asked', async () => {
     await peers.add(20)
     await start()
-    await until(() => node.follow.progress.state === 'following' && node.height === 20)
-    node.follow.heard(10 ** 15)
-    expect(node.follow.progress).to.include({ best: 20, behind: 0 })
+    await until(() => node.state.route === 'following' && node.height === 20)
+    node.participant.hint({ type: 'status', height: 10 ** 15 })
+    expect(node.follow.behind).to.equal(0)
   })
 
   it('gets on when every peer but one fails in its own way', async () => {
@@ -207,7 +207,7 @@ describe('a node that follows the chain', () => {
       const peer = await peers.add(10, { isBusy: true })
       await start({ retryMs: 60_000 })
       await until(() => peer.followed.length > 0 && node.verdicts.length > 0)
-      node.follow.look()
+      node.follow.wake()
       await until(() => peer.followed.length === 2)
       expect(node.codesOf(peer)).to.include('ignore E_SYNC_BUSY')
       await node.follow.stop()
@@ -216,14 +216,14 @@ describe('a node that follows the chain', () => {
 
     it('stays with a peer while nothing happens anywhere', async () => {
       const [followed, other] = await pair()
-      const told = node.progress.length
+      const told = node.routes.length
       const asked = other.heads
       await until(() => {
-        node.follow.look()
+        node.follow.wake()
         return other.heads >= asked + 4
       })
       expect([followed.followed, other.followed]).to.deep.equal([[11], []])
-      expect(node.progress).to.have.length(told)
+      expect(node.routes).to.have.length(told)
       expect(node.verdicts).to.deep.equal([])
     })
   })
@@ -233,21 +233,21 @@ describe('a node that follows the chain', () => {
       const peer = await peers.add(100)
       node = new ScriptedNode(peers, all, { height: 5 })
       node.isValidator = true
-      await node.follow.start()
-      node.follow.behind(6)
+      node.follow.start()
+      node.participant.hint({ type: 'behind', height: 6 })
       const { looks } = node
-      await until(() => node.looks > looks + 4)
+      await until(() => node.looks > looks + 40)
       expect([peer.heads, peer.ranges, peer.followed, node.taken]).to.deep.equal([0, [], [], []])
-      expect(node.follow.progress.state).to.equal('idle')
+      expect(node.state.route).to.equal('idle')
     })
 
     it('is brought to the head when others are ahead, and left alone then', async () => {
       const peer = await peers.add(100)
       node = new ScriptedNode(peers, all, { height: 5 })
       node.isValidator = true
-      await node.follow.start()
-      node.follow.behind(101)
-      await until(() => node.height === 100 && node.follow.progress.state === 'idle')
+      node.follow.start()
+      node.participant.hint({ type: 'behind', height: 101 })
+      await until(() => node.height === 100 && node.state.route === 'idle')
       inOrder()
       expect(peer.followed).to.deep.equal([])
     })
@@ -256,19 +256,19 @@ describe('a node that follows the chain', () => {
       const peer = await peers.add(5)
       node = new ScriptedNode(peers, all, { height: 5 })
       node.isValidator = true
-      await node.follow.start()
-      node.follow.behind(1_000)
-      await until(() => node.progress.length > 0 && node.follow.progress.state === 'idle')
+      node.follow.start()
+      node.participant.hint({ type: 'behind', height: 1_000 })
+      await until(() => peer.heads > 0 && node.state.route === 'idle')
       expect([peer.ranges, peer.followed]).to.deep.equal([[], []])
     })
 
     it('stops following when it becomes one', async () => {
       await peers.add(10)
       await start()
-      await until(() => node.follow.progress.state === 'following')
+      await until(() => node.state.route === 'following')
       node.isValidator = true
       peers.grow(11)
-      await until(() => node.follow.progress.state === 'idle')
+      await until(() => node.state.route === 'idle')
       expect(node.height).to.equal(11)
     })
   })
@@ -277,10 +277,10 @@ describe('a node that follows the chain', () => {
     const peer = await peers.add(100)
     node = new ScriptedNode(peers, all)
     node.failAt = 50
-    await node.follow.start()
+    node.follow.start()
     await until(() => node.fatal.length > 0)
     expect(String(node.fatal[0])).to.equal('Error: the disk failed')
-    expect([node.height, node.follow.progress.state]).to.deep.equal([49, 'stopped'])
+    expect(node.height).to.equal(49)
     const asked = peer.ranges.length
     peers.grow(200)
     await node.follow.stop()
@@ -295,7 +295,6 @@ describe('a node that follows the chain', () => {
     node.writing = promise
     let hasStopped = false
     const stopped = node.follow.stop().then(() => (hasStopped = true))
-    await until(() => node.follow.progress.state === 'stopped')
     await new Promise(setImmediate)
     expect(hasStopped).to.equal(false)
     reject(new Error('the disk failed'))
