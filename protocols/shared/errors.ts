@@ -24,7 +24,7 @@ export interface ErrorDetails {
   values?: string[]
 }
 
-interface CodedErrorOptions {
+export interface CodedErrorOptions {
   hint?: string | undefined
   details?: ErrorDetails | undefined
   cause?: unknown
@@ -49,6 +49,11 @@ export class CodedError extends Error {
     this.hint = options.hint
     if (options.details !== undefined) this.details = options.details
   }
+}
+
+/** Returns the options of an error that suggests one of a user's names. The API withholds such a hint from tokens. */
+export function suggestName(name: string): CodedErrorOptions {
+  return { hint: `did you mean ${name}?`, details: { kind: 'similar-name' } }
 }
 
 export function isCase(error: unknown, kind: ErrorCase): error is CodedError & { details: ErrorDetails } {

@@ -12,13 +12,17 @@ interface ReportedError {
   details?: ErrorDetails | undefined
 }
 
+// The protocols between peers carry no details, so a limited node knows a full node's refusal by these words.
+export const NOT_FOR_LIMITED = 'no limited node may do this'
+export const LIMITED_TO = 'it is limited to'
+
 /** Returns the details of an error that a node of any release has reported. */
 export function readDetails({ code, message, hint = '', details }: ReportedError): ErrorDetails | undefined {
   if (details !== undefined) return details
   if (code === 'E_MESH_WAL_AHEAD' && message.includes('has only the epochs')) return { kind: 'epochs-missing' }
   if (code === 'E_FOLDER_PATH' && message.includes(' overlaps ')) return { kind: 'overlap' }
-  // The protocols between peers carry no details, so the refusal of a full node arrives as text.
-  if (code === 'E_FORBIDDEN' && /no limited node may|it is limited to/.test(message)) return { kind: 'limited-node' }
+  if (code === 'E_FORBIDDEN' && [NOT_FOR_LIMITED, LIMITED_TO].some((words) => message.includes(words)))
+    return { kind: 'limited-node' }
   if (!hint.includes('/api/v1/openapi.json')) return undefined
   if (code === 'E_NO_ROUTE') return { kind: 'unknown-route' }
   if (code !== 'E_PARAMETER') return undefined

@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { LIMITED_TO, NOT_FOR_LIMITED } from '../../../protocols/shared/released-texts.ts'
 import type { Caller } from '../http/caller.ts'
 import { covers, splitRight } from '../http/right-list.ts'
 import type { Resource } from '../http/rights.ts'
@@ -82,13 +83,13 @@ export function callerWithin(limit: readonly string[], name: string): Caller {
 function lacking(limit: readonly string[], action: string | undefined, resource?: Resource): CodedError {
   const details = { kind: 'limited-node' } as const
   if (action === undefined)
-    return new CodedError('E_FORBIDDEN', 'no limited node may do this', {
+    return new CodedError('E_FORBIDDEN', NOT_FOR_LIMITED, {
       hint: 'use a node that is not limited',
       details,
     })
   const name = (typeof resource === 'object' ? resource.prefix : (resource ?? '')).slice(0, 100)
   const right = name !== '' && holds(limit, [action]) ? `${action}:${name}` : action
-  return new CodedError('E_FORBIDDEN', `this node lacks the right ${right}; it is limited to ${limit.join(' ')}`, {
+  return new CodedError('E_FORBIDDEN', `this node lacks the right ${right}; ${LIMITED_TO} ${limit.join(' ')}`, {
     hint: `use another node, or join with a ticket from \`kairos invite --role light --allow ${action} …\``,
     details,
   })

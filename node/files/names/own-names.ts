@@ -1,5 +1,5 @@
 import { get, requestOf } from '../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf, suggestName } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { editDistance } from '../../base/config/keys.ts'
 import { editClaims, pinCidOfText, timeOf, follows } from '../pins/index.ts'
@@ -162,10 +162,11 @@ export class OwnNames {
   /** @throws {CodedError} E_NAME_UNKNOWN, with the name that is most like it */
   refuse(name: string): never {
     const nearest = this.#nearest(name.toLowerCase())
-    throw new CodedError('E_NAME_UNKNOWN', `nothing is called ${name} in this cell`, {
-      hint: nearest === undefined ? '`kairos name ls` lists the names' : `did you mean ${nearest}?`,
-      details: nearest === undefined ? undefined : { kind: 'similar-name' },
-    })
+    throw new CodedError(
+      'E_NAME_UNKNOWN',
+      `nothing is called ${name} in this cell`,
+      nearest === undefined ? { hint: '`kairos name ls` lists the names' } : suggestName(nearest),
+    )
   }
 
   /** Searches the names with the same beginning, or else the first names in order. */

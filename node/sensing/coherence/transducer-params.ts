@@ -118,24 +118,30 @@ function checkRanges(config: TransducerConfig, threshold: number, relativeBandwi
   const { window, lag = 1, step } = config
   const duration = 'tau' in window ? window.tau : 'tauMax' in window ? window.tauMax : undefined
   const samples = 'samples' in window ? window.samples : 1
-  require(Math.abs(config.omega) <= MAX_OMEGA, 'omega', `a number of rad/s, at most ${MAX_OMEGA}`)
-  require(threshold > 0 && threshold < 1, 'threshold', 'between 0 and 1')
-  require(relativeBandwidth > 0 && relativeBandwidth <= 1, 'bandwidth', 'above 0 and at most 1')
-  require(duration === undefined ||
-    (duration > 0 && duration < Infinity), 'window', 'a positive number of seconds', 'window.duration')
-  require(isCount(
-    samples,
-    MAX_WINDOW_SAMPLES,
-  ), 'window', `a whole number of samples from 1 to ${MAX_WINDOW_SAMPLES}`, 'window.samples')
-  require(isCount(lag, MAX_LAG), 'lag', `a whole number of samples from 1 to ${MAX_LAG}`)
-  require(step === undefined || (step > 0 && step < Infinity), 'step', 'a positive number of seconds')
+  checkRange(Math.abs(config.omega) <= MAX_OMEGA, 'omega', `a number of rad/s, at most ${MAX_OMEGA}`)
+  checkRange(threshold > 0 && threshold < 1, 'threshold', 'between 0 and 1')
+  checkRange(relativeBandwidth > 0 && relativeBandwidth <= 1, 'bandwidth', 'above 0 and at most 1')
+  checkRange(
+    duration === undefined || (duration > 0 && duration < Infinity),
+    'window',
+    'a positive number of seconds',
+    'window.duration',
+  )
+  checkRange(
+    isCount(samples, MAX_WINDOW_SAMPLES),
+    'window',
+    `a whole number of samples from 1 to ${MAX_WINDOW_SAMPLES}`,
+    'window.samples',
+  )
+  checkRange(isCount(lag, MAX_LAG), 'lag', `a whole number of samples from 1 to ${MAX_LAG}`)
+  checkRange(step === undefined || (step > 0 && step < Infinity), 'step', 'a positive number of seconds')
 }
 
 function isCount(value: number, limit: number): boolean {
   return Number.isInteger(value) && value >= 1 && value <= limit
 }
 
-function require(condition: boolean, name: string, what: string, subject = name): void {
+function checkRange(condition: boolean, name: string, what: string, subject = name): void {
   if (condition) return
   throw new CodedError('E_TRANSDUCER_CONFIG', `${name} is out of range`, {
     hint: `${name} must be ${what}`,

@@ -17,12 +17,19 @@ const CONSTANTS: Record<string, Record<string, unknown>> = {
   url: { FIELDS },
 }
 
-/** @param name - a file of ../guest, without its extension */
+let texts: Map<string, string> | undefined
+
+/**
+ * The first call reads all files, because an upgrade may replace them under a running thread.
+ *
+ * @param name - a file of ../guest, without its extension
+ */
 export function readRuntimeCode(name: string): string {
-  return readGuestCode(new URL(`../guest/${name}.js`, import.meta.url), CONSTANTS[name])
+  const read = (one: string): string => readGuestCode(new URL(`../guest/${one}.js`, import.meta.url), CONSTANTS[one])
+  texts ??= new Map([...PARTS, 'setup', 'host-setup', 'job'].map((one) => [one, read(one)]))
+  return texts.get(name)!
 }
 
-/** A script can choose the name, so it must not become a path unchecked. */
 function readPart(name: string): string {
   if (name === 'polyfill') return polyfill()
   if (!PARTS.has(name)) throw 'the runtime has no such part'

@@ -180,7 +180,7 @@ export class Joined {
     const { id, cell, name, directory, only } = this.record
     const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
     const waiting = waitingOf(this.#device.node, cell, status)
-    const cause = waiting === undefined ? status.cause : 'home-unreachable'
+    const cause = waiting !== undefined || status.code === 'E_PEER_UNREACHABLE' ? 'home-unreachable' : status.cause
     const causes = [...new Set([cause ?? [], status.skipCauses ?? []].flat())]
     const why = { reason: reason ?? null, ...((reason !== undefined || status.skipped.length > 0) && { causes }) }
     return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting }

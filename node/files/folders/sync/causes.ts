@@ -17,7 +17,6 @@ const BY_CODE: Readonly<Record<string, Cause>> = {
   EACCES: 'disk-denied',
   EPERM: 'disk-denied',
   EROFS: 'disk-denied',
-  E_PEER_UNREACHABLE: 'home-unreachable',
 }
 
 /** A round cannot go on, for a cause that has no error code. */
