@@ -33,6 +33,7 @@ const optionalFields = {
   summaries: onlyTrue,
   reference: oneOf('oscillator', 'mesh', 'auto'),
   frequencyBandPpm: whole(1, 1_000_000),
+  events: onlyTrue,
 }
 const policyFields = { ...requiredFields, ...optionalFields }
 

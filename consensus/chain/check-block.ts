@@ -108,7 +108,7 @@ function differing(header: EpochHeader, { t, median, decision, ...verdict }: Rec
   if (!isSame(header.median, median)) return 'E_EPOCH_MEDIAN'
   const fields = ['collapsed', 'agreeingWeight', 'reportingWeight', 'totalWeight'] as const
   if (!fields.every((field) => header.decision[field] === decision[field])) return 'E_EPOCH_DECISION'
-  const bytesOf = ({ reference, frequency, dissent }: typeof verdict): Uint8Array =>
-    encode([reference ?? null, frequency ?? null, dissent ?? null])
+  const bytesOf = ({ reference, frequency, dissent, event, split }: typeof verdict): Uint8Array =>
+    encode([reference ?? null, frequency ?? null, dissent ?? null, event ?? null, split ?? null])
   return equalBytes(bytesOf(header), bytesOf(verdict)) ? undefined : 'E_EPOCH_DECISION'
 }

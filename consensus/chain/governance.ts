@@ -13,7 +13,14 @@ import {
 } from './limits.ts'
 import { withResolution } from './resolutions.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
-import { countsSites, hasSummaries, MEMBERS_VERSION, namesReference, REFERENCE_VERSION } from './sites.ts'
+import {
+  countsSites,
+  EVENTS_VERSION,
+  hasSummaries,
+  MEMBERS_VERSION,
+  namesReference,
+  REFERENCE_VERSION,
+} from './sites.ts'
 import type { Ballot, Change, Motion, Move, Operator, Policy, Resolution } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
 
@@ -43,7 +50,9 @@ function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: 
   draft.motions = [...motions, motion]
   if (change.type === 'resolution') draft.resolutions ??= []
   if (change.type === 'cell-members') draft.version ??= MEMBERS_VERSION
-  if (change.type === 'policy-set' && namesReference(change.policy)) draft.version = REFERENCE_VERSION
+  if (change.type === 'policy-set' && namesReference(change.policy))
+    draft.version = Math.max(draft.version ?? 0, REFERENCE_VERSION)
+  if (change.type === 'policy-set' && change.policy.events) draft.version = EVENTS_VERSION
   return undefined
 }
 
@@ -141,7 +150,7 @@ function changed(draft: Draft, change: Change, signatures: Signatures): Changed 
 function changedPolicy({ operators, policy }: Draft, some: Partial<Policy>): Changed | string {
   const next = { ...policy, ...some }
   if (next.idleEpochMs < next.epochMs) return 'E_GOVERNANCE_POLICY'
-  const needsSites = next.rhythm !== undefined || hasSummaries(next) || namesReference(next)
+  const needsSites = next.rhythm !== undefined || hasSummaries(next) || namesReference(next) || next.events
   if (needsSites && !countsSites(next)) return 'E_GOVERNANCE_POLICY'
   const fit = (operator: Operator): Operator =>
     operator.validators.length <= next.maxValidators

@@ -17,12 +17,12 @@ import {
   withOptionals,
   type Read,
 } from './fields.ts'
-import { MAX_HEADER_BYTES, MAX_HEADER_DISSENTERS, MAX_ROUND, MAX_TOTAL_WEIGHT } from './limits.ts'
-import type { AgreedFrequency, Break, Dissent, EpochDecision, EpochHeader } from './types.ts'
+import { MAX_HEADER_BYTES, MAX_HEADER_DISSENTERS, MAX_ROUND, MAX_SPLIT_GROUPS, MAX_TOTAL_WEIGHT } from './limits.ts'
+import type { AgreedFrequency, Break, Dissent, EpochDecision, EpochHeader, SplitGroup } from './types.ts'
 
 const power = whole(0, MAX_TOTAL_WEIGHT - 1)
 
-const readRequired = record<Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent'>>({
+const readRequired = record<Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent' | 'event' | 'split'>>({
   v: (value) => (value === 1 ? 1 : refuse('of another version')),
   mesh: cidBytes,
   height: whole(1),
@@ -50,6 +50,15 @@ const readRequired = record<Omit<EpochHeader, 'recovery' | 'reference' | 'freque
 
 const hertz: Read<number> = (value) => (Number.isFinite(value) ? (value as number) : refuse('not a frequency'))
 const dissenter = record<Dissent['named'][number]>({ key, cell: cellName, isIsland: flag })
+const group = record<SplitGroup>({
+  hz: hertz,
+  sites: whole(1),
+  named: listOf(record({ key, cell: cellName }), MAX_HEADER_DISSENTERS),
+})
+const event = withOptionals(
+  { endMs: whole(), voltageLostMs: whole(), lowestHz: hertz, highestHz: hertz, greatestRateHzPerS: hertz },
+  record({ startMs: whole(), nominalHz: hertz }),
+)
 
 const read = withOptionals(
   {
@@ -57,6 +66,8 @@ const read = withOptionals(
     reference: references,
     frequency: record<AgreedFrequency>({ hz: hertz, nominalHz: hertz, fromMs: whole(), toMs: whole() }),
     dissent: record<Dissent>({ sites: whole(1), islands: whole(), named: listOf(dissenter, MAX_HEADER_DISSENTERS) }),
+    event,
+    split: listOf(group, MAX_SPLIT_GROUPS),
   },
   readRequired,
 )
@@ -70,7 +81,7 @@ function write(header: EpochHeader): unknown {
   return { ...header, ...Object.fromEntries(links) }
 }
 
-/** ≤ 2 KiB: a map of the fields of {@link EpochHeader} by their names. */
+/** ≤ 2.5 KiB: a map of the fields of {@link EpochHeader} by their names. */
 export const headerCodec: Codec<EpochHeader> = defineCanonical('epoch header', MAX_HEADER_BYTES, read, write)
 
 /** What validators vote for: the CID of the header's bytes. */

@@ -1,6 +1,6 @@
 import { bandPpm, isLocked, knowsReferences } from './reference.ts'
 import { hasSummaries } from './sites.ts'
-import type { ComplexQ30, MeshState, Policy, Reference, SiteValue } from './types.ts'
+import type { ComplexQ30, MeshState, Policy, Reference, SiteEvent, SiteValue } from './types.ts'
 
 /** Until a mesh is quiet, its idle epochs come after this many times `epochMs`. */
 export const IDLE_FACTOR = 10
@@ -78,7 +78,7 @@ export class NoiseMeter {
    */
   covers(from: SiteValue, to: SiteValue, policy: Policy, restedMs: number): boolean {
     if (this.#reversals <= NOISE.reversals || !hasSummaries(policy) || !isQuiet(policy)) return false
-    if (from.reference !== to.reference || from.isWarming !== to.isWarming) return false
+    if (from.reference !== to.reference || from.isWarming !== to.isWarming || hasNews(from, to, policy)) return false
     // Such a site has no news but its frequency.
     if (to.reference === 'mesh' && isLocked(from, policy) && isLocked(to, policy)) return false
     const isLosing = isLocked(from, policy) || Math.abs(this.#notedAt - this.#lostAt) + restedMs < ISLAND_MS
@@ -125,6 +125,7 @@ export function valueJudge(
     if (from.reference !== to.reference) return true
     if (to.reference !== 'mesh') return inForce !== 'mesh' && hasTurned(from.t, to.t)
     if (from.isWarming !== to.isWarming || (from.frequency === undefined) !== (to.frequency === undefined)) return true
+    if (hasNews(from, to, policy)) return true
     const staysLocked = isLocked(from, policy) && isLocked(to, policy)
     if (!staysLocked && isDistinct(from.t, to.t, policy)) return true
     const [before, now, band] = [from.frequency?.offsetPpb ?? 0, to.frequency?.offsetPpb ?? 0, 1000 * bandPpm(policy)]
@@ -132,6 +133,17 @@ export function valueJudge(
     const isWatched = Math.abs(before) > band || !staysLocked
     return isWatched ? Math.abs(now - before) >= MIN_DRIFT * band : Math.abs(now) > band
   }
+}
+
+/** Whether a site has a new slip or a new extreme. It is no news that a site stops repeating an event that has ended. */
+function hasNews(from: SiteValue, to: SiteValue, policy: Policy): boolean {
+  if (from.slip !== to.slip) return true
+  const [before, now] = [from.event, to.event]
+  if (now === undefined) return before !== undefined && before.endMs === undefined
+  if (before?.startMs !== now.startMs || before.endMs !== now.endMs || before.voltageLostMs !== now.voltageLostMs)
+    return true
+  const change = (field: keyof SiteEvent): number => Math.abs((now[field] ?? 0) - (before[field] ?? 0))
+  return Math.max(change('lowestPpb'), change('highestPpb'), change('ratePpb')) >= MIN_DRIFT * 1000 * bandPpm(policy)
 }
 
 /** Whether two values of T are too far apart for one to stand for the other. */

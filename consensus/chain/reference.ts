@@ -11,7 +11,7 @@ const ONE = 2 ** 30
 export const BILLION = 1e9
 /** 0.1 %, which is 50 mHz on mains of 50 Hz. */
 const DEFAULT_BAND_PPM = 1000
-/** A dissenter is an island if its frequency is this far from the agreed one, which is 2 mHz on mains of 50 Hz. */
+/** Without the policy key `events`, a dissenter is an island if it is this far from the agreed frequency: 2 mHz at 50 Hz. */
 const ISLAND_PPB = 40_000
 
 /** A report with its weight in parts. The author is undefined if a large summary does not name it. */
@@ -38,8 +38,15 @@ export function nextReference({ reference }: Pick<MeshState, 'reference'>): Refe
 }
 
 /** Copies the fields that a report has of its site's value. */
-export function siteValueOf({ t, reference, isWarming, frequency }: SiteValue): SiteValue {
-  return { t, ...(reference && { reference }), ...(isWarming && { isWarming }), ...(frequency && { frequency }) }
+export function siteValueOf({ t, reference, isWarming, frequency, slip, event }: SiteValue): SiteValue {
+  return {
+    t,
+    ...(reference && { reference }),
+    ...(isWarming && { isWarming }),
+    ...(frequency && { frequency }),
+    ...(slip && { slip }),
+    ...(event && { event }),
+  }
 }
 
 export function bandPpm({ frequencyBandPpm = DEFAULT_BAND_PPM }: Pick<Policy, 'frequencyBandPpm'>): number {
@@ -130,7 +137,10 @@ export function hertzOf(offsetPpb: number, nominalHz: number): number {
 }
 
 /** Of two middle values, it takes the lower one. @param all - at least one */
-function weightedMedian<One extends { weight: number }>(all: readonly One[], valueOf: (one: One) => number): One {
+export function weightedMedian<One extends { weight: number }>(
+  all: readonly One[],
+  valueOf: (one: One) => number,
+): One {
   const total = weightOf(all)
   let below = 0
   return all.toSorted((a, b) => valueOf(a) - valueOf(b)).find(({ weight }) => 2 * (below += weight) >= total)!
@@ -139,12 +149,15 @@ function weightedMedian<One extends { weight: number }>(all: readonly One[], val
 /** The sites that stand outside a lock of the mesh, the islands first. A site that is warming up has no verdict yet. */
 export function dissentersAmong<Site extends WeighedSite>(
   counted: readonly Site[],
-  policy: Pick<Policy, 'collapseThreshold'>,
+  policy: Pick<Policy, 'collapseThreshold' | 'events'>,
   agreed: AgreedFrequency | undefined,
 ): (Site & { isIsland: boolean })[] {
   return counted
     .filter((site) => !isLocked(site, policy) && !site.isWarming)
-    .map((site) => ({ ...site, isIsland: isApart(site, agreed) }))
+    .map((site) => ({
+      ...site,
+      isIsland: policy.events ? site.slip === 'faster' || site.slip === 'slower' : isApart(site, agreed),
+    }))
     .sort((a, b) => Number(b.isIsland) - Number(a.isIsland))
 }
 

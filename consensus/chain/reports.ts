@@ -3,6 +3,7 @@ import { compareBytes, equalBytes } from '../light/bytes.ts'
 import { partsOf } from '../light/powers.ts'
 import { maxNames, type Witness } from './certificate.ts'
 import { hex } from './cid.ts'
+import { judgeEvents, knowsEvents } from './events.ts'
 import { MAX_MEMBERS, MAX_REPORTS } from './limits.ts'
 import { countedAmong, knowsReferences, usedReference, siteValueOf, verdictOf } from './reference.ts'
 import { agreementOf, countsSites, hasSummaries, sitesOf, type WeightedT } from './sites.ts'
@@ -141,8 +142,12 @@ export function includedOf(report: OpenedReport, bytes: Uint8Array): IncludedRep
   }
 }
 
-/** Validators of earlier releases cannot read a report or summary that names a reference, so their chain must have none. */
-export function isReadable({ reference, summary }: OpenedReport, state: Pick<MeshState, 'version'>): boolean {
+/** Validators of earlier releases cannot read a report or summary that names a reference or an event, so their chain must have none. */
+export function isReadable(
+  { reference, summary, slip, event }: OpenedReport,
+  state: Pick<MeshState, 'version'>,
+): boolean {
+  if ((slip ?? event ?? summary?.slips ?? summary?.event) !== undefined) return knowsEvents(state)
   return knowsReferences(state) || (reference === undefined && (summary === undefined || !namesReferences(summary)))
 }
 
@@ -186,7 +191,10 @@ function isBy(
 
 type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators' | 'summarised' | 'reference'>
 
-export type Recomputed = Pick<EpochHeader, 't' | 'median' | 'decision' | 'reference' | 'frequency' | 'dissent'>
+export type Recomputed = Pick<
+  EpochHeader,
+  't' | 'median' | 'decision' | 'reference' | 'frequency' | 'dissent' | 'event' | 'split'
+>
 
 /** Aggregates an epoch's reports, with the weights of the state before the block that carries them. */
 export function recompute(state: Weighing, included: readonly OpenedReport[], agree: Agree): Recomputed {
@@ -204,7 +212,8 @@ export function recompute(state: Weighing, included: readonly OpenedReport[], ag
   const decision: EpochDecision = { collapsed, agreeingWeight, reportingWeight, totalWeight }
   const isLone =
     operators.length === 1 && (state.summarised ? summaries[0]?.sites : sitesOf(operators[0]!).length) === 1
-  return { t, median, decision, ...verdictOf(state, { all, counted, totalWeight, collapsed, isLone }) }
+  const init = { all, counted, totalWeight, collapsed, isLone }
+  return { t, median, decision, ...verdictOf(state, init), ...judgeEvents(state, init) }
 }
 
 interface CountedReport extends OpenedReport {

@@ -39,6 +39,8 @@ export const RESOLUTIONS_VERSION = 3
 export const MEMBERS_VERSION = 4
 /** The version of the chain that has the policy keys `reference` and `frequencyBandPpm`. */
 export const REFERENCE_VERSION = 5
+/** The version of the chain that has the policy key `events`. */
+export const EVENTS_VERSION = 6
 
 /** Whether a policy, or a change of it, needs version 5 of the chain. */
 export function namesReference(policy: Pick<Policy, 'reference' | 'frequencyBandPpm'>): boolean {

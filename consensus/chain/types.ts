@@ -56,6 +56,8 @@ export interface Policy {
   readonly reference?: Reference | 'auto'
   /** A frequency that is farther from the rhythm wakes the chain and raises an alert. The default is 1000. */
   readonly frequencyBandPpm?: number
+  /** With this key, epochs under the reference `mesh` sign events and splits, and an island is a site that slips. */
+  readonly events?: true
 }
 
 /** What a site compares its signal with: a fixed oscillator, or the other sites. */
@@ -77,6 +79,45 @@ export interface SiteValue {
   readonly isWarming?: true
   /** Under the reference `mesh`: how far the site is from the rhythm, over the slots that end at `toMs`. */
   readonly frequency?: { readonly offsetPpb: number; readonly toMs: number; readonly spanMs: number }
+  /** With the policy key `events`, at a site without a lock. */
+  readonly slip?: Slip
+  /** With the policy key `events`: the event that the site is measuring, or has just measured. */
+  readonly event?: SiteEvent
+}
+
+/** A site gains or loses phase against over a third of the weight. It is `steady` if only a minority slips against it. */
+export type Slip = 'faster' | 'slower' | 'steady'
+
+/** The times of an event, in Unix milliseconds. */
+export interface EventTimes {
+  /** When the frequency left the policy's band, or the voltage was lost. */
+  readonly startMs: number
+  /** It is absent while the event lasts. */
+  readonly endMs?: number
+  /** When the voltage fell below a tenth. */
+  readonly voltageLostMs?: number
+}
+
+/** An event at one site since its start. The frequencies are offsets from the rhythm, and the rate is per second. */
+export interface SiteEvent extends EventTimes {
+  readonly lowestPpb?: number
+  readonly highestPpb?: number
+  readonly ratePpb?: number
+}
+
+/** An event that most of the reporting weight has measured, with its extremes since its start. */
+export interface AgreedEvent extends EventTimes {
+  readonly nominalHz: number
+  readonly lowestHz?: number
+  readonly highestHz?: number
+  readonly greatestRateHzPerS?: number
+}
+
+/** Sites that run at one frequency while the mesh is split. All groups together name at most twelve sites. */
+export interface SplitGroup {
+  readonly hz: number
+  readonly sites: number
+  readonly named: readonly { readonly key: Uint8Array; readonly cell: string }[]
 }
 
 /** The frequency of the locked sites, as the mean between two instants in Unix milliseconds. */
@@ -245,6 +286,9 @@ export interface EpochHeader {
   /** Only an epoch that is locked under the reference `mesh` has these two. */
   readonly frequency?: AgreedFrequency
   readonly dissent?: Dissent
+  /** These two need the policy key `events`. Only an epoch without a lock has a split, whose fastest group comes first. */
+  readonly event?: AgreedEvent
+  readonly split?: readonly SplitGroup[]
   /** The last recovery, which may be this epoch. It is absent in a chain that has had none. */
   readonly recovery?: Break
 }

@@ -62,6 +62,7 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
   const path = from === height ? [] : await pathTo(chain, target, from)
   const state = await chain.stateBefore(height)
   const isBefore = state !== undefined && equalBytes(cidOf(state), target.state)
+  const { reference, event, split } = readHeader(target.bytes.header)
   return encodeExport({
     genesis: chain.genesis,
     path: path.map(({ bytes }) => bytes),
@@ -69,7 +70,8 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
     validators: target.bytes.validators,
     certificate: target.bytes.certificate,
     state: isBefore ? state : null,
-    ...(readHeader(target.bytes.header).reference && { hasReference: true }),
+    ...(reference && { hasReference: true }),
+    ...((event ?? split) && { hasEvent: true }),
   })
 }
 

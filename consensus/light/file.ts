@@ -38,6 +38,8 @@ export interface ExportBytes {
   readonly firstState?: Uint8Array
   /** Whether the epoch's header names its reference. Such a file has version 4, whatever else it holds. */
   readonly hasReference?: true
+  /** Whether the epoch's header also has an event or a split. Such a file has version 5. */
+  readonly hasEvent?: true
 }
 
 export function encodeExport({
@@ -50,6 +52,7 @@ export function encodeExport({
   report,
   firstState,
   hasReference,
+  hasEvent,
 }: ExportBytes): Uint8Array {
   const hops = path.map((hop) => [hop.header, hop.validators, hop.next, hop.certificate])
   const fields = {
@@ -62,7 +65,7 @@ export function encodeExport({
     state,
     ...(report && { v: 2, report }),
     ...(firstState && { v: 3, firstState }),
-    ...(hasReference && { v: 4 }),
+    ...(hasReference && { v: hasEvent ? 5 : 4 }),
   }
   const bytes = encode(new Map<string, Data>(Object.entries(fields)))
   if (path.length <= MAX_HOPS && bytes.length <= MAX_EXPORT_BYTES) return bytes
@@ -83,7 +86,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     ...(hasReport ? (['report'] as const) : []),
     ...(hasFirst ? (['firstState'] as const) : []),
   )
-  if (v !== 4 && v !== (hasFirst ? 3 : hasReport ? 2 : 1))
+  if (v !== 4 && v !== 5 && v !== (hasFirst ? 3 : hasReport ? 2 : 1))
     throw malformed('the file is of a later version than this program reads')
   return {
     genesis: bytesOf('the genesis', genesis),
@@ -95,6 +98,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     ...(hasReport && { report: bytesOf('the report', report) }),
     ...(hasFirst && { firstState: bytesOf('the first state', firstState) }),
     ...(v === 4 && { hasReference: true }),
+    ...(v === 5 && { hasReference: true, hasEvent: true }),
   }
 }
 
@@ -122,11 +126,12 @@ function readTarget({ header, validators, certificate }: Omit<HopBytes, 'next'>)
 }
 
 /** The exported epoch; its lists, state and header are those that its header and block name. */
-export function readEpoch({ epoch, validators, certificate, state, hasReference }: ExportBytes): Target {
+export function readEpoch({ epoch, validators, certificate, state, hasReference, hasEvent }: ExportBytes): Target {
   const parts = tupleOf('the epoch', decodeWithin('the epoch', epoch, BLOCK), 6)
   const [header, ...lists] = parts.map((part) => bytesOf('a part of the epoch', part))
   const target = readTarget({ header: header!, validators, certificate })
-  if ((target.header.reference !== undefined) !== (hasReference === true))
+  const { reference, event, split } = target.header
+  if (Boolean(reference) !== Boolean(hasReference) || Boolean(event ?? split) !== Boolean(hasEvent))
     throw malformed('the version of the file is not that of its epoch')
   LISTS.forEach((name, i) => {
     if (!equalBytes(cidOf(lists[i]!), target.header[name])) {

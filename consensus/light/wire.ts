@@ -1,6 +1,7 @@
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import { cidOf } from '../chain/cid.ts'
 import type {
+  AgreedEvent,
   AgreedFrequency,
   Break,
   ComplexQ30,
@@ -8,6 +9,7 @@ import type {
   EpochDecision,
   EpochHeader,
   References,
+  SplitGroup,
 } from '../chain/types.ts'
 import { compareBytes } from './bytes.ts'
 import { encode, type Data } from './cbor.ts'
@@ -32,25 +34,42 @@ import type { ValidatorSet } from './skip.ts'
  */
 const MAX_VALIDATORS = 64
 const MAX_POWER = 2 ** 33 - 1
-const HEADER: Limits = { maxBytes: 2048, maxItems: 192 }
+const HEADER: Limits = { maxBytes: 2560, maxItems: 224 }
 const MAX_DISSENTERS = 12
+const MAX_GROUPS = 4
+const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'lowestHz', 'highestHz', 'greatestRateHzPerS']
 const SET: Limits = { maxBytes: 4096, maxItems: 3 * MAX_VALIDATORS + 1 }
 const CERTIFICATE: Limits = { maxBytes: 8192, maxItems: 3 * MAX_VALIDATORS + 5 }
 
 export function readHeader(bytes: Uint8Array): EpochHeader {
   const fields = decodeWithin('a header', bytes, HEADER)
-  const optional = (['recovery', 'reference', 'frequency', 'dissent'] as const).filter(
+  const optional = (['recovery', 'reference', 'frequency', 'dissent', 'event', 'split'] as const).filter(
     (name) => fields instanceof Map && fields.has(name),
   )
-  const { v, height, round, time, proposer, t, median, decision, recovery, reference, frequency, dissent, ...cids } =
-    fieldsOf(
-      'a header',
-      fields,
-      ...optional,
-      ...(['v', 'mesh', 'height', 'round', 'time', 'proposer', 'previous', 'validators', 'nextValidators'] as const),
-      ...(['state', 'precommits', 'reports', 'attestations', 'governance', 'evidence'] as const),
-      ...(['t', 'median', 'decision'] as const),
-    )
+  const {
+    v,
+    height,
+    round,
+    time,
+    proposer,
+    t,
+    median,
+    decision,
+    recovery,
+    reference,
+    frequency,
+    dissent,
+    event,
+    split,
+    ...cids
+  } = fieldsOf(
+    'a header',
+    fields,
+    ...optional,
+    ...(['v', 'mesh', 'height', 'round', 'time', 'proposer', 'previous', 'validators', 'nextValidators'] as const),
+    ...(['state', 'precommits', 'reports', 'attestations', 'governance', 'evidence'] as const),
+    ...(['t', 'median', 'decision'] as const),
+  )
   if (v !== 1) throw malformed('the epoch is of a later version than this program reads')
   const read = (name: keyof typeof cids): Uint8Array => cidBytesOf(`${name} of a header`, cids[name])
   return {
@@ -76,6 +95,8 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     ...(reference !== undefined && { reference: referencesOf(reference) }),
     ...(frequency !== undefined && { frequency: frequencyOf(frequency) }),
     ...(dissent !== undefined && { dissent: dissentOf(dissent) }),
+    ...(event !== undefined && { event: readEvent(event) }),
+    ...(split !== undefined && { split: listOf('the split', split, MAX_GROUPS).map(readGroup) }),
   }
 }
 
@@ -87,8 +108,12 @@ function referencesOf(value: Data): References {
 
 function frequencyOf(value: Data): AgreedFrequency {
   const { hz, nominalHz, fromMs, toMs } = fieldsOf('the frequency', value, 'hz', 'nominalHz', 'fromMs', 'toMs')
-  if (typeof hz !== 'number' || typeof nominalHz !== 'number') throw malformed('the frequency is not a number')
-  return { hz, nominalHz, fromMs: wholeOf('its beginning', fromMs), toMs: wholeOf('its end', toMs) }
+  return {
+    hz: readHertz(hz),
+    nominalHz: readHertz(nominalHz),
+    fromMs: wholeOf('its beginning', fromMs),
+    toMs: wholeOf('its end', toMs),
+  }
 }
 
 function dissentOf(value: Data): Dissent {
@@ -101,6 +126,30 @@ function dissentOf(value: Data): Dissent {
       return { key: bytesOf('a key', key, 32), cell: textOf('a cell', cell), isIsland: flagOf('isIsland', isIsland) }
     }),
   }
+}
+
+function readEvent(value: Data): AgreedEvent {
+  const given = EVENT_OPTIONS.filter((name) => value instanceof Map && value.has(name))
+  const fields = Object.entries(fieldsOf('the event', value, 'startMs', 'nominalHz', ...given))
+  const numbers = fields.map(([name, one]) => [name, name.endsWith('Ms') ? wholeOf(name, one) : readHertz(one)])
+  return Object.fromEntries(numbers) as AgreedEvent
+}
+
+function readGroup(value: Data): SplitGroup {
+  const { hz, sites, named } = fieldsOf('a group', value, 'hz', 'sites', 'named')
+  return {
+    hz: readHertz(hz),
+    sites: wholeOf('its sites', sites, 1),
+    named: listOf('its names', named, MAX_DISSENTERS).map((one) => {
+      const { key, cell } = fieldsOf('a site', one, 'key', 'cell')
+      return { key: bytesOf('a key', key, 32), cell: textOf('a cell', cell) }
+    }),
+  }
+}
+
+function readHertz(value: Data): number {
+  if (typeof value === 'number') return value
+  throw malformed('the frequency is not a number')
 }
 
 function breakOf(value: Data): Break {

@@ -17,7 +17,7 @@ export const NOISE_ADMISSION_PROLOGUE = fromString(NOISE_ADMISSION_PROTOCOL)
 export const ADMISSION_VERSION = 1
 export const MIN_ADMISSION_VERSION = 1
 /** Version 2 of the chain has the arithmetic `sites`, version 3 has summaries, version 4 the motion `cell-members`, and version 5 the policy `reference`. */
-export const CHAIN_VERSION = 5
+export const CHAIN_VERSION = 6
 
 /**
  * For the handshake and the exchange together, a few round trips. Under the upgrader's own 3 s,

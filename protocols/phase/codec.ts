@@ -39,8 +39,13 @@ export interface PhaseReport {
   isWarming?: true
   /** Under the reference `mesh`: how far the site is from ω, over the slots that end at `toMs`. */
   frequency?: { offsetPpb: number; toMs: number; spanMs: number }
+  /** Under the reference `mesh`: how the site's phase runs against the others. A report with it has version 4. */
+  slip?: 'faster' | 'slower' | 'steady'
+  /** Under the reference `mesh`: the times and the extremes of an event. A report with it has version 4. */
+  event?: { [Field in (typeof EVENT_OPTIONS)[number]]?: number } & { startMs: number }
 }
 
+const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'lowestPpb', 'highestPpb', 'ratePpb'] as const
 export const MAX_OFFSET_PPB = 2 ** 31 - 1
 const MAX_TIME_MS = 8e15
 const Q30_ONE = 2 ** 30
@@ -50,6 +55,8 @@ const complex = z
   .tuple([part, part])
   .refine(([re, im]) => re * re + im * im <= (Q30_ONE + 1) ** 2, 'lies outside the unit disc')
 const counter = z.int().min(0)
+const time = counter.max(MAX_TIME_MS)
+const offset = z.int().min(-1e9).max(1e9).nullable()
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is not bytes')
 
 const fields = z.strictObject({
@@ -63,6 +70,7 @@ const fields = z.strictObject({
   g: counter,
   h: z.array(bytes.refine((cid) => cid.byteLength <= 48, 'is too long for a CID')).max(2),
   k: complex.nullable(),
+  l: z.enum(['faster', 'slower', 'steady']).exactOptional(),
   m: bytes.refine((cid) => cid.byteLength <= 48, 'is too long for a CID'),
   n: counter,
   p: z.int().min(MIN_PERIOD_MS).max(MAX_PERIOD_MS),
@@ -71,16 +79,20 @@ const fields = z.strictObject({
   s: complex,
   t: counter,
   u: z.literal(true).exactOptional(),
-  v: z.literal([1, 2, 3]),
+  v: z.literal([1, 2, 3, 4]),
   w: z.number().min(0).exactOptional(),
+  x: z.tuple([time, time.nullable(), time.nullable(), offset, offset, counter.max(1e9).nullable()]).exactOptional(),
 })
 const body = fields
   .refine(({ v, w }) => (v === 1) === (w === undefined), 'has ω exactly from version 2 on')
-  .refine(({ v, r }) => (v === 3) === (r !== undefined), 'has a reference exactly if its version is 3')
+  .refine(({ v, r }) => v >= 3 === (r !== undefined), 'has a reference exactly from version 3 on')
+  .refine(({ v, l, x }) => (v === 4) === ((l ?? x) !== undefined), 'has a slip or an event exactly if its version is 4')
   .refine(
-    ({ r, s: [re, im], f, u }) => (r === 'mesh' ? re >= 0 && im === 0 : (f ?? u) === undefined),
+    ({ r, s: [re, im], f, u, l, x }) => (r === 'mesh' ? re >= 0 && im === 0 : (f ?? u ?? l ?? x) === undefined),
     'does not fit its reference',
   )
+
+type WireEvent = NonNullable<z.output<typeof fields>['x']>
 
 const bodyCodec = defineCodec('phase report', MAX_REPORT_BYTES, body)
 
@@ -98,7 +110,7 @@ export const phaseCodecs = [bodyCodec, envelopeCodec]
 
 export function encodeReport(report: PhaseReport): Uint8Array {
   const { emissary, master, sync } = report.collapsed
-  const { reference, isWarming, frequency } = report
+  const { reference, isWarming, frequency, slip, event } = report
   return bodyCodec.encode({
     a: report.author,
     c: (emissary ? 1 : 0) | (master ? 2 : 0) | (sync ? 4 : 0),
@@ -117,6 +129,8 @@ export function encodeReport(report: PhaseReport): Uint8Array {
     ...(reference && { v: 3, r: reference }),
     ...(isWarming && { u: true }),
     ...(frequency && { f: [frequency.offsetPpb, frequency.toMs, frequency.spanMs] }),
+    ...(slip && { v: 4, l: slip }),
+    ...(event && { v: 4, x: [event.startMs, ...EVENT_OPTIONS.map((field) => event[field] ?? null)] as WireEvent }),
   })
 }
 
@@ -141,5 +155,12 @@ export function decodeReport(bytes: Uint8Array): PhaseReport {
     ...(wire.r && { reference: wire.r }),
     ...(wire.u && { isWarming: true }),
     ...(wire.f && { frequency: { offsetPpb: wire.f[0], toMs: wire.f[1], spanMs: wire.f[2] } }),
+    ...(wire.l && { slip: wire.l }),
+    ...(wire.x && { event: decodeEvent(wire.x) }),
   }
+}
+
+function decodeEvent([startMs, ...options]: WireEvent): NonNullable<PhaseReport['event']> {
+  const given = options.flatMap((value, at) => (value === null ? [] : [[EVENT_OPTIONS[at]!, value] as const]))
+  return { startMs, ...Object.fromEntries(given) }
 }

@@ -1,6 +1,8 @@
 import { z } from 'zod'
 import { defineCodec } from '../shared/codec.ts'
+import { bytes } from '../shared/fields.ts'
 import { steadySite } from './phases.ts'
+import { readTrack, TRACK_BYTES, type Track } from './tracks.ts'
 
 export const SIGNAL_NAME = /^[a-z0-9][a-z0-9._-]{0,63}$/
 /** The number of signals that one node can have, including `default`. */
@@ -26,6 +28,8 @@ export interface Slot {
   readonly value: number
   /** The error bound of the site's clock. It is `Infinity` while that clock is not in step. */
   readonly boundMs: number
+  /** It is absent for a level, for `default`, and at a site of release 0.6.0 or earlier. */
+  readonly track?: Track
 }
 
 export function slotsToBytes(slots: readonly Slot[]): Uint8Array {
@@ -36,12 +40,13 @@ export function slotsToBytes(slots: readonly Slot[]): Uint8Array {
   return new Uint8Array(view.buffer)
 }
 
-export function slotsFromBytes({ buffer, byteOffset, byteLength }: Uint8Array): Slot[] {
+export function slotsFromBytes({ buffer, byteOffset, byteLength }: Uint8Array, tracks?: Uint8Array): Slot[] {
   const view = new DataView(buffer, byteOffset, byteLength)
   const slots: Slot[] = []
   for (let at = 0; at + SLOT_BYTES <= byteLength; at += SLOT_BYTES) {
     const part = (k: number): number => view.getFloat64(at + 8 * k)
-    slots.push({ number: part(0), re: part(1), im: part(2), value: part(3), boundMs: part(4) })
+    const track = tracks && readTrack(tracks, slots.length)
+    slots.push({ number: part(0), re: part(1), im: part(2), value: part(3), boundMs: part(4), ...(track && { track }) })
   }
   return slots
 }
@@ -62,6 +67,7 @@ const news = z.object({
   slotUs: z.int().min(1_000_000),
   stalled: z.boolean(),
   slots: z.custom<Uint8Array>(areSlots, 'are not slots'),
+  tracks: bytes(0, MAX_SLOTS * TRACK_BYTES).exactOptional(),
   chain: z
     .object({
       state: z.enum(['collapsed', 'warming', 'off-rhythm', 'unsteady']),

@@ -10,5 +10,7 @@ export {
 export type { SignalNews, SignalsMessage, Slot } from './codec.ts'
 export { DEFAULT_SIGNAL } from './names.ts'
 export { cellSignalsTopic } from './topics.ts'
-export { MAX_OFFERS, MAX_OTHERS, MAX_PHASES, othersCodec, PHASES, phases } from './phases.ts'
+export { MAX_OFFERS, MAX_OTHERS, MAX_PHASES, othersCodec, PHASES, phases, RUN_BYTES } from './phases.ts'
 export type { PackedOthers, Phases, SteadySite } from './phases.ts'
+export { decodeTrack, DOUBTS, encodeFlags, isMeasured, tracksToBytes } from './tracks.ts'
+export type { Clock, Doubt, Track } from './tracks.ts'

@@ -7,12 +7,18 @@ export const MAX_PHASES = 128
 /** A full node passes on what at most this many members of one cell have handed on. */
 export const MAX_OFFERS = 3
 export const MAX_OTHERS = 256
+/** The tracks of packed phases are runs of equal slots. */
+export const RUN_BYTES = 5
 
 const share = z.number().min(0).max(1)
 const shape = { omega: z.number().min(0).max(1e12), slotUs: z.int().min(1_000_000) }
 
 /** One byte for each slot up to the slot `last`: 0 if it was lost, 1 if it had no rhythm, and else its phase. */
-export const phases = z.object({ last: z.int(), bytes: bytes(1, MAX_PHASES) })
+export const phases = z.object({
+  last: z.int(),
+  bytes: bytes(1, MAX_PHASES),
+  tracks: bytes(0, RUN_BYTES * MAX_PHASES).exactOptional(),
+})
 export type Phases = z.output<typeof phases>
 
 /** The site that stands for a cell of a large mesh. `share` is the part of the cell's sites that has not stalled. */

@@ -15,7 +15,9 @@ export type Window = readonly [toMs: number, spanMs: number]
 
 /** @returns undefined if no report has a frequency */
 export function windowOf(values: readonly SiteValue[]): Window | undefined {
-  const measured = values.flatMap(({ frequency }) => frequency ?? [])
+  // A site that slips measures a shorter span, which must not describe the frequency of the locked sites.
+  const calm = values.flatMap(({ frequency, slip }) => (slip === undefined && frequency) || [])
+  const measured = calm.length > 0 ? calm : values.flatMap(({ frequency }) => frequency ?? [])
   const median = (part: 'toMs' | 'spanMs'): number =>
     measured.map((one) => one[part]).sort((a, b) => a - b)[measured.length >> 1]!
   return measured.length === 0 ? undefined : [median('toMs'), median('spanMs')]

@@ -31,11 +31,22 @@ import {
 import { isLocked } from '../reference.ts'
 import type { OpenedReport } from '../reports.ts'
 import { DOMAIN, type Verify } from '../signed-bytes.ts'
+import {
+  packEvents,
+  packSlips,
+  readEventSteps,
+  SLIPS_PER_BYTE,
+  unpackEvent,
+  unpackSlip,
+  type EventSteps,
+} from './summary-events.ts'
 import { pack, REAL_T_STEP, unpack, VALUE_BYTES, windowOf, type Window } from './summary-values.ts'
 import type { Policy, Reference, Reporter, SiteValue } from '../types.ts'
 
 /** A summary of at most this many reports names their authors. */
 const MAX_NAMED_SITES = 32
+/** A summary of more reports than this names fewer dissenters, to make room for its slips and its event. */
+const CROWDED = { reports: 1024, dissenters: 16 }
 /** The order of the reports of one ω. */
 const REFERENCES = [undefined, 'oscillator', 'mesh']
 /** A time that is still a date when a report's shift is added. */
@@ -83,6 +94,9 @@ export interface Summary {
   readonly window?: Window
   /** The sites of a summary without names that are not locked to the mesh, at most 64. */
   readonly dissenters?: readonly Dissenter[]
+  /** Two bits for each report. It is present if a report has a slip. */
+  readonly slips?: Uint8Array
+  readonly event?: EventSteps
 }
 
 /** A summary whose signatures are valid. `isCertified` says whether they are the right ones. */
@@ -117,7 +131,7 @@ const group: Read<Group> = (value) => {
 
 const nameFields = tuple<readonly [Uint8Array, number, boolean, boolean]>(key, whole(), flag, flag)
 
-const required = record<Omit<Summary, 'window' | 'dissenters'>>({
+const required = record<Omit<Summary, 'window' | 'dissenters' | 'slips' | 'event'>>({
   mesh: cidBytes,
   cell: cellName,
   epoch: whole(1),
@@ -138,6 +152,8 @@ const fields = withOptionals(
   {
     window: tuple<Window>(whole(0, MAX_WINDOW_MS), whole(1, MAX_WINDOW_MS)),
     dissenters: ascending(listOf(dissenter, MAX_SUMMARY_DISSENTERS), (a, b) => a[0] - b[0]),
+    slips: bytes(1, MAX_CELL_SITES / SLIPS_PER_BYTE),
+    event: readEventSteps,
   },
   required,
 )
@@ -236,12 +252,17 @@ export function merkleRoot(entries: readonly Uint8Array[]): Uint8Array {
 export function summarise(
   { mesh, cell, roster }: { mesh: Uint8Array; cell: string; roster: Roster },
   reports: readonly SiteReport[],
-  policy: Pick<Policy, 'collapseThreshold'> = { collapseThreshold: 0 },
+  policy: Pick<Policy, 'collapseThreshold' | 'rhythm'> = { collapseThreshold: 0 },
 ): Summary {
   const windows = reports.map(({ nEffMilli }) => nEffMilli).sort((a, b) => a - b)
   const window = windowOf(reports)
   const isLarge = reports.length > MAX_NAMED_SITES
-  const dissenters = isLarge ? dissentersIn(reports, policy) : []
+  const groups = groupsOf(reports)
+  const [slips, event] = [packSlips(reports), packEvents(groups, policy.rhythm)]
+  const isCrowded = (slips ?? event) !== undefined && reports.length > CROWDED.reports
+  const dissenters = isLarge
+    ? dissentersIn(reports, policy, isCrowded ? CROWDED.dissenters : MAX_SUMMARY_DISSENTERS)
+    : []
   return {
     mesh,
     cell,
@@ -249,7 +270,7 @@ export function summarise(
     sites: roster.keys.size,
     roster: roster.root,
     root: merkleRoot(reports.map(({ bytes }) => bytes)),
-    rhythms: groupsOf(reports).map((group): Group => {
+    rhythms: groups.map((group): Group => {
       const [{ omega, reference }, packed] = [group[0]!, pack(group, window)]
       return reference === undefined ? [omega, packed] : [omega, packed, reference]
     }),
@@ -258,6 +279,8 @@ export function summarise(
     names: isLarge ? [] : reports,
     ...(window && { window }),
     ...(dissenters.length > 0 && { dissenters }),
+    ...(slips && { slips }),
+    ...(event && { event }),
   }
 }
 
@@ -266,15 +289,20 @@ export function groupsOf<Report extends SiteReport>(reports: readonly Report[]):
   return [...Map.groupBy(reports, ({ omega, reference }) => `${omega} ${reference}`).values()]
 }
 
-/** Sites that have a frequency may be islands, so they are named first. T is judged as the summary keeps it. */
-function dissentersIn(reports: readonly SiteReport[], policy: Pick<Policy, 'collapseThreshold'>): Dissenter[] {
+/** Sites that slip or have a frequency may be islands, so they are named first. T is judged as the summary keeps it. */
+function dissentersIn(
+  reports: readonly SiteReport[],
+  policy: Pick<Policy, 'collapseThreshold'>,
+  most: number,
+): Dissenter[] {
   const dissents = ({ t: [re], reference, isWarming }: SiteReport): boolean =>
     reference === 'mesh' && !isWarming && !isLocked({ t: [re - (re % REAL_T_STEP), 0] }, policy)
-  const rank = (index: number): number => (reports[index]!.frequency === undefined ? 1 : 0)
+  const rank = (index: number): number =>
+    reports[index]!.frequency === undefined ? 2 : reports[index]!.slip === undefined ? 1 : 0
   return reports
     .flatMap((report, index) => (dissents(report) ? index : []))
     .sort((a, b) => rank(a) - rank(b))
-    .slice(0, MAX_SUMMARY_DISSENTERS)
+    .slice(0, most)
     .sort((a, b) => a - b)
     .map((index) => [index, reports[index]!.author])
 }
@@ -297,13 +325,22 @@ export function sitesIn(summary: Summary): readonly SummarisedSite[] {
   return sites
 }
 
-function unpackSites({ rhythms, names, window, dissenters }: Summary): SummarisedSite[] {
+function unpackSites({ rhythms, names, window, dissenters, slips, event: steps }: Summary): SummarisedSite[] {
   const authors = new Map(dissenters)
   let at = -1
-  return rhythms.flatMap(([omega, packed, reference]) =>
-    unpack(packed, reference, window).map((value) => {
+  return rhythms.flatMap(([omega, packed, reference], group) =>
+    unpack(packed, reference, window).map((value, rank) => {
       const name = names[++at]
-      return { ...value, omega, name, author: name?.author ?? authors.get(at) }
+      const slip = slips && unpackSlip(slips, at)
+      const event = steps?.[0] === group && unpackEvent(steps, rank)
+      return {
+        ...value,
+        ...(slip && { slip }),
+        ...(event && { event }),
+        omega,
+        name,
+        author: name?.author ?? authors.get(at),
+      }
     }),
   )
 }

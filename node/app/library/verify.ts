@@ -11,6 +11,7 @@
  * ```
  *
  * Where the sites are compared with each other, `header.frequency` is their agreed frequency, and `header.dissent` names those that stood apart.
+ * `header.event` has the extremes of an event, and `header.split` the groups of a mesh that has fallen apart.
  *
  * `kairos name prove CELL/NAME -o FILE` does the same for a name, which {@link verifyName} checks.
  *
@@ -25,14 +26,17 @@
  */
 export { CodedError } from '../../../protocols/shared/errors.ts'
 export type {
+  AgreedEvent,
   AgreedFrequency,
   Break,
   ComplexQ30,
   Dissent,
   EpochDecision,
   EpochHeader,
+  EventTimes,
   Reference,
   References,
+  SplitGroup,
 } from '../../../consensus/chain/types.ts'
 export type { Signed } from '../../../consensus/light/certificate.ts'
 export { MAX_EXPORT_BYTES, type ExportBytes, type HopBytes } from '../../../consensus/light/file.ts'
@@ -48,6 +52,7 @@ export { trustingMsIn } from '../../../consensus/light/trusting-period.ts'
 export { verifyStrict, type Verifier } from '../../../consensus/light/strict.ts'
 export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../../consensus/light/text.ts'
 export { verifyExport, type ExportTrust, type VerifiedExport } from '../../../consensus/light/verify-export.ts'
+export type { UnknownReason } from '../../sensing/coherence/tracking/unknown.ts'
 export type { Columns } from '../../sensing/readings/format/columns.ts'
 export type { Unzstd } from '../../sensing/readings/format/segment.ts'
 export type { ComparedSite, PastComparison } from '../../sensing/readings/past/compare.ts'

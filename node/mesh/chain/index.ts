@@ -10,12 +10,20 @@ export { readMemory } from './recovery/memory-file.ts'
 export { changeToAccept, healsItself } from './recovery/own-cell.ts'
 export { followRecovery, recoverChain } from './recovery/routes.ts'
 export { exportEpoch, listMotions, moveMotion, showValidators, voteOnMotion } from './routes.ts'
-export { chainSummary, changeDocument, type ChainSummary, type ValidatorsDocument } from './schemas.ts'
-export { chainText, dissentersText, hertzText } from './text.ts'
+export {
+  chainSummary,
+  changeDocument,
+  signedEvent,
+  type ChainSummary,
+  type SignedEvent,
+  type ValidatorsDocument,
+} from './schemas.ts'
+export { chainText, dissentersText, formatEvent, formatSplit, hertzText } from './text.ts'
 export { damagedWal } from './wal.ts'
 export { factsOf } from './attestation-proposer.ts'
 export type { NodeChain } from './service.ts'
 export { changesSites, lightSiteAdd, listedSites, MAX_ADDED_SITES } from './commands.ts'
 export { siteReport } from './epochs/epoch-ports.ts'
 export { reportsInExport } from './reports/exported-reports.ts'
+export { describeEvent } from './reports/verdict-rows.ts'
 export { ReportProofs } from './reports/report-proofs.ts'

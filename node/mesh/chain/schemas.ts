@@ -15,6 +15,20 @@ const dissenter = z.object({
 })
 export type Dissenter = z.output<typeof dissenter>
 
+export const signedEvent = z.object({
+  start: isoTime.describe('When the frequency left its band, or the voltage was lost'),
+  end: isoTime.exactOptional().describe('Absent while the event lasts'),
+  nominalHz: z.number(),
+  lowestHz: z.number().exactOptional().describe('The lowest mean over 200 ms'),
+  highestHz: z.number().exactOptional(),
+  greatestRateHzPerS: z
+    .number()
+    .exactOptional()
+    .describe('The greatest rate of change over 500 ms, in either direction'),
+  voltageLost: isoTime.exactOptional().describe('When the voltage fell below a tenth'),
+})
+export type SignedEvent = z.output<typeof signedEvent>
+
 const verdict = z.object({
   reference: z.enum(['oscillator', 'mesh']).describe('What the counted sites compared their signals with'),
   frequency: z
@@ -27,6 +41,19 @@ const verdict = z.object({
     .describe(
       'The sites outside the lock of the mesh. A whole epoch names up to 64 of each cell, and a header 12 in all',
     ),
+  event: signedEvent
+    .exactOptional()
+    .describe('The event that most of the reporting weight has measured, since its start'),
+  split: z
+    .array(
+      z.object({
+        hz: z.number(),
+        sites: count,
+        named: z.array(dissenter.pick({ peerId: true, name: true, cell: true })),
+      }),
+    )
+    .exactOptional()
+    .describe('Without a lock: the groups of sites that slip against each other, the fastest first'),
 })
 /** What an epoch says beside T. Only a lock under the reference `mesh` has a frequency and dissenters. */
 export type Verdict = z.output<typeof verdict>
@@ -181,6 +208,7 @@ const policy = z.strictObject({
     .enum(['oscillator', 'mesh', 'auto'])
     .exactOptional()
     .describe('What the sites compare their signals with; without this key, the oscillator'),
+  events: z.literal(true).exactOptional().describe('Epochs sign events and splits'),
   frequencyBandPpm: z
     .number()
     .int()
@@ -245,6 +273,7 @@ const policyChange = z.strictObject({
   rhythm: policy.shape.rhythm,
   summaries: policy.shape.summaries,
   reference: policy.shape.reference,
+  events: policy.shape.events,
   frequencyBandPpm: policy.shape.frequencyBandPpm,
 })
 

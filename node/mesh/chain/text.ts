@@ -1,6 +1,14 @@
 import { bandPpm } from '../../../consensus/chain/reference.ts'
 import type { Policy } from '../../../consensus/chain/types.ts'
-import type { ChainSummary, Dissenter, EpochDocument, EpochRow, ValidatorsDocument, Verdict } from './schemas.ts'
+import type {
+  ChainSummary,
+  Dissenter,
+  EpochDocument,
+  EpochRow,
+  SignedEvent,
+  ValidatorsDocument,
+  Verdict,
+} from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable, table, humanDuration, counted } from '../../base/cli/text.ts'
 import { explainMissingVote } from './participation-text.ts'
@@ -25,7 +33,8 @@ export function chainText(chain: ChainSummary): string {
   return `${head}${pace}${late} (${partText(chain)}; rests on the ${chain.trust})${trouble}`
 }
 
-function verdictText({ frequency, dissent }: Pick<Verdict, 'frequency' | 'dissent'>): string {
+function verdictText({ frequency, dissent, split }: Omit<Verdict, 'reference'>): string {
+  if (split !== undefined) return `, split into ${formatSplit(split)}`
   const at = frequency === undefined ? '' : ` at ${hertzText(frequency.hz)}`
   return dissent === undefined ? at : `${at}, without ${dissentersText(dissent.sites, dissent.named)}`
 }
@@ -36,10 +45,25 @@ export function hertzText(hz: number): string {
 }
 
 /** Names the first few of so many sites. */
-export function dissentersText(sites: number, named: readonly Dissenter[]): string {
+export function dissentersText(sites: number, named: readonly Pick<Dissenter, 'name' | 'peerId'>[]): string {
   const names = named.slice(0, MAX_IN_LINE).map(({ name, peerId }) => nameOr(name, peerId))
   if (names.length === 0) return counted(sites, 'site')
   return `${names.join(', ')}${sites > names.length ? ` and ${counted(sites - names.length, 'more site')}` : ''}`
+}
+
+export function formatSplit(groups: NonNullable<Verdict['split']>): string {
+  return groups.map(({ sites, named, hz }) => `${dissentersText(sites, named)} at ${hertzText(hz)}`).join('; ')
+}
+
+export function formatEvent({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost }: SignedEvent): string {
+  const parts = [
+    end === undefined ? `since ${start}` : `from ${start} to ${end}`,
+    lowestHz !== undefined && `lowest ${hertzText(lowestHz)}`,
+    highestHz !== undefined && `highest ${hertzText(highestHz)}`,
+    greatestRateHzPerS !== undefined && `changing by up to ${greatestRateHzPerS.toFixed(3)} Hz/s`,
+    voltageLost !== undefined && `voltage lost at ${voltageLost}`,
+  ]
+  return parts.filter(Boolean).join(', ')
 }
 
 /** A halted chain may stay so for good, so the line names the way out. */
@@ -62,8 +86,13 @@ export function epochsText(rows: EpochRow[], width?: number): string {
   if (rows.every(({ reference }) => reference !== 'mesh'))
     return narrowTable(HEADER, rows.map(columns), width, { ids, drop })
   const verdicts = rows.map((row) => {
-    const { frequency, dissent } = row
-    const dissenters = dissent === undefined ? '-' : dissentersText(dissent.sites, dissent.named.slice(0, 2))
+    const { frequency, dissent, split } = row
+    const dissenters =
+      dissent === undefined
+        ? split
+          ? `split in ${split.length}`
+          : '-'
+        : dissentersText(dissent.sites, dissent.named.slice(0, 2))
     return columns(row).toSpliced(AFTER_STATE, 0, frequency === undefined ? '-' : hertzText(frequency.hz), dissenters)
   })
   return narrowTable(HEADER.toSpliced(AFTER_STATE, 0, 'FREQUENCY', 'DISSENT'), verdicts, width, { ids, drop })
@@ -142,10 +171,17 @@ function headPairs(epoch: EpochDocument): Pair[] {
   ]
 }
 
-function verdictPairs({ reference, frequency, dissent }: Verdict): Pair[] {
+function verdictPairs({ reference, frequency, dissent, event, split, collapsed }: EpochDocument): Pair[] {
   const pairs: Pair[] = [['reference', reference === 'mesh' ? 'the mesh' : 'the oscillator']]
   if (frequency !== undefined)
     pairs.push(['frequency', `${hertzText(frequency.hz)}, the mean from ${frequency.from} to ${frequency.to}`])
+  else if (reference === 'mesh')
+    pairs.push([
+      'frequency',
+      `unknown, because ${collapsed ? 'too few sites have measured it' : 'the sites are not phase-locked'}`,
+    ])
+  if (event !== undefined) pairs.push(['event', formatEvent(event)])
+  if (split !== undefined) pairs.push(['split', formatSplit(split)])
   if (dissent === undefined) return pairs
   for (const { name, peerId, cell, isIsland, frequencyHz } of dissent.named) {
     const at = frequencyHz === undefined ? '' : ` at ${hertzText(frequencyHz)}`
@@ -311,6 +347,7 @@ function referencePairs({ reference, policy }: ValidatorsDocument): Pair[] {
   return [
     ['reference', reference.policy === 'auto' ? `auto, which is now ${now}` : now],
     ...(reference.policy === 'oscillator' ? [] : [band]),
+    ...(policy.events ? [['events', 'signed while the mesh is the reference'] as Pair] : []),
   ]
 }
 

@@ -128,7 +128,7 @@ export class Watcher implements Alerts {
     const isSigned = chain.isCurrent && !chain.contact.isCutOff
     const isUnsure = !isSigned || (summary.reference === 'mesh' && summary.frequency === undefined)
     const conditions = [
-      ...(isSigned ? chainFacts(summary, chain.state.policy) : []),
+      ...(isSigned ? chainFacts(summary, chain.state.policy, nowMs) : []),
       ...nodeFacts(this.#node, this.#config, absent),
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),

@@ -53,10 +53,11 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
   let wasMeshPhaseLocked = false
   const changes = new LockChanges()
   const listeners = [(change: OwnLockChange): void => events.publish('collapse', { scope: 'node', ...change })]
-  coherence.noteLock = (timeS) => {
+  function noteLock(timeS?: number): void {
     const change = changeOf(coherence, changes, timeS)
     if (change !== undefined) for (const listener of listeners) listener(change)
   }
+  coherence.onChange(noteLock)
 
   function globalNow(): CoherencePoint['global'] {
     const { isUnknown, t, magnitudeSquared, collapsed } = pool.global()
@@ -81,7 +82,7 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
   function tell(now: CoherencePoint): void {
     events.publish('coherence', { ...now })
     // No sample announces that the signal has fallen silent.
-    coherence.noteLock()
+    noteLock()
     noteMeshLock(now.global)
   }
 

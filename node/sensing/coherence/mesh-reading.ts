@@ -1,3 +1,5 @@
+import type { SiteEvent, Slip } from '../../../consensus/chain/types.ts'
+
 /** A site's own frequency, as the mean over the slots between two instants of mesh time. */
 export interface MeasuredFrequency {
   readonly hz: number
@@ -17,6 +19,12 @@ export interface MeshReading {
   readonly warmUpS: number
   /** Null while the site's own signal is no rhythm, or has too few slots. */
   readonly frequency: MeasuredFrequency | null
+  /** The same over the last five slots. */
+  readonly present: MeasuredFrequency | null
+  /** T over the short window, before a low value is taken as 0. It is undefined if too little weight is heard. */
+  readonly inStep: number | undefined
+  readonly slip?: Slip | undefined
+  readonly event?: SiteEvent | undefined
 }
 
 /** The feature `signals` compares this site with the others. */

@@ -10,7 +10,9 @@ export function checkReference(node: Parts): Finding[] {
   const { policy } = node.chain.state
   const { rhythmSites, isComparable, isAwaited, obstacle } = node.referenceFacts()
   if (node.reference() === 'mesh') {
-    if (isComparable || !node.coherence.isLive) return [good(CHECK, 'the sites are compared with each other')]
+    const step = obstacle ?? 'run `kairos validator move policy events=on` once all nodes are upgraded'
+    const events = policy.events ? '' : `, but epochs sign no events yet: ${step}`
+    if (isComparable || !node.coherence.isLive) return [good(CHECK, `the sites are compared with each other${events}`)]
     const message = 'the sites are compared with each other, and the signal of this node counts as zero'
     return [warning(CHECK, message, 'set signal.source to none, and add the sensor with `kairos signal add --chain`')]
   }

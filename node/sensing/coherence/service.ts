@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import type { Reference } from '../../../consensus/chain/types.ts'
 import type { Role } from '../../../protocols/admission/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { KernelFault } from '../../../wasm/index.ts'
@@ -10,16 +11,15 @@ import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/names.ts'
-import { withMeshReading } from './compared.ts'
 import { DroppedReadings } from './dropped-readings.ts'
 import { createEngine, restarting, SILENT, type Engine } from './engine.ts'
 import { createIngest, type IngestDeps, type IngestEvent } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
-import type { MeshReading } from './mesh-reading.ts'
 import { pipeHeader } from './pipe-header.ts'
 import type { Resumption } from './resumption.ts'
 import { engineInit, sampleShapeOf, signalConfig, type SampleShape } from './settings.ts'
+import { SiteEngine } from './site-engine.ts'
 import type { Sample } from './transducer.ts'
 
 /** This many bad samples of a stream are reported individually. Later ones are only counted. */
@@ -62,6 +62,8 @@ export interface CoherenceInit {
   stdin?: AsyncIterable<Uint8Array>
   meshTime?: MeshTime
   resumption?: Resumption
+  /** The reference that the chain asks for; by default the oscillator. */
+  reference?: () => Reference
 }
 
 /**
@@ -70,16 +72,13 @@ export interface CoherenceInit {
  */
 export class CoherenceService implements Service {
   readonly name = 'coherence'
-  engine: Engine = SILENT
+  readonly engine: SiteEngine
   feed: Feed | undefined
   readonly signal: SignalDocument = { state: 'none', samples: 0, badSamples: 0, passes: 0 }
   readonly dropped = new DroppedReadings()
   /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
   isMuted = false
-  /** Is called whenever the lock may have changed, with the time of the sample if one is the cause. The history sets it. */
-  noteLock: (timeS?: number) => void = () => undefined
-  /** Gives the site's values while the mesh is the reference. */
-  meshReading: () => MeshReading | undefined = () => undefined
+  readonly #lockListeners: ((timeS?: number) => void)[] = []
   readonly #init: CoherenceInit
   readonly #abort = new AbortController()
   readonly #listeners: ((samples: readonly Sample[]) => void)[] = []
@@ -91,6 +90,7 @@ export class CoherenceService implements Service {
   /** @throws {CodedError} E_WINDOW_TOO_SHORT, E_WINDOW_UNDER_CYCLE, E_SIGNAL_CONFIG for a configuration that cannot work */
   constructor(init: CoherenceInit) {
     this.#init = init
+    this.engine = new SiteEngine(this.threshold, init.reference ?? (() => 'oscillator'))
     if (init.config.signal.source !== 'none' && this.hasTransducers) this.#connect(configuredFeed(init))
   }
 
@@ -127,7 +127,7 @@ export class CoherenceService implements Service {
   }
 
   detach(): void {
-    this.engine = SILENT
+    this.engine.transducers = SILENT
     this.#lastSample = NEVER
     this.noteLock()
     this.feed = undefined
@@ -137,16 +137,26 @@ export class CoherenceService implements Service {
 
   advance(given: readonly Sample[]): void {
     const { identity = '', step = 0 } = this.feed ?? {}
+    const { transducers } = this.engine
     const resumption = identity === '' ? undefined : this.#init.resumption
-    const batch = resumption?.resume(this.engine, identity, step, given) ?? given
+    const batch = resumption?.resume(transducers, identity, step, given) ?? given
     if (batch.length === 0 && given.length > 0) return
-    if (batch.length > 0) resumption?.note(this.engine, identity)
-    if (this.isMuted) return this.engine.advance(batch)
+    if (batch.length > 0) resumption?.note(transducers, identity)
+    if (this.isMuted) return transducers.advance(batch)
     this.#lastSample = { at: performance.now(), time: machineTime() }
-    this.engine.advance(batch, this.noteLock)
+    transducers.advance(batch, (timeS) => this.noteLock(timeS))
     this.noteLock(batch.at(-1)?.time)
     for (const listener of this.#listeners) listener(batch)
     this.signal.samples += batch.length
+  }
+
+  /** Calls `listener` whenever the lock may have changed, with the time of the sample if one is the cause. */
+  onChange(listener: (timeS?: number) => void): void {
+    this.#lockListeners.push(listener)
+  }
+
+  noteLock(timeS?: number): void {
+    for (const listener of this.#lockListeners) listener(timeS)
   }
 
   /** Calls `listener` with each batch of samples that the transducers get. */
@@ -179,8 +189,7 @@ export class CoherenceService implements Service {
   #connect(feed: Feed): void {
     const { config, role } = this.#init
     const staleAfterS = config.phase.stale_periods * Math.max(config.phase.rate_s, feed.pauseS)
-    const engine = restarting(() => createEngine(engineInit(config, role, feed)), staleAfterS)
-    this.engine = withMeshReading(engine, () => this.meshReading(), this.threshold)
+    this.engine.transducers = restarting(() => createEngine(engineInit(config, role, feed)), staleAfterS)
     this.feed = feed
     this.#staleAfterMs = 1000 * staleAfterS
     this.#attachedAt = performance.now()

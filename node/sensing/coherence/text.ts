@@ -1,6 +1,7 @@
 import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
 import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, LockStatus } from './schemas.ts'
 import { rhythmText } from './slots/text.ts'
+import { explainUnknown, type UnknownReason } from './tracking/unknown.ts'
 
 /** A lock beside a lower |T|² needs an explanation. */
 const LOW_POWER = 0.9
@@ -47,12 +48,14 @@ export function outlookText(outlook: Outlook): string {
 
 interface Compared {
   readonly frequencyHz: number | null
+  readonly frequencyUnknown?: UnknownReason
   readonly reference: string
   readonly sites: readonly { readonly inStep: number | null }[]
 }
 
 /** The frequency of a comparison is that of its reference, which speaks for the other sites only while they are in step. */
-export function referenceFrequencyText({ frequencyHz, reference, sites }: Compared): string {
+export function referenceFrequencyText({ frequencyHz, frequencyUnknown, reference, sites }: Compared): string {
+  if (frequencyUnknown !== undefined) return `; the frequency is ${explainUnknown(frequencyUnknown)}`
   if (frequencyHz === null || frequencyHz <= 0) return ''
   const isShared = sites.every(({ inStep }) => (inStep ?? 1) >= 0.5)
   return `, ${isShared ? '' : `with ${printable(reference)} `}at ${rhythmText(frequencyHz)}`

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { SIGNAL_NAME } from '../../../protocols/signals/index.ts'
 import { BYTES_TYPE, defineRoute, NDJSON_TYPE } from '../../base/http/route.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
+import { UNKNOWN_REASONS } from '../coherence/index.ts'
 import { LAST_US } from '../../../protocols/readings/limits.ts'
 
 export const EXPORT_TYPES = {
@@ -137,6 +138,10 @@ export const exportReadings = defineRoute({
     format: z.enum(['csv', 'ndjson', 'parquet']).default('csv'),
     stepS: z.number().min(0.001).max(1e9).exactOptional().describe('Gives the mean, least and greatest of each step'),
     zone: lineOfText(200).exactOptional().describe('The time zone whose days the steps follow; by default UTC'),
+    onlyLocked: z
+      .boolean()
+      .exactOptional()
+      .describe('Leave out the slots in which a site was not phase-locked to the others'),
     strict: z
       .boolean()
       .exactOptional()
@@ -221,6 +226,7 @@ export const compareReadings = defineRoute({
       kind: z.enum(['rhythm', 'level']),
       rhythmHz: maybe,
       frequencyHz: maybe.describe('The mean frequency at the reference'),
+      frequencyUnknown: z.enum(UNKNOWN_REASONS).exactOptional().describe('Why a rhythm has no frequency'),
       slotS: z.number(),
       together: maybe.describe('The median of `inStep` over the pairs of sites'),
       compared: count.describe('Sites that count in `together`'),

@@ -8,7 +8,6 @@ import {
   type Sample,
   type Windows,
 } from '../coherence/index.ts'
-import { RoughFrequency } from './frequency.ts'
 import type { Consumer, NamedSignal } from './own-signal.ts'
 import { INDEPENDENT } from './pairs.ts'
 import type { SignalSettings } from './routes.ts'
@@ -62,17 +61,14 @@ export function feedChain(coherence: CoherenceService, signal: NamedSignal): Con
   const blockUs = Math.round(blockOf(signal.settings) * 1e6)
   const step = blockUs / 1e6
   let samples: Sample[] = []
-  const rough = new RoughFrequency(signal.series, step)
   const blocks = new SlotMaker({ omega, slotUs: blockUs }, phases, (number, { re, im, value }) => {
     samples.push({ time: number * step, re, im, valid: value > 0 })
-    rough.add(samples.at(-1)!)
   })
   const pauseS = Math.max(step, slotUs / 1e6)
   const windows = windowsOf(signal.settings, coherence.threshold)
   const identity = JSON.stringify([name, omega, phases])
   coherence.attach({ name, identity, omega: omega!, step, independent: INDEPENDENT, windows, pauseS })
   return {
-    roughHz: () => rough.hz,
     begin: (latest) => blocks.startOverIfAfter(latest),
     add: (time, value) => void blocks.add(time, value),
     end() {

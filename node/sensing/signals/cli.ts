@@ -19,8 +19,10 @@ import { watch } from '../../base/cli/watch.ts'
 import { parseDuration, parseRate } from '../../base/config/units.ts'
 import { timeArgument } from '../../base/cli/time-argument.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
+import { chooseNominalHz } from '../coherence/index.ts'
 import { actingText, registerWatch } from './acting/cli.ts'
 import { comparisonText, shapeText } from './comparison-text.ts'
+import { registerEvents } from './events/cli.ts'
 import type { FeedFlags } from './feed/feed.ts'
 import {
   addSignal,
@@ -34,8 +36,9 @@ import {
 import type { SignalChange, SignalComparison, SignalSettings } from './routes.ts'
 import { LATER_SUBCOMMANDS, showCommand } from './text.ts'
 
-type AddFlags = Omit<SignalSettings, 'name'> &
-  Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay' | 'window' | 'keep' | 'startPhase', number>>
+type AddFlags = Omit<SignalSettings, 'name'> & { rhythm?: number | [number, number] } & Partial<
+    Record<'rate' | 'slot' | 'delay' | 'window' | 'keep' | 'startPhase', number>
+  >
 
 type SetFlags = { site?: string; unset?: string[] }
 
@@ -57,6 +60,7 @@ export const register: Register = (program, io) => {
   registerSet(signal, io)
   registerFeed(signal, io)
   registerWatch(signal, io)
+  registerEvents(signal, io)
   routeVerb(signal, io, listSignals, {
     name: 'ls',
     description: 'list the signals of the mesh',
@@ -155,7 +159,8 @@ function settingFlags(command: Command): Command {
       degreesArgument,
     )
     .option('--publish <url>', 'send the state, the lag and the beats to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
-    .option('--rhythm <frequency>', 'the frequency or the period of the rhythm, such as 50Hz or 24h', rhythmArgument)
+    .option('--rhythm <frequency>', 'the frequency, period or band, such as 50Hz, 24h or 0.7-3Hz', bandArgument)
+    .option('--only-locked', 'with --publish: send no beats while the signal is not phase-locked')
     .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')
     .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
     .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)
@@ -233,7 +238,7 @@ function settingsOf(name: string, { rhythm, rate, slot, delay, window, keep, sta
     ...flags,
     ...(flags.idFields?.toString() === 'none' && { idFields: [] }),
     name,
-    rhythmHz: rhythm,
+    ...(Array.isArray(rhythm) ? { rhythmHz: chooseNominalHz(rhythm), bandHz: rhythm } : { rhythmHz: rhythm }),
     rateHz: rate,
     slotS: slot,
     delayMs,
@@ -316,12 +321,22 @@ function warmUpText(seconds: number | undefined): string {
   return `it feeds the chain, and a steady rhythm warms up within ${humanDuration(Math.ceil(seconds))}\n`
 }
 
+/** The first end of a band such as 0.7-3Hz, 40-180/m or 3-8s may leave out its unit. */
+function bandArgument(text: string): number | [number, number] {
+  const [, first, firstUnit, second, unit] = /^([\d.]+)([^-]*?)(?<!\de) *- *([\d.]+)(.*)$/.exec(text.trim()) ?? []
+  if (first === undefined) return rhythmArgument(text)
+  const ends = [first + (firstUnit || unit!), second! + unit!].map(rhythmArgument)
+  return [Math.min(...ends), Math.max(...ends)]
+}
+
 /** A bare number is refused, because it could be a frequency or a period. */
 function rhythmArgument(text: string): number {
   const period = parseDuration(text)
   const hertz = period === undefined ? (Number.isNaN(Number(text)) ? parseRate(text) : undefined) : 1 / period
   if (hertz === undefined)
-    throw new InvalidArgumentError('Give a frequency such as 50Hz or 6/m, or a period such as 24h.')
+    throw new InvalidArgumentError(
+      'Give a frequency such as 50Hz or 6/m, a period such as 24h, or a band such as 0.7-3Hz.',
+    )
   return hertz
 }
 

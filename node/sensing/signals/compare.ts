@@ -1,8 +1,8 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { areClocksTooCoarse, hasSteadyAngle, type LockStatus } from '../coherence/index.ts'
-import { meanFrequency } from './frequency.ts'
-import { compareLevels, compareRhythms, frequencyOf, type Pair, type Series } from './pairs.ts'
+import { findUnknownReason, meanFrequency, presentFrequency } from './frequency.ts'
+import { compareLevels, compareRhythms, type Pair, type Series } from './pairs.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 import { showCommand } from './text.ts'
 import type { Shape } from './types.ts'
@@ -12,7 +12,7 @@ const MAX_ALL_PAIRS = 16
 const DEGREES = 180 / Math.PI
 
 /** One node that measures a signal. */
-export interface Site extends Shape, Series {
+export interface Site extends Shape, Omit<Series, 'omega'> {
   readonly peerId: string
   readonly name: string
   readonly isOwn: boolean
@@ -21,6 +21,8 @@ export interface Site extends Shape, Series {
   readonly hasSeries?: boolean
   /** Undefined unless the signal feeds the chain at this site. */
   readonly standing?: LockStatus | undefined
+  /** Present at another site if this is its rhythm of `signal add --chain`, also while it has stalled. */
+  readonly feed?: object | undefined
 }
 
 export function isSameShape(a: Shape, b: Shape): boolean {
@@ -45,7 +47,12 @@ export function compareSites(name: string, sites: readonly Site[], wanted?: stri
   const found = candidates.filter(({ pair }) => pair !== undefined)
   const pairs = found.map(({ pair }) => pair!).toSorted((a, b) => a.inStep - b.inStep)
   const [lower, upper] = [pairs[(pairs.length - 1) >> 1], pairs[pairs.length >> 1]]
-  const frequencyHz = omega === null || reference.isStalled ? null : frequencyOf(reference, omega, slotS)
+  // A site without tracks leaves its whole turns open, so it is taken to be near a site that has counted them.
+  const tracked = running.find(({ newest }) => newest?.track !== undefined)
+  const nearHz = tracked && presentFrequency(tracked)?.hz
+  const frequencyHz = reference.isStalled
+    ? null
+    : (presentFrequency(reference, nearHz ?? reference.standing?.frequencyHz)?.hz ?? null)
   return {
     name,
     kind: omega === null ? 'level' : 'rhythm',
@@ -58,6 +65,7 @@ export function compareSites(name: string, sites: readonly Site[], wanted?: stri
     reference: reference.name,
     sites: [reference, ...sorted.filter((site) => site !== reference)].map((site) => ({
       ...rowOf(site, reference, toReference.get(site), frequencyHz),
+      ...describeFrequency(site, nearHz),
       // The slots of `default` are made of phases alone.
       ...(name === DEFAULT_SIGNAL && { value: null }),
     })),
@@ -81,6 +89,12 @@ function referenceOf(signal: string, sites: readonly Site[], wanted: string | un
 
 function hertzOf({ omega }: Shape): number | null {
   return omega === null ? null : Number((omega / (2 * Math.PI)).toPrecision(12))
+}
+
+function describeFrequency(site: Site, nearHz?: number): Pick<SignalSite, 'frequency' | 'frequencyUnknown'> {
+  if (site.isStalled || site.omega === null) return { frequency: null }
+  const frequency = meanFrequency(site, site.standing?.frequencyHz ?? nearHz)
+  return { frequency, ...(frequency === null && { frequencyUnknown: findUnknownReason(site) }) }
 }
 
 function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz: number | null): SignalSite {
@@ -109,7 +123,6 @@ function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz:
         }
       : null,
     clocksTooCoarse,
-    frequency: site.isStalled ? null : meanFrequency(site, site.standing?.frequencyHz),
     ...(site.standing !== undefined && !site.isStalled && { chain: site.standing }),
   }
 }

@@ -1,8 +1,8 @@
 import { narrowTable } from '../../base/cli/narrow.ts'
-import { printable, someOf } from '../../base/cli/text.ts'
-import { rhythmText, lockStatusText, type LockStatus } from '../coherence/index.ts'
+import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
+import { explainUnknown, rhythmText, lockStatusText, type LockStatus } from '../coherence/index.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
-import { frequencyText, gapText, lagText, togetherText } from './text.ts'
+import { formatDisturbance, frequencyText, gapText, lagText, togetherText } from './text.ts'
 
 /** 0.01 %, which is 5 mHz on mains of 50 Hz. */
 const SAME_FREQUENCY = 1e-4
@@ -43,6 +43,27 @@ function spanText({ name, frequency }: SignalSite): string {
   return `frequency: the mean over the last 20 slots, at ${printable(name)} from ${from} to ${to}\n`
 }
 
+function formatUnknown({ sites }: SignalComparison): string {
+  const lines = [...Map.groupBy(sites, ({ frequencyUnknown }) => frequencyUnknown)].map(([reason, some]) =>
+    reason === undefined || reason === 'warming'
+      ? ''
+      : `frequency: ${explainUnknown(reason)} (${printable(someOf(some.map(({ name }) => name)))})\n`,
+  )
+  return lines.join('')
+}
+
+function formatQuickAndDeep({ quickEmissary: quick, deepMaster: deep }: SignalComparison): string {
+  const last = quick?.last
+    ? `${formatDisturbance(quick.last)} at ${new Date(quick.last.timeMs).toISOString()}`
+    : 'no disturbance so far'
+  const lines = [
+    quick && `quick Emissary: |T| ${quick.value?.toFixed(3) ?? 'unknown'}; ${last}\n`,
+    deep &&
+      `deep Master: |T| ${deep.value.toFixed(3)} over ${humanDuration(deep.spanS)}, phase-locked for ${(100 * deep.lockedShare).toFixed(1)} % of it\n`,
+  ]
+  return lines.join('')
+}
+
 export function comparisonText(signal: SignalComparison, width: number | undefined): string {
   const { kind, reference, sites, input } = signal
   const isRhythm = kind === 'rhythm'
@@ -63,7 +84,7 @@ export function comparisonText(signal: SignalComparison, width: number | undefin
   const together = signal.isLimited
     ? 'unknown here, because this node lacks the right signal.read; ask a full node'
     : togetherText(signal)
-  const head = `together: ${together}\n${table}${measured ? spanText(measured) : ''}${chainText(signal)}`
+  const head = `together: ${together}\n${table}${measured ? spanText(measured) : ''}${formatUnknown(signal)}${chainText(signal)}${formatQuickAndDeep(signal)}`
   if (input === null) return head
   const { source, times, readings, dropped, bad, skipped = 0, retained = 0, reads, gaps = [], problem } = input
   const others =

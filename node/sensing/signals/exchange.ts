@@ -8,6 +8,7 @@ import {
   MAX_SLOTS,
   signalsCodec,
   slotsToBytes,
+  tracksToBytes,
 } from '../../../protocols/signals/index.ts'
 import type { SignalNews, SignalsMessage } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -25,6 +26,7 @@ export const TICK_MS = 1000
 const SLOW_MS = 10_000
 /** With this many slots of each signal that does not feed the chain, the largest message still fits its limit. */
 const NAMED_SLOTS = 32
+const TRACKED_SLOTS = 29
 /** An empty list is sent a few times, because gossip may lose the news that the last signal was removed. */
 const FAREWELLS = 3
 const STRANGER_BUDGET = { ratePerSecond: 20, burst: 100 }
@@ -147,13 +149,17 @@ function newsOf(name: string, signal: OwnSignal, chain: LockStatus | undefined, 
     isStalled,
   } = signal
   // The newest slots matter most, so a backlog that does not fit loses its oldest ones.
-  const slots = unsent.splice(0).slice(name === DEFAULT_SIGNAL || feed !== undefined ? -MAX_SLOTS : -NAMED_SLOTS)
+  const hasTracks = unsent[0]?.track !== undefined
+  const slots = unsent
+    .splice(0)
+    .slice(name === DEFAULT_SIGNAL || feed !== undefined ? -MAX_SLOTS : hasTracks ? -TRACKED_SLOTS : -NAMED_SLOTS)
   return {
     name,
     omega,
     slotUs,
     stalled: isStalled,
     slots: slotsToBytes(slots),
+    ...(hasTracks && { tracks: tracksToBytes(slots) }),
     ...(chain && { chain }),
     ...(feed && { feed }),
   }

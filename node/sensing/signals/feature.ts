@@ -18,10 +18,12 @@ export const signals = defineFeature<Signals & SignalTransfer>({
   verbs: { signal: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   errors: ERRORS,
-  events: ['lock', 'beat'],
+  events: ['lock', 'beat', 'disturbance', 'excursion'],
   eventRights: {
     lock: { action: 'signal.read', resource: 'signal' },
     beat: { action: 'signal.read', resource: 'signal' },
+    disturbance: { action: 'signal.read', resource: 'signal' },
+    excursion: { action: 'signal.read', resource: 'signal' },
   },
   gossip: (meshId) => [signalsTopic(meshId), oscillatorsTopic(meshId)],
   manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],

@@ -1,16 +1,25 @@
-import type { Slot } from '../../../protocols/signals/index.ts'
-import { inner, type MeasuredFrequency, type Sample, type Shape } from '../coherence/index.ts'
+import { isMeasured, type Slot } from '../../../protocols/signals/index.ts'
+import {
+  countTurns,
+  findCommonDoubt,
+  inner,
+  isSlow,
+  type MeasuredFrequency,
+  type Shape,
+  type UnknownReason,
+} from '../coherence/index.ts'
 import { WINDOW_SLOTS, type Series } from './pairs.ts'
 
 const FREQUENCY_SLOTS = 20
-/** With fewer of them, the fit would follow the noise. */
-const MIN_FREQUENCY_SLOTS = 12
+const PRESENT_SLOTS = 5
+/** A frequency needs this share of the slots that it spans. */
+const MIN_MEASURED = 0.6
+/** With fewer slots, a fit would follow the noise. */
+const MIN_FITTED_SLOTS = 12
 /** A signal is a rhythm if its phase has bent by less than this in `SMOOTH_SLOTS` of the last `RHYTHM_SLOTS` slots. */
 const MAX_BEND_RAD = Math.PI / 4
 const SMOOTH_SLOTS = 20
 const RHYTHM_SLOTS = 30
-/** The time constant of the rough measure. */
-const ROUGH_SLOTS = 2
 const MAX_DATE_S = 8e12
 const TURN = 2 * Math.PI
 
@@ -18,15 +27,23 @@ function hasPhase({ re, im }: Slot): boolean {
   return re !== 0 || im !== 0
 }
 
+/** Whether a site's own signal is a rhythm. A slow one may show that at its own or at its nominal frequency. */
+export function isRhythm(series: Series): boolean {
+  return isSmooth(series, false) || (isSlow(series.omega) && isSmooth(series, true))
+}
+
 /** The bend is the second difference of the phase. A lost slot is skipped, and a slot without a phase counts as bent. */
-export function isRhythm({ slots, newest }: Series): boolean {
+function isSmooth({ slots, newest }: Series, isFixed: boolean): boolean {
   let [judged, smooth] = [0, 0]
   for (let back = 0; newest !== undefined && back < WINDOW_SLOTS && judged < RHYTHM_SLOTS; back++) {
     const [u, v, w] = [2, 1, 0].map((more) => slots.get(newest.number - back - more))
     if (u === undefined || v === undefined || w === undefined) continue
-    const bend = inner(inner(u, v), inner(v, w))
+    const isTracked = !isFixed && isMeasured(u.track) && isMeasured(v.track) && isMeasured(w.track)
+    const [x, y, z] = isTracked ? [u.track!, v.track!, w.track!] : [u, v, w]
+    const bend = inner(inner(x, y), inner(y, z))
     judged += 1
-    if (bend.re > 0 && Math.abs(Math.atan2(bend.im, bend.re)) < MAX_BEND_RAD) smooth += 1
+    // Noise that bends its phase also changes its amplitude, whereas a falling grid does not.
+    if (w.track?.isLevel || (bend.re > 0 && Math.abs(Math.atan2(bend.im, bend.re)) < MAX_BEND_RAD)) smooth += 1
   }
   return smooth >= SMOOTH_SLOTS
 }
@@ -35,53 +52,82 @@ export function isRhythm({ slots, newest }: Series): boolean {
  * Measures the mean frequency over the last 20 slots, from the phases at both ends. The slope of a fitted line would give
  * the middle of the span too much weight, and miss the mean of real mains by more than 1 mHz.
  *
- * @param nearHz - slots tell a frequency only up to one cycle a slot, so the result is the one that is nearest to this
+ * @param nearHz - slots without a track tell a frequency only up to one cycle a slot, so the result is the one that is nearest to this
  * @returns null unless the signal is a rhythm
  */
 export function meanFrequency(series: Series & Shape, nearHz?: number | null): MeasuredFrequency | null {
-  const { slots, newest, omega, slotUs } = series
-  if (omega === null || newest === undefined || !isRhythm(series)) return null
-  const numbers = Array.from({ length: FREQUENCY_SLOTS }, (_, back) => newest.number - back)
-  const recent = numbers.flatMap((number) => slots.get(number) ?? [])
-  if (recent.length < MIN_FREQUENCY_SLOTS || !recent.every(hasPhase)) return null
-  const slotS = slotUs / 1e6
-  const phases = unwrapped(recent, (nearHz ?? omega / TURN) * slotS)
+  return isRhythm(series) ? measureFrequency(series, FREQUENCY_SLOTS, nearHz) : null
+}
+
+/** Measures the mean frequency over the last five slots, or over all of a signal that has just begun. */
+export function presentFrequency(series: Series & Shape, nearHz?: number | null): MeasuredFrequency | null {
+  const isYoung = series.slots.size < RHYTHM_SLOTS
+  if (!isYoung && series.newest?.track?.isLevel !== true && !isRhythm(series)) return null
+  return measureFrequency(series, Math.min(PRESENT_SLOTS, series.slots.size), nearHz)
+}
+
+/** Says why a site has no frequency. */
+export function findUnknownReason(series: Series): UnknownReason {
+  const recent = listRecent(series, PRESENT_SLOTS)
+  const doubt = findCommonDoubt((state) => recent.filter(({ track }) => track?.state === state).length)
+  const isYoung = series.slots.size < SMOOTH_SLOTS + 2
+  return (isYoung && isMeasured(series.newest?.track) ? undefined : doubt) ?? (isYoung ? 'warming' : 'unsteady')
+}
+
+/** Returns the time and the frequency of each recent slot, oldest first. */
+export function traceFrequency(series: Series & Shape): [timeMs: number, hz: number | null][] {
+  const [nominalHz, slotS, hasRhythm] = [(series.omega ?? 0) / TURN, series.slotUs / 1e6, isRhythm(series)]
+  return listRecent(series, WINDOW_SLOTS)
+    .toReversed()
+    .map((slot) => {
+      const [{ number, track }, before] = [slot, series.slots.get(slot.number - 1)]
+      let hz = NaN
+      if (track?.state === 'exact' && (hasRhythm || track.isLevel)) hz = nominalHz + track.offset / slotS
+      else if (track?.state === 'rough' && hasRhythm && isMeasured(before?.track))
+        hz = countTurns(before!, slot, nominalHz * slotS) / slotS
+      return [1000 * number * slotS, hz > 0 ? hz : null]
+    })
+}
+
+/** @returns the newest first */
+function listRecent({ slots, newest }: Series, length: number): Slot[] {
+  return Array.from({ length }, (_, back) => newest && slots.get(newest.number - back)).filter(
+    (slot) => slot !== undefined,
+  )
+}
+
+function measureFrequency(series: Series & Shape, span: number, nearHz?: number | null): MeasuredFrequency | null {
+  const { newest, omega, slotUs } = series
+  if (omega === null || newest === undefined) return null
+  const [slotS, isTracked] = [slotUs / 1e6, newest.track !== undefined]
+  const recent = listRecent(series, span).filter(({ track }) => !isTracked || isMeasured(track))
+  const found = recent.filter(({ track }) => track?.state !== 'held')
+  if (found.length < Math.max(2, MIN_MEASURED * span) || newest.number - recent[0]!.number > 1) return null
+  if (!isTracked && !recent.every(hasPhase)) return null
+  const phases = isTracked ? followTracks(recent, series) : unwrapped(recent, (nearHz ?? omega / TURN) * slotS)
   if (phases === undefined) return null
-  const places = recent.map(({ number }) => number - newest.number)
-  const clean = withoutNoise(places, phases)
+  const places = recent.map(({ number }) => number - recent[0]!.number)
+  const clean = recent.length < MIN_FITTED_SLOTS ? phases : withoutNoise(places, phases)
   const hz = (clean.at(-1)! - clean[0]!) / (places.at(-1)! * slotS)
   // A peer may send any slot numbers, and a date cannot show all of them.
   if (!Number.isFinite(hz) || Math.abs(newest.number * slotS) + FREQUENCY_SLOTS * slotS > MAX_DATE_S) return null
-  return { hz, fromMs: (recent.at(-1)!.number * slotUs) / 1000, toMs: (newest.number * slotUs) / 1000 }
+  return { hz, fromMs: (recent.at(-1)!.number * slotUs) / 1000, toMs: (recent[0]!.number * slotUs) / 1000 }
 }
 
-/** Measures a frequency from the blocks of the transducers. That is rough, but blocks are shorter than slots, so it reaches further. */
-export class RoughFrequency {
-  readonly #omega: number
-  readonly #stepS: number
-  readonly #decay: number
-  #turn = { re: 0, im: 0 }
-  #last: Sample | undefined
-
-  constructor({ omega, slotUs }: Shape, stepS: number) {
-    this.#omega = omega ?? 0
-    this.#stepS = stepS
-    this.#decay = Math.exp((-1e6 * stepS) / (ROUGH_SLOTS * slotUs))
+/** As `unwrapped`, for tracked slots. Under much noise, a jump of a fast rhythm shows only as a bend. */
+function followTracks(newestFirst: readonly Slot[], { omega, slotUs }: Shape): number[] | undefined {
+  const phases = [0]
+  let lastPace = NaN
+  for (const [at, earlier] of newestFirst.slice(1).entries()) {
+    const later = newestFirst[at]!
+    const turns = countTurns(earlier, later, (omega! * slotUs) / 1e6 / TURN)
+    const pace = turns / (later.number - earlier.number)
+    const mayHideJump = !isSlow(omega) && later.track!.state !== 'exact' && !later.track!.isLevel
+    if (Number.isNaN(turns) || (mayHideJump && Math.abs(pace - lastPace) * TURN >= MAX_BEND_RAD)) return undefined
+    lastPace = pace
+    phases.push(phases.at(-1)! - turns)
   }
-
-  get hz(): number {
-    const angle = this.#omega * this.#stepS
-    const { re, im } = inner({ re: Math.cos(angle), im: Math.sin(angle) }, this.#turn)
-    return (this.#omega + (re === 0 && im === 0 ? 0 : Math.atan2(im, re)) / this.#stepS) / TURN
-  }
-
-  add(block: Sample): void {
-    const last = this.#last
-    this.#last = block
-    if (last === undefined || Math.round((block.time - last.time) / this.#stepS) !== 1) return
-    const { re, im } = inner(last, block)
-    this.#turn = { re: this.#decay * this.#turn.re + re, im: this.#decay * this.#turn.im + im }
-  }
+  return phases
 }
 
 /**
@@ -97,8 +143,8 @@ function unwrapped(newestFirst: readonly Slot[], roughPace: number): number[] | 
     return { slots: later.number - earlier.number, turn: Math.atan2(im, re) / TURN }
   })
   const nearest = (turn: number, expected: number): number => turn + Math.round(expected - turn)
-  // Across a gap the pace would be ambiguous. Most slots are there, so two of them are neighbours.
-  let pace = nearest(steps.find(({ slots }) => slots === 1)!.turn, roughPace)
+  // Across a gap the pace would be ambiguous.
+  let pace = nearest(steps.find(({ slots }) => slots === 1)?.turn ?? NaN, roughPace)
   const phases = [0]
   for (const { slots, turn } of steps) {
     const cycles = nearest(turn, pace * slots)

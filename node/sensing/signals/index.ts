@@ -4,3 +4,5 @@ export { lengthenReadings, showSignal, type SignalComparison } from './routes.ts
 export { gapText, togetherText } from './text.ts'
 export type { Signals, SlotEvent } from './types.ts'
 export type { Recorder, Recording, SlotRollups } from './optional.ts'
+export { LockReplay } from './acting/lock-replay.ts'
+export { WINDOW_SLOTS } from './pairs.ts'

@@ -1,6 +1,14 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { MAX_SLOTS, STEPPED_BOUND_MS, type Slot } from '../../../protocols/signals/index.ts'
-import { areClocksTooCoarse, ASSUMED_ERROR_MS, SlotMaker, CountedTimes } from '../coherence/index.ts'
+import { MAX_SLOTS, STEPPED_BOUND_MS, type Clock, type Slot } from '../../../protocols/signals/index.ts'
+import {
+  areClocksTooCoarse,
+  ASSUMED_ERROR_MS,
+  CountedTimes,
+  Tracker,
+  type Disturbance,
+  type Finding,
+  type TrackedSlot,
+} from '../coherence/index.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import { sourceText } from './binding.ts'
 import { PushedTimes } from './clocks.ts'
@@ -56,6 +64,10 @@ export interface Batch {
   series?: string[]
   /** The sender counts its samples itself. `first` is the number of the first of these. */
   stream?: { id: string; rateHz: number; first: number }
+  /** The amplitude that belongs to each phase. */
+  magnitudes?: number[]
+  /** The sensor has lost its source of UTC, so its clock may drift. */
+  isClockFree?: boolean
 }
 
 /** Takes the timed readings of each batch, beside the slots. Times are mesh time in seconds. */
@@ -64,15 +76,14 @@ export interface Consumer {
   begin(latest: number): void
   add(time: number, value: number): void
   end(): void
-  /** The signal's frequency, without the ambiguity of slots if it has a rate. */
-  roughHz(): number
 }
 
 export interface NamedSignalInit {
   meshTime: MeshTime
   /** Monotonic milliseconds. */
   now(): number
-  onSlot(slot: Slot): void
+  onSlot(slot: Slot, finding?: Finding): void
+  onDisturbance?(disturbance: Disturbance): void
   /** It was just added, and not read from the store. */
   isNew?: boolean
   isOld?: boolean
@@ -107,7 +118,7 @@ export class NamedSignal implements OwnSignal {
   /** Present if the readings are kept, including those that come too late for the slots. */
   readingWriter: ReadingWriter | undefined
   readonly #init: NamedSignalInit
-  readonly #maker: SlotMaker
+  readonly #maker: Tracker
   #counted = new CountedTimes()
   #streamId: string | undefined
   readonly #counts = { readings: 0, dropped: 0, bad: 0, skipped: 0 }
@@ -123,6 +134,7 @@ export class NamedSignal implements OwnSignal {
   #lastStamp = -Infinity
   /** The last reading got its time from its arrival. */
   #isUntimed = false
+  #isClockFree = false
   #heardAt: number
   #slotAt = -Infinity
   /** Why the messages since the last reading were skipped. */
@@ -137,13 +149,32 @@ export class NamedSignal implements OwnSignal {
     this.series = new SlotSeries(shapeOf(settings))
     this.#heardAt = init.now()
     this.#times = settings.times ?? 'host'
-    this.#maker = new SlotMaker(this.series, settings.phases === true, (number, measured) => {
-      const slot = { number, ...measured, boundMs: number <= this.#firstAfterStep ? STEPPED_BOUND_MS : this.#boundMs }
-      if (number >= this.#firstAfterStep) this.#firstAfterStep = -Infinity
-      this.#slotAt = init.now()
-      keepSlot(this, slot)
-      init.onSlot(slot)
+    this.#maker = new Tracker(this.series, {
+      arePhases: settings.phases === true,
+      band: settings.bandHz,
+      onSlot: (slot, finding) => this.#keep(slot, finding),
+      onDisturbance: (disturbance) => init.onDisturbance?.(disturbance),
     })
+  }
+
+  /** Only mains and other fast rhythms have one. */
+  get emissary(): Tracker['emissary'] {
+    return this.#maker.emissary
+  }
+
+  #keep(made: TrackedSlot, finding: Finding | undefined): void {
+    const { number, track } = made
+    const boundMs = number <= this.#firstAfterStep ? STEPPED_BOUND_MS : this.#boundMs
+    const slot = { ...made, boundMs, ...(track && { track: { ...track, clock: this.#clockKind } }) }
+    if (number >= this.#firstAfterStep) this.#firstAfterStep = -Infinity
+    this.#slotAt = this.#init.now()
+    keepSlot(this, slot)
+    this.#init.onSlot(slot, finding)
+  }
+
+  get #clockKind(): Clock {
+    if (this.#times === 'count') return 'count'
+    return this.#times === 'utc' && !this.#isUntimed && !this.#isClockFree ? 'utc' : 'host'
   }
 
   get meshTimeMs(): number {
@@ -235,7 +266,9 @@ export class NamedSignal implements OwnSignal {
    *
    * @returns how many readings were accepted, and how many were dropped because of their times
    */
-  take({ values, times, series, stream }: Batch): { accepted: number; dropped: number } {
+  take(batch: Batch): { accepted: number; dropped: number } {
+    const { values, times, series, stream } = batch
+    this.#isClockFree = batch.isClockFree === true
     const [rateHz, mode] = [stream?.rateHz ?? this.settings.rateHz, this.settings.times]
     if (stream !== undefined && values.length > 0) this.#followStream(stream)
     const isCounted = series === undefined && rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
@@ -244,8 +277,7 @@ export class NamedSignal implements OwnSignal {
     this.#maker.startOverIfAfter(latest)
     this.chain?.begin(latest)
     if (values.length > 0) this.#times = isCounted ? 'count' : (mode ?? 'host')
-    const dropped =
-      values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(values, times, series)
+    const dropped = values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(batch)
     this.chain?.end()
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
@@ -315,7 +347,7 @@ export class NamedSignal implements OwnSignal {
   }
 
   /** Many series make no slots, because their mean would have no meaning. */
-  #stamp(values: readonly number[], times: readonly number[], series?: readonly string[]): number {
+  #stamp({ values, times, series, magnitudes }: Batch): number {
     const { meshTime } = this.#init
     const now = meshTime.now() / 1000
     const delay = (this.settings.delayMs ?? 0) / 1000
@@ -335,7 +367,11 @@ export class NamedSignal implements OwnSignal {
         else ahead += 1
         this.note(this.readingWriter === undefined ? FUTURE : 'readings have times in the future')
       } else {
-        if (series === undefined && stamp > this.#lastStamp && this.#add(stamp + offset - delay, value))
+        if (
+          series === undefined &&
+          stamp > this.#lastStamp &&
+          this.#add(stamp + offset - delay, value, magnitudes?.[k])
+        )
           this.#lastStamp = stamp
         else behind += 1
         this.readingWriter?.addStamped(stamp, value, series?.[k])
@@ -347,8 +383,8 @@ export class NamedSignal implements OwnSignal {
   }
 
   /** @returns false if the reading's slot is already complete */
-  #add(time: number, value: number): boolean {
-    const isInTime = this.#maker.add(time, value)
+  #add(time: number, value: number, magnitude?: number): boolean {
+    const isInTime = this.#maker.add(time, value, magnitude)
     if (isInTime) this.chain?.add(time, value)
     return isInTime
   }

@@ -1,5 +1,6 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import { falseAlarm, inner, latch, latchParams } from '../coherence/index.ts'
+import { falseAlarm, isSlow, latch, latchParams, multiplySlots } from '../coherence/index.ts'
+import { realign, type Product } from './jumps.ts'
 
 /** The time constant of the leaky mean, in slots. It is also that of the Emissary while the mesh is the reference. */
 const TAU_SLOTS = 20
@@ -14,13 +15,14 @@ const MIN_COMMON_SLOTS = 4
 const MAX_LAG_WEIGHT = 3
 /** After a longer gap, two sites need a new slot in common before their earlier ones count again. */
 const MAX_LOST_SLOTS = 10
-const FREQUENCY_SLOTS = 4
 const LATCH = latchParams()
 
 /** The recent slots of one site. */
 export interface Series {
   readonly slots: ReadonlyMap<number, Slot>
   readonly newest: Slot | undefined
+  /** The rhythm in rad/s, where it is known. */
+  readonly omega?: number | null
 }
 
 export interface Pair {
@@ -35,7 +37,7 @@ export interface Pair {
 }
 
 /** The slots that both sites have, oldest first. Slots from before a clock was in step are left out. */
-function commonSlots(a: Series, b: Series): [Slot, Slot][] {
+export function commonSlots(a: Series, b: Series): [Slot, Slot][] {
   if (a.newest === undefined || b.newest === undefined) return []
   const end = Math.min(a.newest.number, b.newest.number)
   const needsBound = a.newest.boundMs + b.newest.boundMs < Infinity
@@ -73,19 +75,38 @@ class LeakySums {
   }
 }
 
+/**
+ * Returns conj(u_a) · u_b for each common slot, realigned after jumps. A slow rhythm has a second list, from the fits at
+ * its nominal frequency. Those are steadier while the rhythm is near it, so the better list counts.
+ */
+function listProducts(a: Series, b: Series, common: readonly [Slot, Slot][]): Product[][] {
+  const multiply = (isFixed: boolean): Product[] =>
+    common.map(([u, v]) => {
+      const { re, im } = multiplySlots(u, v, isFixed)
+      return { u, v, re, im }
+    })
+  if ((a.newest!.track ?? b.newest!.track) === undefined) return [multiply(true)]
+  return [realign(multiply(false)), ...(isSlow(a.omega ?? b.omega) ? [multiply(true)] : [])]
+}
+
 /** T is the leaky mean of conj(u_a)·u_b over equal slots, so a drift that both sites share cancels. */
 export function compareRhythms(a: Series, b: Series): Pair | undefined {
   const common = commonSlots(a, b)
   if (common.length < MIN_COMMON_SLOTS) return undefined
+  return listProducts(a, b, common)
+    .map(judgeProducts)
+    .reduce((best, one) => (one.inStep >= best.inStep ? one : best))
+}
+
+function judgeProducts(products: readonly Product[]): Pair {
   const sums = new LeakySums()
   const cross = new LeakySums()
-  const powers = common.map(([u, v]) => Math.abs(u.value * v.value)).filter((power) => power > 0)
+  const powers = products.map(({ u, v }) => Math.abs(u.value * v.value)).filter((power) => power > 0)
   const usual = powers.toSorted((x, y) => x - y)[powers.length >> 1] ?? 1
   let inStep = 0
   let locked = false
-  for (const [u, v] of common) {
+  for (const { u, v, re, im } of products) {
     const boundMs = Math.min(u.boundMs + v.boundMs, 1e15)
-    const { re, im } = inner(u, v)
     const weight = Math.min(MAX_LAG_WEIGHT, Math.abs(u.value * v.value) / usual)
     sums.add(u.number, [re, im, boundMs])
     cross.add(u.number, [weight * re, weight * im, 0])
@@ -122,14 +143,19 @@ export function pairWindows(a: Series, b: Series): PairWindows {
   if (last === undefined || Math.min(a.newest!.number, b.newest!.number) - last > MAX_LOST_SLOTS) return NO_WINDOWS
   // The other site may be behind, but its slots from before a pause of this site say nothing about the time after it.
   if (lostAfter(a, last) > MAX_LOST_SLOTS) return NO_WINDOWS
+  return listProducts(a, b, common)
+    .map(sumWindows)
+    .reduce((best, one) => (one.emissary + one.master >= best.emissary + best.master ? one : best))
+}
+
+function sumWindows(products: readonly Product[]): PairWindows {
   const [quick, slow] = [new LeakySums(), new LeakySums(MASTER_TAU_SLOTS)]
-  for (const [u, v] of common) {
-    const { re, im } = inner(u, v)
+  for (const { u, re, im } of products) {
     quick.add(u.number, [re, im, 0])
     slow.add(u.number, [re, im, 0])
   }
   const length = ({ terms, weight }: LeakySums): number => Math.min(1, Math.hypot(terms[0], terms[1]) / weight)
-  return { emissary: length(quick), master: length(slow), nEff: INDEPENDENT * quick.nEff, slots: common.length }
+  return { emissary: length(quick), master: length(slow), nEff: INDEPENDENT * quick.nEff, slots: products.length }
 }
 
 function lostAfter({ slots, newest }: Series, number: number): number {
@@ -156,19 +182,4 @@ export function compareLevels(a: Series, b: Series): Pair | undefined {
   const { nEff } = sums
   const chance = inStep <= 0 ? 1 : (1 - inStep * inStep) ** ((nEff - 1) / 2)
   return { inStep, locked, nEff, falseAlarm: chance, behind: 0, boundMs: 0 }
-}
-
-/** Measures the frequency from how far the phasor turns between slots. It is ambiguous by one cycle a slot. */
-export function frequencyOf({ slots, newest }: Series, omega: number, slotS: number): number | null {
-  let [re, im] = [0, 0]
-  for (let back = 0; newest !== undefined && back < FREQUENCY_SLOTS; back++) {
-    const [u, v] = [slots.get(newest.number - back - 1), slots.get(newest.number - back)]
-    if (u === undefined || v === undefined) continue
-    const turn = inner(u, v)
-    re += turn.re
-    im += turn.im
-  }
-  if (re === 0 && im === 0) return null
-  const turns = (Math.atan2(im, re) - omega * slotS) / (2 * Math.PI)
-  return omega / (2 * Math.PI) + (turns - Math.round(turns)) / slotS
 }

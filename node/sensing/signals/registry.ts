@@ -7,6 +7,7 @@ import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOnTrial } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
+import type { Disturbance, Finding } from '../coherence/index.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
 import { exportedSignal } from './exported.ts'
@@ -40,6 +41,8 @@ const SELECTORS = [
 /** Starts an oscillator, and passes on the lock and the beats of a signal. @returns a function that ends that */
 type Attach = (settings: SignalSettings, isNew: boolean) => Promise<() => void>
 
+type OnDisturbance = (signal: string, disturbance: Disturbance) => void
+
 interface Stored {
   settings: SignalSettings
   /** The SHA-256 hash of the secret. */
@@ -57,13 +60,20 @@ export class Registry {
   readonly #store: Sublevel
   readonly #onSlot: (event: SlotEvent) => void
   readonly #attach: Attach
+  readonly #onDisturbance: OnDisturbance | undefined
   readonly #inputs = new Map<
     string,
     { secretHash: string | undefined; disconnect(): void; onRemoved?(): Promise<void> }
   >()
   readonly #changes = new Semaphore(1)
 
-  constructor(node: NodeContext, onSlot: (event: SlotEvent) => void, attach: Attach = async () => () => undefined) {
+  constructor(
+    node: NodeContext,
+    onSlot: (event: SlotEvent) => void,
+    attach: Attach = async () => () => undefined,
+    onDisturbance?: OnDisturbance,
+  ) {
+    this.#onDisturbance = onDisturbance
     this.#attach = attach
     this.#node = node
     this.#store = node.store('signals')
@@ -296,7 +306,8 @@ export class Registry {
       now: () => performance.now(),
       isNew,
       isOld: nonce === undefined,
-      onSlot: (slot) => this.#announce(name, slot),
+      onSlot: (slot, finding) => this.#announce(name, slot, finding),
+      onDisturbance: (disturbance) => this.#onDisturbance?.(name, disturbance),
     })
     signal.readingWriter = await readingWriterOf(this.#node, settings)
     const { coherence } = this.#node
@@ -327,11 +338,11 @@ export class Registry {
     })
   }
 
-  #announce(signal: string, slot: Slot): void {
+  #announce(signal: string, slot: Slot, finding?: Finding): void {
     const series = this.own.get(signal)?.series
     if (series === undefined) return
     const { omega, slotUs } = series
-    this.#onSlot({ signal, peerId: this.#node.membership.self.peerId, isOwn: true, omega, slotUs, slot })
+    this.#onSlot({ signal, peerId: this.#node.membership.self.peerId, isOwn: true, omega, slotUs, slot, finding })
   }
 }
 

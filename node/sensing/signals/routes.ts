@@ -4,7 +4,8 @@ import { defineRoute } from '../../base/http/route.ts'
 import { ALL_RESOURCES, type OtherNeed } from '../../base/http/rights.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
 import { cellName } from '../../files/pins/index.ts'
-import { standing } from '../coherence/index.ts'
+import { signedEvent } from '../../mesh/chain/index.ts'
+import { DISTURBANCES, standing, UNKNOWN_REASONS } from '../coherence/index.ts'
 import { MAX_KEEP_S } from '../../../protocols/readings/limits.ts'
 
 /** The largest magnitude of a reading. */
@@ -19,6 +20,11 @@ const text = (description: string) => lineOfText(200).exactOptional().describe(d
 const siteName = lineOfText(200).describe('The name or the peer id of the site')
 const meshTime = z.number().describe('Mesh time in Unix milliseconds')
 const flag = (description: string) => z.boolean().exactOptional().describe(description)
+const frequencyUnknown = z.enum(UNKNOWN_REASONS).exactOptional().describe('Why a rhythm has no frequency')
+const disturbance = z.object({
+  kind: z.enum(DISTURBANCES),
+  size: z.number().describe('The share of the voltage that is left, the jump in degrees, or the change in Hz'),
+})
 
 const settings = z.strictObject({
   name,
@@ -43,6 +49,13 @@ const settings = z.strictObject({
     .exactOptional()
     .describe('Send the state, the lag and the beats to mqtt[s]://…/TOPIC. It needs the action `signal.read`'),
   rhythmHz: z.number().min(1e-8).max(1e5).exactOptional().describe('The frequency of the rhythm'),
+  bandHz: z
+    .tuple([z.number().min(1e-9), z.number().max(1e6)])
+    .exactOptional()
+    .describe(
+      'The band in which the rhythm is tracked; by default ±10 % from 10 Hz on, and else 0.7 to 2.5 times `rhythmHz`',
+    ),
+  onlyLocked: flag('Publish beats only while the signal is phase-locked'),
   level: flag('Compare the changes of a level, such as a temperature, instead of a rhythm'),
   phases: flag('The readings are phases in rad instead of samples of a wave'),
   rateHz: z.number().min(1e-8).max(1e7).exactOptional().describe('Readings per second, if they have no times'),
@@ -154,6 +167,11 @@ const site = z
       .nullable()
       .exactOptional()
       .describe('The mean of the site’s own frequency from one slot to another; null unless it has a steady rhythm'),
+    frequencyUnknown,
+    trace: z
+      .array(z.tuple([meshTime, z.number().nullable()]))
+      .exactOptional()
+      .describe('On request: the frequency in each of the last 128 slots, oldest first'),
     chain: standing.exactOptional().describe('Present while the signal feeds the chain at this site'),
   })
   .meta({ id: 'SignalSite' })
@@ -180,6 +198,21 @@ const comparison = z
       .exactOptional()
       .describe('Present if this node’s ticket does not let it hear other sites'),
     input: ownInput.nullable().describe('Null if this node has no sensor of this signal'),
+    quickEmissary: z
+      .object({ value: z.number().nullable(), last: disturbance.extend({ timeMs: meshTime }).nullable() })
+      .exactOptional()
+      .describe(
+        '|T| of this site’s last ten cycles against its last steady slot, and its last disturbance. It decides nothing',
+      ),
+    deepMaster: z
+      .object({
+        value: z.number(),
+        lockedShare: z.number(),
+        spanS: z.number(),
+        minutes: z.array(z.tuple([meshTime, z.number()])),
+      })
+      .exactOptional()
+      .describe('The mean |T| of this site against the mesh in the last hour, and in each minute. It decides nothing'),
     oscillators: z
       .object({
         locked: z.boolean(),
@@ -216,13 +249,19 @@ export const showSignal = defineRoute({
   action: 'signal.read',
   resources: byName,
   summary: 'Compares the sites of one signal.',
-  params: z.strictObject({ name, reference: text('The site that lags are measured against; by default this node') }),
+  params: z.strictObject({
+    name,
+    reference: text('The site that lags are measured against; by default this node'),
+    trace: flag('Add the recent frequencies of each site'),
+  }),
   answers: { document: comparison },
 })
 
 const watchRow = z
   .object({
-    type: z.enum(['state', 'lock', 'beat']).describe('The present state, a change of the lock, or a beat'),
+    type: z
+      .enum(['state', 'lock', 'beat', 'disturbance'])
+      .describe('The present state, a change of the lock, a beat, or a disturbance'),
     signal: z.string(),
     time: meshTime,
     locked: z.boolean(),
@@ -231,6 +270,8 @@ const watchRow = z
       .nullable()
       .describe('How far this node is behind the other sites, where that is known'),
     frequencyHz: z.number().nullable(),
+    frequencyUnknown,
+    disturbance: disturbance.exactOptional(),
     skipped: count.exactOptional().describe('Changes before this one that came too quickly to be sent'),
   })
   .meta({ id: 'SignalWatchRow' })
@@ -244,8 +285,35 @@ export const watchSignal = defineRoute({
   resources: byName,
   live: { resume: () => ({}) },
   summary: 'Streams the state of a signal’s lock, and then each change when it happens.',
-  params: z.strictObject({ name, beats: flag('Also send each beat') }),
+  params: z.strictObject({
+    name,
+    beats: flag('Also send each beat'),
+    onlyLocked: flag('Send no beats while the signal is not phase-locked'),
+    disturbances: flag('Also send each disturbance of this node’s sensor'),
+  }),
   answers: { rows: watchRow },
+})
+
+export const listSignalEvents = defineRoute({
+  method: 'GET',
+  path: '/api/v1/signals/{name}/events',
+  policy: 'read',
+  action: 'signal.read',
+  resources: byName,
+  summary: 'Lists the events that epochs have signed, newest first.',
+  params: z.strictObject({
+    name,
+    limit: z.number().int().min(1).max(10_000).default(100).describe('List at most this many events'),
+  }),
+  answers: {
+    document: z.object({
+      name: z.string(),
+      feedsChain: z.boolean().describe('Whether the signal feeds the chain at a site that this node hears'),
+      isSigning: z.boolean().describe('Whether the chain signs events now'),
+      hasMore: z.boolean(),
+      events: z.array(signedEvent.extend({ height: count.describe('The epoch that proves the event') })),
+    }),
+  },
 })
 
 export const addSignal = defineRoute({

@@ -12,8 +12,11 @@ import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { Acting } from './acting/acting.ts'
 import type { SensorSignals } from './acting/view.ts'
 import { compareSites, type Site } from './compare.ts'
+import { listEvents } from './events/list.ts'
 import { authorNames, hearSlots, sendSlots, lockStatusOf, TICK_MS } from './exchange.ts'
+import { traceFrequency } from './frequency.ts'
 import { findingsOf, registerMetrics } from './health.ts'
+import { NamedSignal } from './own-signal.ts'
 import { pushHandlers } from './push.ts'
 import { MeshReference } from './reference/reference.ts'
 import { WARM_UP_SLOTS } from './reference/rules.ts'
@@ -22,6 +25,7 @@ import {
   addSignal,
   changeSignal,
   forgetReadings,
+  listSignalEvents,
   listSignals,
   needsOf,
   removeSignal,
@@ -48,13 +52,19 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
     ({ signal }) => acting.touch(signal),
   ])
   const onSlot = announcer(node, listeners)
-  const registry: Registry = new Registry(node, onSlot, (settings, isNew) => acting.attach(settings, isNew))
+  const registry: Registry = new Registry(
+    node,
+    onSlot,
+    (...added) => acting.attach(...added),
+    (...found) => acting.disturb(...found),
+  )
   const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
   const reference: MeshReference = new MeshReference(node, registry.own, peers)
   node.compareWithMesh(reference)
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const signals = serviceOf(node, registry, peers, listeners)
   const acting: Acting = new Acting(node, signals)
+  const parts = { acting, registry, reference, signals }
   const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
   registerMetrics(node.metrics, () => compared(signals.names()))
   const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
@@ -79,23 +89,29 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
       await authors.stop()
     },
     gossip: [...hearSlots(node, peers, reference, authors), acting.view.oscillators.gossip(authors)],
-    tasks: [
-      { name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) },
-      { name: 'follow locks', everyMs: TICK_MS, run: () => acting.tick() },
-      ...(membership.self.role === 'light'
-        ? [{ name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }]
-        : []),
-    ],
-    handlers: [...handlersOf(node, acting, registry), ...pushHandlers(node, registry)],
+    tasks: createTasks(node, parts),
+    handlers: [...createReadHandlers(node, parts), ...handlersOf(node, registry), ...pushHandlers(node, registry)],
     checks: () => [
       ...findingsOf(compared([...registry.own.keys()]), membership.self.peerId, node.meshTime.now()),
       ...acting.findings(),
     ],
-    warnings: () =>
-      [...registry.own].flatMap(([name, { isStalled }]) =>
-        isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],
-      ),
+    warnings: () => listStalled(registry),
   }
+}
+
+function createTasks(node: NodeContext, { registry, reference, acting }: Parts): NonNullable<RunningFeature['tasks']> {
+  const asking = { name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }
+  return [
+    { name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) },
+    { name: 'follow locks', everyMs: TICK_MS, run: () => acting.tick() },
+    ...(node.membership.self.role === 'light' ? [asking] : []),
+  ]
+}
+
+function listStalled({ own }: Registry): string[] {
+  return [...own].flatMap(([name, { isStalled }]) =>
+    isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],
+  )
 }
 
 function announcer(node: NodeContext, listeners: ReadonlySet<Listener>): Listener {
@@ -196,24 +212,71 @@ function keepProblemOf(registry: Registry, name: string): Promise<{ keepProblem?
   )
 }
 
-function handlersOf(node: NodeContext, acting: Acting, registry: Registry): Handler[] {
+interface Parts {
+  acting: Acting
+  registry: Registry
+  reference: MeshReference
+  signals: SensorSignals
+}
+
+/** Adds what only the view of a single signal has. */
+function addDetails(
+  comparison: SignalComparison,
+  { registry, reference, signals }: Parts,
+  hasTrace = false,
+): SignalComparison {
+  const { name, sites } = comparison
+  const [own, deepMaster] = [registry.own.get(name), reference.describeHour(name)]
+  const quick = own instanceof NamedSignal && own.emissary
+  const traces = new Map(hasTrace ? signals.sitesOf(name).map((site) => [site.peerId, traceFrequency(site)]) : [])
+  return {
+    ...comparison,
+    sites: sites.map((site) => (traces.has(site.peerId) ? { ...site, trace: traces.get(site.peerId)! } : site)),
+    ...(quick && { quickEmissary: { value: own.isStalled ? null : quick.value, last: quick.last ?? null } }),
+    ...(deepMaster && { deepMaster }),
+  }
+}
+
+function createReadHandlers(node: NodeContext, parts: Parts): Handler[] {
+  const { acting, signals } = parts
   return [
     serve(listSignals, ({ caller }) => {
       const names = acting.view.names().filter((name) => mayAccess(caller, 'signal.read', name))
       return { signals: names.flatMap((name) => acting.compare(name) ?? []) }
     }),
-    serve(showSignal, ({ params: { name, reference } }) => {
-      const comparison = acting.compare(name, reference)
-      if (comparison === undefined) throw unheard(node, name)
+    serve(showSignal, ({ params: { name, reference, trace } }) => {
+      const compared = acting.compare(name, reference)
+      if (compared === undefined) throw unheard(node, name)
+      const comparison = addDetails(compared, parts, trace)
       return holds(node.membership.self.allow, ['signal.read'])
         ? comparison
         : { ...comparison, isLimited: true as const }
     }),
     serve(watchSignal, async (call) => {
-      const { name, beats = false } = call.params
+      const { name, ...wanted } = call.params
       if (!(await acting.hearsOf(name, call.signal))) throw unheard(node, name)
-      return ndjson(call, acting.watch(name, beats, call.signal), { live: true })
+      const own = parts.registry.own.get(name)
+      if (wanted.disturbances && !(own instanceof NamedSignal && own.emissary))
+        throw new CodedError(
+          'E_INVALID_INPUT',
+          `this node has no sensor of ${name} that could announce a disturbance`,
+          {
+            hint: 'run the command at a site that measures it as a rhythm of 10 Hz or more, or leave out --disturbances',
+          },
+        )
+      return ndjson(call, acting.watch(name, wanted, call.signal), { live: true })
     }),
+    serve(listSignalEvents, async ({ params, signal }) => {
+      const isHeard = await acting.hearsOf(params.name, signal)
+      const listed = await listEvents(node, params, signals.sitesOf(params.name))
+      if (!isHeard && listed.events.length === 0) throw unheard(node, params.name)
+      return listed
+    }),
+  ]
+}
+
+function handlersOf(node: NodeContext, registry: Registry): Handler[] {
+  return [
     serve(addSignal, async ({ params: given, caller, signal }) => {
       requireOwnerForPort(given, caller)
       const params = await registry.completeSettings(given, signal)

@@ -2,13 +2,13 @@ import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { Zone } from '../../base/host/time-zone.ts'
-import { MIN_READINGS } from '../coherence/index.ts'
+import { isNarrow, MAX_SLOW_CYCLES, MIN_READINGS, WIDEST } from '../coherence/index.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
 import type { Shape } from './types.ts'
 
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
 const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
-const OF_OSCILLATORS = ['name', 'oscillator', 'rhythmHz', 'startDegrees', 'publish']
+const OF_OSCILLATORS = ['name', 'oscillator', 'rhythmHz', 'startDegrees', 'publish', 'onlyLocked']
 const OF_PMUS = ['pmuId', 'station', 'channel'] as const
 const NOT_OF_PMUS = ['level', 'series', 'field', 'timeField', 'tag', 'idFields'] as const
 const PMU_PORT = 4712
@@ -39,6 +39,8 @@ export function shapeOf(settings: Pick<SignalSettings, 'rhythmHz' | 'rateHz' | '
 export function changedSettings(before: SignalSettings, { unset = [], ...given }: SignalChange): SignalSettings {
   const replaced = CHOICES.filter((group) => group.some((key) => Reflect.get(given, key))).flat()
   if (replaced.includes('pmu') && given.pmu === undefined) replaced.push(...OF_PMUS)
+  if (replaced.includes('rhythmHz') || unset.includes('rhythmHz')) replaced.push('bandHz')
+  if (unset.includes('publish')) replaced.push('onlyLocked')
   const kept = Object.entries(before).filter(([key]) => ![...unset, ...replaced].includes(key))
   return { ...Object.fromEntries(kept), ...given }
 }
@@ -50,6 +52,12 @@ export function checkSettings(settings: SignalSettings): void {
   need(name !== DEFAULT_SIGNAL, 'the signal default comes from the configuration', 'use `kairos config set signal.…`')
   need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
   if (settings.publish !== undefined) checkPublish(settings.publish, mqtt)
+  need(
+    !settings.onlyLocked || settings.publish !== undefined,
+    '--only-locked applies to published beats',
+    'give --publish',
+  )
+  if (settings.bandHz !== undefined) checkBand(settings, settings.bandHz)
   if (settings.oscillator === true) return checkOscillator(settings)
   need(settings.startDegrees === undefined, 'only an oscillator starts at a phase', 'leave out --start-phase')
   const inputs = [mqtt !== undefined, serial !== undefined, pmu !== undefined, push].filter(Boolean)
@@ -131,6 +139,24 @@ export function checkStream({ name, phases, rhythmHz = 0 }: SignalSettings, rate
   need(rateHz > 2 * rhythmHz, `${rateHz} samples a second cannot show a rhythm of ${rhythmHz} Hz`, 'raise the rate')
 }
 
+function checkBand(settings: SignalSettings, band: readonly [number, number]): void {
+  const [{ rhythmHz: nominalHz = NaN, rateHz = Infinity, phases, oscillator }, [low, high]] = [settings, band]
+  need(!oscillator, 'an oscillator has one frequency, and no band', 'give one such as --rhythm 1s')
+  need(low < nominalHz && nominalHz < high, 'the band must lie around the rhythm', 'give one such as --rhythm 0.7-3Hz')
+  const fits = low >= 0.999 * WIDEST[0] * nominalHz && high <= WIDEST[1] * nominalHz
+  need(fits, 'the band is too wide', 'let its upper end be at most six times its lower end')
+  need(
+    isNarrow({ nominalHz, band }) || (nominalHz * shapeOf(settings).slotUs) / 1e6 <= MAX_SLOW_CYCLES,
+    `with more than ${MAX_SLOW_CYCLES} cycles in a slot, a band can span only 10 % either way`,
+    'give a narrower band such as 45-55Hz, or a shorter --slot',
+  )
+  need(
+    phases || rateHz > 2 * high,
+    `${rateHz} readings a second cannot show a rhythm of ${high} Hz`,
+    'sample more than twice a cycle, or lower the band',
+  )
+}
+
 function checkSeries({ keepS, serial, rhythmHz, phases, chain, rateHz, publish }: SignalSettings): void {
   need(keepS !== undefined, 'series are only kept, and not compared', 'give --keep, such as --keep 365d')
   need(serial === undefined, 'a serial port has no topics or tags', 'give --mqtt or --push, or leave out --series')
@@ -154,7 +180,7 @@ function checkPublish(address: string, input: string | undefined): void {
   const source = input === undefined ? undefined : brokerOf(input)
   if (source?.url !== url) return
   const filter = source.topic.split('/')
-  const isHeard = ['state', 'lag', 'beat'].some((last) => {
+  const isHeard = ['state', 'lag', 'beat', 'disturbance'].some((last) => {
     const levels = [...topic.split('/'), last]
     const isLongEnough = filter.at(-1) === '#' || filter.length === levels.length
     return isLongEnough && filter.every((one, at) => one === '#' || one === '+' || one === levels[at])

@@ -93,7 +93,7 @@ export class PeerSites {
     this.#remove(peerId)
     const kept = new Map<string, SlotSeries>()
     const events: SlotEvent[] = []
-    for (const { name, omega, slotUs, stalled, slots, chain, feed } of signals) {
+    for (const { name, omega, slotUs, stalled, slots, tracks, chain, feed } of signals) {
       if (this.#series + kept.size >= MAX_SERIES) break
       const old = before?.get(name) ?? (feed && this.resumed.get(peerId))
       if (feed !== undefined) this.resumed.delete(peerId)
@@ -103,7 +103,7 @@ export class PeerSites {
       series.isStalled = stalled
       series.standing = chain
       series.feed = feed
-      for (const slot of slotsFromBytes(slots)) {
+      for (const slot of slotsFromBytes(slots, tracks)) {
         series.add(slot)
         events.push({ signal: name, peerId, isOwn: false, omega, slotUs, slot })
       }

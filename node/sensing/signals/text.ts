@@ -1,4 +1,11 @@
-import { referenceFrequencyText, rhythmText, spanText, tenths, withPoint } from '../coherence/index.ts'
+import {
+  referenceFrequencyText,
+  rhythmText,
+  spanText,
+  tenths,
+  withPoint,
+  type Disturbance,
+} from '../coherence/index.ts'
 import type { Gap, SignalComparison, SignalSite } from './routes.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
@@ -57,4 +64,9 @@ export function lagText({ lag, clocksTooCoarse }: SignalSite, decimal = withPoin
   if (lag === null) return clocksTooCoarse ? 'unknown: clocks too coarse' : '-'
   const error = lag.errorDegrees < 1 ? decimal(lag.errorDegrees, 1) : Math.ceil(lag.errorDegrees)
   return `${tenths(lag.degrees, decimal)}° ± ${error}°, ${spanText(lag.ms, decimal)}`
+}
+
+export function formatDisturbance({ kind, size }: Omit<Disturbance, 'timeMs'>): string {
+  if (kind === 'voltage') return `the voltage fell to ${Math.round(100 * size)} %`
+  return kind === 'jump' ? `the phase jumped by ${Math.round(size)}°` : `the frequency changed by ${size.toFixed(2)} Hz`
 }

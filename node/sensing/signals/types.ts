@@ -1,5 +1,5 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import type { Shape } from '../coherence/index.ts'
+import type { Finding, Shape } from '../coherence/index.ts'
 import type { SignalComparison } from './routes.ts'
 
 export type { Shape }
@@ -16,6 +16,8 @@ export interface SlotEvent extends Shape {
   readonly peerId: string
   readonly isOwn: boolean
   readonly slot: OwnSlot
+  /** Present for a rhythm of this node. */
+  readonly finding?: Finding | undefined
 }
 
 /** How signals move to the successor of a node. */

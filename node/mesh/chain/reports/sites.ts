@@ -2,6 +2,7 @@ import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import {
   chainVersionOf,
   countsSites,
+  EVENTS_VERSION,
   hasSummaries,
   knowsSites,
   knowsSummaries,
@@ -34,8 +35,9 @@ import { keyOfMember } from '../operations.ts'
 import type { ChainServiceInit } from '../types.ts'
 
 const SWITCH = 'kairos validator move policy arithmetic=sites'
-/** The version of a cell's commands that came with the reference. */
+/** The versions of a cell's commands that came with the reference, and with signed events. */
 const REFERENCE_COMMANDS = 8
+const EVENTS_COMMANDS = 9
 
 /**
  * Makes this node a signal site of its cell once it reports. It also names the other members that report, so that sites
@@ -138,14 +140,18 @@ export function requireReadable(change: Change, init: SwitchInit): void {
     requireVersion(MEMBERS_VERSION, false, init, new Set(gone?.filter((peerId) => !named.includes(peerId))))
   }
   if (change.type !== 'policy-set') return
-  const key = (['rhythm', 'summaries', 'reference', 'frequencyBandPpm'] as const).find(
+  const key = (['rhythm', 'summaries', 'reference', 'frequencyBandPpm', 'events'] as const).find(
     (one) => change.policy[one] !== undefined,
   )
   if (key !== undefined && !countsSites(state.policy) && !countsSites(change.policy))
     throw refused(`the policy key ${key} needs the arithmetic \`sites\``, `first run \`${SWITCH}\``)
   if (namesReference(change.policy) && versionToFollow(state) < REFERENCE_VERSION) {
     requireVersion(REFERENCE_VERSION, true, init)
-    requireSleepersUpgraded(init)
+    requireSleepersUpgraded(REFERENCE_COMMANDS, init)
+  }
+  if (change.policy.events && versionToFollow(state) < EVENTS_VERSION) {
+    requireVersion(EVENTS_VERSION, true, init)
+    requireSleepersUpgraded(EVENTS_COMMANDS, init)
   }
   const version = chainVersionOf(change.policy)
   const isForSummaries = hasSummaries(change.policy)
@@ -185,7 +191,7 @@ function requireVersion(
  * The chain does not list a member that sleeps. Once the mesh refuses its release, it can no longer fetch the update of
  * its cell. The members that are listed say which version it last ran.
  */
-function requireSleepersUpgraded({ state, headsOf, membership, cell: own }: SwitchInit): void {
+function requireSleepersUpgraded(commands: number, { state, headsOf, membership, cell: own }: SwitchInit): void {
   const outdated = state.operators.flatMap(({ cell, members }) => {
     const reports = members.map((key) => passedOnVersions(headsOf(peerIdOf(key))))
     const ids = [...new Set(reports.flatMap((versions) => [...versions.keys()]))]
@@ -195,7 +201,7 @@ function requireSleepersUpgraded({ state, headsOf, membership, cell: own }: Swit
       return peerId && (membership.recall(peerId)?.name ?? certifiedName(tree!, peerId))
     }
     return ids
-      .filter((id) => reports.every((versions) => (versions.get(id) ?? 0) < REFERENCE_COMMANDS))
+      .filter((id) => reports.every((versions) => (versions.get(id) ?? 0) < commands))
       .map((id) => nameOf(id) || `a member of the cell ${cell}`)
   })
   if (outdated.length > 0)

@@ -1,13 +1,23 @@
 import { dissentersAmong, hertzOf, nominalHzOf, type WeighedSite } from '../../../../consensus/chain/reference.ts'
-import type { EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
+import type { AgreedEvent, EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
 import type { Naming } from '../documents.ts'
-import type { Dissenter, Verdict } from '../schemas.ts'
+import type { Dissenter, SignedEvent, Verdict } from '../schemas.ts'
 
 type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
 
-/** What a header says about the reference, the frequency and the dissenters. */
-export function verdictRow({ reference, frequency, dissent }: EpochHeader, naming: Names): Verdict {
-  const iso = (ms: number): string => new Date(ms).toISOString()
+const iso = (ms: number): string => new Date(ms).toISOString()
+
+export function describeEvent({ startMs, endMs, voltageLostMs, ...frequencies }: AgreedEvent): SignedEvent {
+  return {
+    start: iso(startMs),
+    ...(endMs !== undefined && { end: iso(endMs) }),
+    ...frequencies,
+    ...(voltageLostMs !== undefined && { voltageLost: iso(voltageLostMs) }),
+  }
+}
+
+/** What a header says beside T. */
+export function verdictRow({ reference, frequency, dissent, event, split }: EpochHeader, naming: Names): Verdict {
   return {
     reference: reference?.used ?? 'oscillator',
     ...(frequency && {
@@ -19,6 +29,15 @@ export function verdictRow({ reference, frequency, dissent }: EpochHeader, namin
       },
     }),
     ...(dissent && { dissent: { ...dissent, named: dissent.named.flatMap((one) => dissenterRow(one, naming)) } }),
+    ...(event && { event: describeEvent(event) }),
+    ...(split && {
+      split: split.map((group) => ({
+        ...group,
+        named: group.named.flatMap(({ key, cell }) =>
+          isOfCell(key, cell, naming) ? { ...naming.named(key), cell } : [],
+        ),
+      })),
+    }),
   }
 }
 

@@ -1,9 +1,9 @@
-import { knowsReferences, nextReference } from '../../../../consensus/chain/reference.ts'
+import { knowsEvents } from '../../../../consensus/chain/events.ts'
+import { knowsReferences } from '../../../../consensus/chain/reference.ts'
 import { countsSites, knowsSites } from '../../../../consensus/chain/sites.ts'
 import type { MeshState, SiteValue } from '../../../../consensus/chain/types.ts'
 import { roundedOmega, type PhaseReport } from '../../../../protocols/phase/index.ts'
-import { besideT } from '../compared.ts'
-import type { MeshReading } from '../mesh-reading.ts'
+import type { SiteEngine } from '../site-engine.ts'
 
 /** What a report says beyond the fields of version 1. */
 export interface LaterFields {
@@ -11,44 +11,16 @@ export interface LaterFields {
   besideT?: Omit<SiteValue, 't'>
 }
 
-interface Site {
-  omega: number
-  /** Undefined while the site's signal is not compared with the mesh. */
-  reading(): MeshReading | undefined
+/** Returns the fields of the newest version that both the chain and the site can use. */
+export function laterFields(state: MeshState, engine: SiteEngine, omega: number): LaterFields {
+  if (!countsSites(state.policy)) return {}
+  const besideT = knowsReferences(state) && engine.report(omega, state.policy.events === true)
+  return { omega: roundedOmega(omega), ...(besideT && { besideT }) }
 }
 
-interface Generation {
-  includes(report: PhaseReport): boolean
-  /** Whether all peers can read such reports. Until then none is forwarded, because peers would penalise that. */
-  isReadable(state: MeshState): boolean
-  /** @returns undefined if the chain or the site cannot use this generation */
-  fields(state: MeshState, site: Site): LaterFields | undefined
-}
-
-/** The versions of a report, newest first. A site writes the first one that it can. */
-const GENERATIONS: readonly Generation[] = [
-  {
-    includes: ({ reference }) => reference !== undefined,
-    isReadable: knowsReferences,
-    fields(state, site) {
-      const reading = knowsReferences(state) && countsSites(state.policy) ? site.reading() : undefined
-      return reading && { omega: roundedOmega(site.omega), besideT: besideT(reading, nextReference(state), site.omega) }
-    },
-  },
-  {
-    includes: ({ omega }) => omega !== undefined,
-    isReadable: knowsSites,
-    fields: ({ policy }, { omega }) => (countsSites(policy) ? { omega: roundedOmega(omega) } : undefined),
-  },
-  { includes: () => true, isReadable: () => true, fields: () => ({}) },
-]
-
-export function laterFields(state: MeshState, site: Site): LaterFields {
-  return GENERATIONS.values()
-    .map((generation) => generation.fields(state, site))
-    .find((fields) => fields !== undefined)!
-}
-
-export function isReadable(state: MeshState, report: PhaseReport): boolean {
-  return GENERATIONS.find((generation) => generation.includes(report))!.isReadable(state)
+/** Whether all peers can read a report of this version. Until then it is not forwarded, because peers would penalise that. */
+export function isReadable(state: MeshState, { slip, event, reference, omega }: PhaseReport): boolean {
+  if ((slip ?? event) !== undefined) return knowsEvents(state)
+  if (reference !== undefined) return knowsReferences(state)
+  return omega === undefined || knowsSites(state)
 }

@@ -10,7 +10,7 @@ import { createAuthorLookup, type AuthorLookup } from '../../../mesh/network/ind
 import type { Contact } from '../cut-off.ts'
 import { FirstReference } from '../first-reference.ts'
 import { createHistory, type History } from '../history.ts'
-import type { MeshComparison, MeshReading } from '../mesh-reading.ts'
+import type { MeshComparison } from '../mesh-reading.ts'
 import { outlookOf, type HeardSites } from '../outlook.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { reportTime } from './report-time.ts'
@@ -19,6 +19,7 @@ import { Resumption } from '../resumption.ts'
 import { SavedState } from '../saved-state.ts'
 import type { CoherenceDocument } from '../schemas.ts'
 import { CoherenceService } from '../service.ts'
+import { SignedEvents } from '../signed-events.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from '../summaries/exchange.ts'
 import { warningsOf } from '../warnings.ts'
 import { isReadable, laterFields } from './report-generations.ts'
@@ -35,6 +36,7 @@ export interface Reporting {
   /** The latest report of each member. */
   pool: ReportPool
   history: History
+  signedEvents: Pick<SignedEvents, 'list'>
   coherenceNow(): CoherenceDocument
   /** Lets `coherenceNow` say why other sites are not phase-locked. */
   hearSites(sites: HeardSites): void
@@ -58,24 +60,17 @@ export interface Reporting {
 
 /** Measures this node's signal, exchanges phase reports with the mesh, and passes them to the chain. */
 export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
-  const { config, membership, events, chain } = node
-  const pool: ReportPool = new ReportPool({
-    operators: () => chain.state.operators,
-    chain: () => chain.state,
-    collapseThreshold: membership.genesis.collapseThreshold,
-    member: (peerId) => membership.member(peerId),
-    stalePeriods: config.phase.stale_periods,
-    contact: () => contactOf(node, pool),
-    now: () => performance.now(),
-  })
+  const { config, events, chain } = node
+  const pool = createPool(node)
   const coherence = createCoherence(node, () => publisher.resume())
   const heads: Head[] = []
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const proofs = new ReportProofs(node)
   const summaries = new SummaryExchange({ node, pool, proofs, authors })
   let sites: HeardSites | undefined
-  const reference = followReference(node, coherence)
-  const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries, ...reference })
+  const first = new FirstReference(node)
+  const signedEvents = new SignedEvents(node, () => coherence.feed?.name ?? sites?.signal())
+  const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
   history.onLock(() => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
   return {
@@ -85,7 +80,8 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       history,
       coherenceNow: () => documentOf(node, coherence, pool, sites),
       hearSites: (heard) => void (sites = heard),
-      ...reference.provides,
+      ...provideReference(node, coherence, first),
+      signedEvents,
       sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
@@ -105,11 +101,12 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
         history.noteMeshLock()
       })
       if (node.cellState !== undefined) wakeOnSilence(node, pool)
-      reference.first.start()
+      first.start()
       await authors.start()
     },
     async stop() {
-      reference.first.stop()
+      first.stop()
+      await signedEvents.stop()
       await authors.stop()
       await publisher.stop()
       await summaries.stop()
@@ -118,26 +115,38 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   }
 }
 
-/** Connects the comparison of the feature `signals` to the reference that the chain asks for. */
-function followReference(node: EarlyContext, coherence: CoherenceService) {
-  const first = new FirstReference(node)
-  let comparison: MeshComparison | undefined
-  const reference = (): Reference => nextReference(node.chain.state)
-  coherence.meshReading = () => (reference() === 'mesh' ? comparison?.reading() : undefined)
-  const provides: Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> = {
-    compareWithMesh(given) {
-      comparison = given
-      first.watch(() => given.rhythmSites())
+function createPool(node: EarlyContext): ReportPool {
+  const { config, membership, chain } = node
+  const pool: ReportPool = new ReportPool({
+    operators: () => chain.state.operators,
+    chain: () => chain.state,
+    collapseThreshold: membership.genesis.collapseThreshold,
+    member: (peerId) => membership.member(peerId),
+    stalePeriods: config.phase.stale_periods,
+    contact: () => contactOf(node, pool),
+    now: () => performance.now(),
+  })
+  return pool
+}
+
+function provideReference(
+  { chain }: EarlyContext,
+  { engine }: CoherenceService,
+  first: FirstReference,
+): Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> {
+  return {
+    compareWithMesh(comparison) {
+      engine.comparison = comparison
+      first.watch(() => comparison.rhythmSites())
     },
-    reference,
+    reference: () => nextReference(chain.state),
     referenceFacts: () => ({
       isAwaited: first.isAwaited,
       obstacle: first.obstacle,
-      rhythmSites: comparison?.rhythmSites() ?? 0,
-      isComparable: comparison?.reading() !== undefined,
+      rhythmSites: engine.comparison?.rhythmSites() ?? 0,
+      isComparable: engine.comparison?.reading() !== undefined,
     }),
   }
-  return { first, provides, reading: () => comparison?.reading() }
 }
 
 function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceService {
@@ -157,6 +166,7 @@ function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceS
     onEvent: (event) => events.publish('signal', { ...event }),
     onKernelFault: ({ kind }) => faults.inc({ kind }),
     onAttached,
+    reference: () => nextReference(node.chain.state),
   })
 }
 
@@ -216,7 +226,6 @@ function createPublisher(
     heads: readonly Head[]
     authors: AuthorLookup
     summaries: SummaryExchange
-    reading: () => MeshReading | undefined
   },
 ): ReportPublisher {
   const { membership, network, chain } = node
@@ -235,7 +244,7 @@ function createPublisher(
     paceMs: () => chain.state.policy.epochMs,
     policy: () => chain.state.policy,
     generation: {
-      fields: () => laterFields(chain.state, { omega: parts.coherence.feed?.omega ?? 0, reading: parts.reading }),
+      fields: () => laterFields(chain.state, parts.coherence.engine, parts.coherence.feed?.omega ?? 0),
       reference: () => nextReference(chain.state),
       isReadable: (report) => isReadable(chain.state, report),
     },

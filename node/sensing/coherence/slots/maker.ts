@@ -1,3 +1,5 @@
+import { unit, type Complex } from '../complex.ts'
+
 /** A fit of a wave and its mean needs this many readings. */
 export const MIN_READINGS = 4
 /** A wave must cover this many slots of its window of two, or the fit would say more about the gap than about the wave. */
@@ -15,7 +17,7 @@ export interface Shape {
 }
 
 /** A rhythm has a unit phasor and its amplitude. A level has its mean, its least and its greatest. */
-interface Measured {
+export interface Measured {
   readonly re: number
   readonly im: number
   readonly value: number
@@ -26,7 +28,7 @@ interface Measured {
 const NO_RHYTHM: Measured = { re: 0, im: 0, value: 0 }
 
 /** The weighted sums over one window. x is a reading less the first one, c is cos ωt and s is sin ωt. */
-class Sums {
+export class Sums {
   n = 0
   weight = 0
   first = 0
@@ -42,17 +44,21 @@ class Sums {
   xs = 0
   cc = 0
   cs = 0
+  t = 0
 
-  add(weight: number, value: number, t: number, angle: number): void {
+  get variance(): number {
+    return this.xx / this.weight - (this.x / this.weight) ** 2
+  }
+
+  add(weight: number, value: number, t: number, c: number, s: number): void {
     if (this.n++ === 0) this.first = value
     const x = value - this.first
-    const c = Math.cos(angle)
-    const s = Math.sin(angle)
     if (t < this.from) this.from = t
     if (t > this.to) this.to = t
     if (value < this.least) this.least = value
     if (value > this.greatest) this.greatest = value
     this.weight += weight
+    this.t += weight * t
     this.x += weight * x
     this.c += weight * c
     this.s += weight * s
@@ -64,6 +70,8 @@ class Sums {
   }
 }
 
+type OnSlot = (number: number, measured: Measured, sums: Sums) => void
+
 /**
  * Turns readings into slots. Its memory does not depend on the rate of the readings or the length of a slot.
  *
@@ -74,25 +82,29 @@ export class SlotMaker {
   readonly #omega: number
   readonly #slotS: number
   readonly #kind: 'wave' | 'phases' | 'level'
-  readonly #onSlot: (number: number, measured: Measured) => void
+  readonly #onSlot: OnSlot
+  /** Turns a reading's phasor from the current slot to the next, which spares a sine and a cosine. */
+  readonly #turn: Complex
   #number = -Infinity
   #current = new Sums()
   #next = new Sums()
 
-  constructor({ omega, slotUs }: Shape, arePhases: boolean, onSlot: (number: number, measured: Measured) => void) {
+  constructor({ omega, slotUs }: Shape, arePhases: boolean, onSlot: OnSlot) {
     this.#omega = omega ?? 0
     this.#slotS = slotUs / 1e6
     this.#kind = omega === null ? 'level' : arePhases ? 'phases' : 'wave'
     this.#onSlot = onSlot
+    this.#turn = unit((arePhases ? 1 : -1) * this.#omega * this.#slotS)
   }
 
   /**
    * @param time - mesh time in seconds
    * @param value - a phase that is NaN stands for a moment without a rhythm
    * @param placedAt - the middle of the span that the reading stands for
+   * @param magnitude - the amplitude that belongs to a phase
    * @returns false if the reading's slot is already complete
    */
-  add(time: number, value: number, placedAt = time): boolean {
+  add(time: number, value: number, placedAt = time, magnitude = 1): boolean {
     const position = placedAt / this.#slotS
     const number = Math.floor(position)
     if (number < this.#number) return false
@@ -102,11 +114,9 @@ export class SlotMaker {
       this.#current = new Sums()
     }
     const t = time - number * this.#slotS
-    if (this.#kind === 'level') this.#current.add(1, value, t, 0)
-    else {
-      this.#addTo(this.#current, 1 - (position - number), value, t)
-      this.#addTo(this.#next, position - number, value, t - this.#slotS)
-    }
+    if (this.#kind === 'level') this.#current.add(1, value, t, 1, 0)
+    else if (this.#kind === 'wave') this.#addToBoth(position - number, value, t, this.#omega * t)
+    else this.#addToBoth(position - number, magnitude, t, value - this.#omega * t)
     return true
   }
 
@@ -129,16 +139,15 @@ export class SlotMaker {
     this.#current = this.#next
     this.#next = new Sums()
     const measured = this.#measure(sums)
-    if (measured !== undefined) this.#onSlot(number, measured)
+    if (measured !== undefined) this.#onSlot(number, measured, sums)
   }
 
-  #addTo(sums: Sums, weight: number, value: number, t: number): void {
-    if (this.#kind === 'wave') sums.add(weight, value, t, this.#omega * t)
-    else if (!Number.isNaN(value)) sums.add(weight, 0, t, value - this.#omega * t)
-    else {
-      sums.n += 1
-      sums.weight += weight
-    }
+  #addToBoth(nextWeight: number, value: number, t: number, angle: number): void {
+    const c = Math.cos(angle) || 0
+    const s = Math.sin(angle) || 0
+    const { re, im } = this.#turn
+    this.#current.add(1 - nextWeight, value, t, c, s)
+    this.#next.add(nextWeight, value, t - this.#slotS, c * re - s * im, s * re + c * im)
   }
 
   #measure(sums: Sums): Measured | undefined {
@@ -151,7 +160,7 @@ export class SlotMaker {
 }
 
 /** Fits x = a·cos ωt + b·sin ωt + mean by weighted least squares. */
-function fitWave(sums: Sums): Measured {
+export function fitWave(sums: Sums): Measured {
   const { weight } = sums
   const [x, c, s] = [sums.x / weight, sums.c / weight, sums.s / weight]
   const [cc, cs, ss] = [sums.cc / weight - c * c, sums.cs / weight - c * s, 1 - sums.cc / weight - s * s]

@@ -33,7 +33,7 @@ export function formatOf(output: string, given: ExportFormat | undefined): Expor
   })
 }
 
-type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number; zone?: string }
+type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number; zone?: string; onlyLocked?: true }
 
 /** Only a site knows the gaps at its broker, and a token may lack the right to see them. */
 async function warnOfGaps(io: Io, name: string, { from = 0, to = Infinity, site }: SpanFlags): Promise<void> {
@@ -52,6 +52,7 @@ export function registerExport(signal: Command, io: Io): void {
     .addOption(formatOption())
     .option('--step <duration>', 'write the mean, the least and the greatest of each step instead', limitArgument)
     .option('--zone <zone>', 'the time zone whose days the steps follow, such as Europe/Berlin; by default UTC')
+    .option('--only-locked', 'leave out the times at which a site was not phase-locked to the others')
     .action(async (name: string, { output = STDOUT, step, ...flags }: Flags) => {
       const format = formatOf(output, flags.format ?? (output === STDOUT && io.flags.json ? 'ndjson' : undefined))
       const answer = new SpanBytes()

@@ -2,12 +2,17 @@
 import {
   areClocksTooCoarse,
   ASSUMED_ERROR_MS,
+  chooseBand,
   falseAlarm,
   hasSteadyAngle,
-  inner,
-  SlotMaker,
+  isSlow,
+  multiplySlots,
+  Tracker,
+  type TrackedSlot as Slot,
+  type UnknownReason,
 } from '../../coherence/index.ts'
 import type { Columns } from '../format/columns.ts'
+import { PastFrequency } from './frequency.ts'
 import { Statistics, type SiteStatistics } from './statistics.ts'
 
 /** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
@@ -54,6 +59,8 @@ export interface PastComparison {
   rhythmHz: number | null
   /** The mean frequency at the reference. */
   frequencyHz: number | null
+  /** Why a rhythm has no frequency. */
+  frequencyUnknown?: UnknownReason
   slotS: number
   /** The median of `inStep` over the pairs of sites. */
   together: number | null
@@ -64,15 +71,8 @@ export interface PastComparison {
   sites: ComparedSite[]
 }
 
-interface Slot {
-  readonly number: number
-  readonly re: number
-  readonly im: number
-  readonly value: number
-}
-
 /** One site while its readings are turned into slots. */
-class Lane {
+export class Lane {
   readonly site: PastSite
   readonly statistics = new Statistics()
   /** The slots that wait for those of the other sites. */
@@ -81,9 +81,10 @@ class Lane {
   next = -Infinity
   /** The error of the site's times, unless all of them are exact. */
   errorMs = 0
-  readonly sums = { slots: 0, amplitude: 0, turnRe: 0, turnIm: 0 }
+  readonly sums = { slots: 0, amplitude: 0 }
+  readonly frequency: PastFrequency | undefined
   readonly #runs: AsyncIterator<Columns>
-  readonly #maker: SlotMaker
+  readonly #maker: Tracker
   #last: Slot | undefined
 
   constructor(site: PastSite) {
@@ -91,7 +92,10 @@ class Lane {
     const omega = rhythmHz === null ? null : 2 * Math.PI * rhythmHz
     this.site = site
     this.#runs = site.runs[Symbol.asyncIterator]()
-    this.#maker = new SlotMaker({ omega, slotUs }, phases, (number, measured) => this.#take({ number, ...measured }))
+    this.frequency = rhythmHz === null ? undefined : new PastFrequency(rhythmHz, slotUs / 1e6)
+    // Kept readings do not name the band of their site.
+    const band = chooseBand(rhythmHz ?? 0, slotUs / 1e6, true)
+    this.#maker = new Tracker({ omega, slotUs }, { arePhases: phases, band, onSlot: (slot) => this.#take(slot) })
   }
 
   async advance(): Promise<void> {
@@ -113,11 +117,9 @@ class Lane {
   }
 
   #take(slot: Slot): void {
-    const turn = this.#last?.number === slot.number - 1 ? inner(this.#last, slot) : { re: 0, im: 0 }
     this.sums.slots += 1
     this.sums.amplitude += slot.value
-    this.sums.turnRe += turn.re
-    this.sums.turnIm += turn.im
+    this.frequency?.add(slot)
     this.#last = slot
     this.waiting.push(slot)
   }
@@ -129,6 +131,8 @@ class Pair {
   readonly b: Lane
   #count = 0
   readonly #sums = [0, 0, 0, 0]
+  /** The same from the fits at the nominal frequency, which count for a slow rhythm unless they are clearly worse. */
+  readonly #fixedSums = [0, 0, 0, 0]
   #before: [Slot, Slot] | undefined
 
   constructor(a: Lane, b: Lane) {
@@ -138,18 +142,25 @@ class Pair {
 
   add(u: Slot, v: Slot): void {
     const [lastU, lastV] = this.#before ?? [u, v]
-    const [du, dv, { re, im }] = [u.value - lastU.value, v.value - lastV.value, inner(u, v)]
+    const [du, dv, { re, im }] = [u.value - lastU.value, v.value - lastV.value, multiplySlots(u, v)]
     // Slots weigh in the lag by their amplitudes, as in a cross spectrum.
     const weight = u.value * v.value
     const terms = this.a.site.rhythmHz === null ? [du * dv, du * du, dv * dv] : [re, im, weight * re, weight * im]
     for (const [k, term] of terms.entries()) this.#sums[k]! += term
+    if (isSlow(2 * Math.PI * (this.a.site.rhythmHz ?? Infinity))) {
+      const fixed = multiplySlots(u, v, true)
+      for (const [k, term] of [fixed.re, fixed.im, weight * fixed.re, weight * fixed.im].entries())
+        this.#fixedSums[k]! += term
+    }
     this.#before = [u, v]
     this.#count += 1
   }
 
   /** `behind` is in rad. @returns undefined for too few slots, or for a level that does not change */
   get result(): { inStep: number; nEff: number; falseAlarm: number; behind: number } | undefined {
-    const [x = 0, y = 0, z = 0, w = 0] = this.#sums
+    const length = ([re, im]: number[]): number => Math.hypot(re!, im!)
+    const [x = 0, y = 0, z = 0, w = 0] =
+      length(this.#fixedSums) > 0.95 * length(this.#sums) ? this.#fixedSums : this.#sums
     const count = this.#count
     if (count < MIN_COMMON_SLOTS) return undefined
     if (this.a.site.rhythmHz !== null) {
@@ -176,30 +187,33 @@ export async function comparePast(sites: readonly PastSite[]): Promise<PastCompa
   const firsts = alike.length > MAX_ALL_PAIRS ? [reference] : alike
   const pairs = firsts.flatMap((a, at) => alike.slice(at + 1).map((b) => new Pair(a, b)))
   try {
-    await readAlong(alike, pairs)
-    for (const lane of lanes) await readAlong([lane], [])
+    await readAlong(alike, (ready) => addToPairs(pairs, ready))
+    for (const lane of lanes) await readAlong([lane], () => undefined)
   } finally {
     await Promise.all(lanes.map((lane) => lane.close()))
   }
   const found = pairs.filter(({ result }) => result !== undefined)
   const steps = found.map(({ result }) => result!.inStep).toSorted((a, b) => a - b)
-  const frequencyHz = frequencyOf(reference)
+  const frequency = reference.frequency?.result ?? { frequencyHz: null }
   return {
     kind: rhythmHz === null ? 'level' : 'rhythm',
     rhythmHz,
-    frequencyHz,
+    ...frequency,
     slotS: slotUs / 1e6,
     together: steps.length === 0 ? null : (steps[(steps.length - 1) >> 1]! + steps[steps.length >> 1]!) / 2,
     compared: new Set(found.flatMap(({ a, b }) => [a, b])).size,
     reference: reference.site.name,
     sites: lanes.map((lane) => {
       const pair = pairs.find(({ a, b }) => a === reference && b === lane)
-      return { ...rowOf(lane, pair, frequencyHz ?? rhythmHz), isDifferent: !alike.includes(lane) }
+      return { ...rowOf(lane, pair, frequency.frequencyHz ?? rhythmHz), isDifferent: !alike.includes(lane) }
     }),
   }
 }
 
-async function readAlong(lanes: readonly Lane[], pairs: readonly Pair[]): Promise<void> {
+type Ready = ReadonlyMap<Lane, ReadonlyMap<number, Slot>>
+
+/** @param take - gets the slots that all sites have passed, by their numbers */
+export async function readAlong(lanes: readonly Lane[], take: (ready: Ready) => void | Promise<void>): Promise<void> {
   const slowest = (): Lane => lanes.reduce((a, b) => (b.next < a.next ? b : a))
   while (slowest().next < Infinity) {
     await slowest().advance()
@@ -210,18 +224,15 @@ async function readAlong(lanes: readonly Lane[], pairs: readonly Pair[]): Promis
         return [lane, new Map(slots.map((slot) => [slot.number, slot]))]
       }),
     )
-    for (const pair of pairs) {
-      const others = ready.get(pair.b)!
-      for (const [number, slot] of ready.get(pair.a)!) if (others.has(number)) pair.add(slot, others.get(number)!)
-    }
+    await take(ready)
   }
 }
 
-/** The frequency follows from how far the phasor turns between slots. It is ambiguous by one cycle a slot. */
-function frequencyOf({ site: { rhythmHz, slotUs }, sums: { turnRe, turnIm } }: Lane): number | null {
-  if (rhythmHz === null || (turnRe === 0 && turnIm === 0)) return null
-  const turns = Math.atan2(turnIm, turnRe) / (2 * Math.PI) - (rhythmHz * slotUs) / 1e6
-  return rhythmHz + ((turns - Math.round(turns)) * 1e6) / slotUs
+function addToPairs(pairs: readonly Pair[], ready: Ready): void {
+  for (const pair of pairs) {
+    const others = ready.get(pair.b)!
+    for (const [number, slot] of ready.get(pair.a)!) if (others.has(number)) pair.add(slot, others.get(number)!)
+  }
 }
 
 function rowOf({ site, statistics, sums }: Lane, both: Pair | undefined, hertz: number | null) {

@@ -16,7 +16,7 @@ import { isCalled, labelled, namedNow, noSuchSite, type Labelled } from './sites
 import { timeText, whereText } from './text.ts'
 
 export interface Reader {
-  readonly node: Pick<NodeContext, 'clock' | 'membership'>
+  readonly node: Pick<NodeContext, 'chain' | 'clock' | 'membership'>
   readonly store: ReadingsStore
   readonly signal: AbortSignal
 }

@@ -2,6 +2,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { warning, type Finding, withSubject } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Disturbance } from '../../coherence/index.ts'
 import type { SignalComparison, SignalSettings, WatchRow } from '../routes.ts'
 import { showCommand } from '../text.ts'
 import { Follower, type Listener, type Rest } from './follower.ts'
@@ -11,6 +12,8 @@ import { SignalView, type SensorSignals } from './view.ts'
 /** A watcher that falls this far behind is cut off, because it must not miss a change unawares. */
 const MAX_UNREAD_ROWS = 1000
 const FIRST_NEWS_MS = 3000
+/** A disturbance in an older backlog is nothing to act on. */
+const MAX_DISTURBANCE_AGE_MS = 60_000
 /** The time of a sample is mesh time unless it lies this far from now, as in a recording. */
 const LIVE_WITHIN_MS = 3_600_000
 
@@ -41,14 +44,16 @@ export class Acting {
 
   /** Starts what a signal of this node does besides measuring. @returns a function that ends it */
   async attach(settings: SignalSettings, isNew: boolean): Promise<() => void> {
-    const { name, oscillator = false, publish } = settings
+    const { name, oscillator = false, publish, onlyLocked = false } = settings
     const { events, coherence, membership } = this.#node
     if (oscillator) this.view.oscillators.add(settings, isNew)
     const onRow = ({ type, ...row }: WatchRow): void =>
       events.publish(type, type === 'lock' ? { ...row, chain: coherence.feed?.name === name } : row)
-    const ends = [this.#listen(name, { wantsBeats: oscillator || publish !== undefined, onRow })]
+    const ends = [
+      this.#listen(name, { wantsBeats: oscillator || publish !== undefined, wantsDisturbances: true, onRow }),
+    ]
     if (publish !== undefined) {
-      const publisher = new Publisher(publish, () => this.#followers.get(name)!.state)
+      const publisher = new Publisher(publish, () => this.#followers.get(name)!.state, onlyLocked)
       ends.push(this.#listen(name, publisher), await publisher.connect(membership.self.peerId, name))
       this.#publishers.set(name, publisher)
     }
@@ -62,6 +67,12 @@ export class Acting {
   /** A slot or a value of this signal has arrived. */
   touch(name: string): void {
     this.#followers.get(name)?.touch()
+  }
+
+  /** The quick Emissary of this node's sensor has found a disturbance. */
+  disturb(name: string, disturbance: Disturbance): void {
+    if (this.#node.meshTime.now() - disturbance.timeMs < MAX_DISTURBANCE_AGE_MS)
+      this.#followers.get(name)?.disturb(disturbance)
   }
 
   /** Is called once a second, because nothing announces a stall. */
@@ -90,7 +101,11 @@ export class Acting {
   }
 
   /** Yields the present state, and then each change. */
-  async *watch(name: string, wantsBeats: boolean, signal: AbortSignal): AsyncGenerator<WatchRow> {
+  async *watch(
+    name: string,
+    { beats = false, onlyLocked = false, disturbances = false },
+    signal: AbortSignal,
+  ): AsyncGenerator<WatchRow> {
     const unread: WatchRow[] = []
     let wake = (): void => undefined
     let isCutOff = false
@@ -101,7 +116,7 @@ export class Acting {
       else isCutOff = true
       wake()
     }
-    const leave = this.#listen(name, { wantsBeats, onRow })
+    const leave = this.#listen(name, { wantsBeats: beats, onlyLocked, wantsDisturbances: disturbances, onRow })
     signal.addEventListener('abort', () => wake(), { once: true })
     try {
       unread.push(this.#followers.get(name)!.state)

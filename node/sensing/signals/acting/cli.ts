@@ -5,12 +5,15 @@ import type { Io } from '../../../base/cli/io.ts'
 import { countArgument, examples } from '../../../base/cli/program.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { EXIT } from '../../../base/host/error-kinds.ts'
-import { rhythmText, spanText, tenths, withPoint } from '../../coherence/index.ts'
+import { explainUnknown, rhythmText, spanText, tenths, withPoint } from '../../coherence/index.ts'
 import { watchSignal, type SignalComparison, type WatchRow } from '../routes.ts'
+import { formatDisturbance } from '../text.ts'
 import { CommandRunner } from './exec.ts'
 
 interface WatchFlags {
   beats?: true
+  onlyLocked?: true
+  disturbances?: true
   exec?: string
   count?: number
 }
@@ -21,18 +24,21 @@ export function registerWatch(signal: Command, io: Io): void {
     .description('print the state of a signal’s lock, and each change when it happens')
     .argument('<name>', 'the signal')
     .option('--beats', 'also print each beat')
+    .option('--only-locked', 'with --beats: leave out the beats while there is no lock')
+    .option('--disturbances', 'also print at once when this node’s sensor sees a dip, a jump or a change of frequency')
     .option('--exec <command>', 'run this shell command for each line; it finds the values in SIGNAL_* variables')
     .option('-n, --count <n>', 'stop after this many lines', countArgument(1))
     .action((name: string, flags: WatchFlags) => watch(io, name, flags))
   examples(command, 'kairos signal watch mains', `kairos signal watch pulse --beats --exec 'echo "$SIGNAL_STATE"'`)
 }
 
-async function watch(io: Io, name: string, { beats, exec, count = Infinity }: WatchFlags): Promise<void> {
+async function watch(io: Io, name: string, { exec, count = Infinity, ...wanted }: WatchFlags): Promise<void> {
   if (exec?.trim() === '') throw new CodedError('E_USAGE', '--exec needs a command')
+  if (wanted.onlyLocked && !wanted.beats) throw new CodedError('E_USAGE', '--only-locked needs --beats')
   const runner = exec === undefined ? undefined : new CommandRunner(io, exec)
   let seen = 0
   try {
-    for await (const row of createClient(io).rows(watchSignal, { name, beats })) {
+    for await (const row of createClient(io).rows(watchSignal, { name, ...wanted })) {
       runner?.add(row)
       await io.row(row, () => (io.flags.quiet && runner !== undefined ? '' : rowText(row)))
       if (++seen >= count) return
@@ -44,15 +50,29 @@ async function watch(io: Io, name: string, { beats, exec, count = Infinity }: Wa
   }
 }
 
-function rowText({ type, signal, time, locked, lag, frequencyHz, skipped }: WatchRow): string {
+function rowText({
+  type,
+  signal,
+  time,
+  locked,
+  lag,
+  frequencyHz,
+  frequencyUnknown,
+  disturbance,
+  skipped,
+}: WatchRow): string {
   const what = {
     state: locked ? 'is phase-locked' : 'is not phase-locked',
     lock: locked ? 'is phase-locked' : 'lost its lock',
+    disturbance: disturbance && `is disturbed: ${formatDisturbance(disturbance)}`,
   }
   const parts = [
     `${new Date(Math.round(time)).toISOString()} ${signal} ${type === 'beat' ? 'beat' : what[type]}`,
     ...(type === 'beat' || frequencyHz === null ? [] : [`at ${rhythmText(frequencyHz)}`]),
     ...(type === 'beat' || lag === null ? [] : [`${tenths(lag.degrees, withPoint)}° (${spanText(lag.ms)}) behind`]),
+    ...(type === 'beat' || frequencyUnknown === undefined
+      ? []
+      : [`its frequency is ${explainUnknown(frequencyUnknown)}`]),
     ...(skipped === undefined ? [] : [`after ${skipped} changes that came too quickly`]),
   ]
   return printable(parts.join(', '))

@@ -68,10 +68,11 @@ export class CommandRunner {
 }
 
 /** The names do not begin with `KAIROS_`, because a command that calls `kairos` would take those for its configuration. */
-function variablesOf({ type, signal, time, locked, lag, frequencyHz }: WatchRow): NodeJS.ProcessEnv {
+function variablesOf({ type, signal, time, locked, lag, frequencyHz, disturbance }: WatchRow): NodeJS.ProcessEnv {
   return {
     SIGNAL_NAME: signal,
     SIGNAL_EVENT: type,
+    SIGNAL_DISTURBANCE: disturbance?.kind ?? '',
     SIGNAL_STATE: locked ? 'locked' : 'unlocked',
     SIGNAL_TIME_MS: time.toFixed(1),
     SIGNAL_LAG_DEGREES: lag?.degrees.toFixed(1) ?? '',

@@ -1,4 +1,4 @@
-import { LockChanges } from '../../coherence/index.ts'
+import { LockChanges, type Disturbance, type UnknownReason } from '../../coherence/index.ts'
 import type { WatchRow } from '../routes.ts'
 import { Beats, type Rhythm } from './beats.ts'
 
@@ -19,12 +19,17 @@ export interface Source {
   /** Undefined while the signal feeds the chain, whose lock announces its own changes. */
   isLocked(): boolean | undefined
   rhythm(): Rhythm | undefined
+  /** The frequency of a sensor, or why it has none. Without a sensor, the rhythm's frequency is shown. */
+  measure?(): number | UnknownReason | undefined
   /** How far this node is behind the other sites, where that is known. */
   lag(): Lag | undefined
 }
 
 export interface Listener {
   readonly wantsBeats: boolean
+  /** It gets no beats while there is no lock. */
+  readonly onlyLocked?: boolean
+  readonly wantsDisturbances?: boolean
   onRow(row: WatchRow): void
 }
 
@@ -46,6 +51,7 @@ export class Follower {
   #changedAt = -Infinity
   #beats: Beats | undefined
   #rhythm: Rhythm | undefined
+  #measured: number | UnknownReason | undefined
   #lag = { at: -Infinity, value: undefined as Lag | undefined }
   #timer: NodeJS.Timeout | undefined
   readonly #rest: Rest
@@ -61,7 +67,7 @@ export class Follower {
 
   /** The present state. */
   get state(): WatchRow {
-    this.#rhythm = this.#source.rhythm()
+    this.#readRhythm()
     return this.#row('state', this.#now())
   }
 
@@ -75,11 +81,18 @@ export class Follower {
     if (isLocked === this.#isLocked) return
     this.#isLocked = isLocked
     this.#lag.at = -Infinity
-    this.#rhythm = this.#source.rhythm()
+    this.#readRhythm()
     // A late sample can restore the lock that its own lateness ended, and must not be dated before that loss.
     this.#changedAt = Math.min(Math.max(time, this.#changedAt), Math.max(time, this.#now()))
     const row = { ...this.#row('lock', this.#changedAt), ...(skipped !== undefined && { skipped }) }
     for (const listener of this.listeners) listener.onRow(row)
+  }
+
+  /** The last slots do not describe a disturbed signal, so the row has no frequency and no lag. */
+  disturb({ timeMs: time, ...disturbance }: Disturbance): void {
+    const row = { signal: this.#signal, time, locked: this.#isLocked, lag: null, frequencyHz: null, disturbance }
+    for (const listener of this.listeners)
+      if (listener.wantsDisturbances) listener.onRow({ type: 'disturbance', ...row })
   }
 
   stop(): void {
@@ -104,17 +117,23 @@ export class Follower {
       return void (this.#beats = undefined)
     }
     // Both are computed here, so that no work delays a beat.
-    this.#rhythm = this.#source.rhythm()
+    this.#readRhythm()
     if (performance.now() - this.#lag.at > LAG_MS) this.#measureLag()
     this.#beats ??= new Beats({
       nowS: () => this.#now() / 1000,
       rhythm: () => this.#rhythm,
       onBeat: (timeS) => {
         const row = this.#row('beat', 1000 * timeS)
-        for (const listener of this.listeners) if (listener.wantsBeats) listener.onRow(row)
+        for (const listener of this.listeners)
+          if (listener.wantsBeats && (row.locked || !listener.onlyLocked)) listener.onRow(row)
       },
     })
     this.#beats.update()
+  }
+
+  #readRhythm(): void {
+    this.#rhythm = this.#source.rhythm()
+    this.#measured = this.#source.measure?.()
   }
 
   #measureLag(): void {
@@ -123,7 +142,9 @@ export class Follower {
 
   #row(type: WatchRow['type'], time: number): WatchRow {
     if (type !== 'beat' && performance.now() - this.#lag.at > LAG_MS) this.#measureLag()
-    const frequencyHz = this.#rhythm?.motion.hertz ?? null
-    return { type, signal: this.#signal, time, locked: this.#isLocked, lag: this.#lag.value ?? null, frequencyHz }
+    const measured = this.#measured ?? this.#rhythm?.motion.hertz ?? null
+    const frequency =
+      typeof measured === 'string' ? { frequencyHz: null, frequencyUnknown: measured } : { frequencyHz: measured }
+    return { type, signal: this.#signal, time, locked: this.#isLocked, lag: this.#lag.value ?? null, ...frequency }
   }
 }

@@ -5,9 +5,11 @@ import type { WatchRow } from '../routes.ts'
 import { brokerOf } from '../settings.ts'
 import type { Listener } from './follower.ts'
 
-/** Sends the state, the lag and the beats of one signal to a broker (docs/features/oscillators.md, "MQTT"). */
+/** Sends the state, the lag, the beats and the disturbances of one signal to a broker (docs/features/oscillators.md, "MQTT"). */
 export class Publisher implements Listener {
   readonly wantsBeats = true
+  readonly wantsDisturbances = true
+  readonly onlyLocked: boolean
   /** The address without credentials. */
   readonly url: string
   problem: string | undefined
@@ -18,7 +20,8 @@ export class Publisher implements Listener {
   readonly #sent = new Map<string, string>()
   #client: MqttClient | undefined
 
-  constructor(address: string, present: () => WatchRow) {
+  constructor(address: string, present: () => WatchRow, onlyLocked = false) {
+    this.onlyLocked = onlyLocked
     const { url, topic } = brokerOf(address)
     this.url = `${url}/${topic}`
     this.#address = address
@@ -54,6 +57,8 @@ export class Publisher implements Listener {
   onRow(row: WatchRow): void {
     if (this.#client?.connected !== true) return
     if (row.type === 'beat') return void this.#client.publish(`${this.#topic}/beat`, JSON.stringify(row))
+    if (row.type === 'disturbance')
+      return void this.#client.publish(`${this.#topic}/disturbance`, JSON.stringify(row), { qos: 1 }, () => undefined)
     this.#retain('state', row.locked ? 'locked' : 'unlocked')
     this.#retain('lag', row.lag === null ? 'unknown' : String(Number(row.lag.degrees.toFixed(1))))
   }

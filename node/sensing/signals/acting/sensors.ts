@@ -2,7 +2,7 @@ import { isSameShape, type Site } from '../compare.ts'
 import { reachedBy } from '../oscillators/motion.ts'
 import { isLockedAt, type Weigh } from '../oscillators/oscillator.ts'
 import { compareLevels } from '../pairs.ts'
-import { readingOf } from '../reference/rules.ts'
+import { computeT } from '../reference/rules.ts'
 
 /** The lock of sensors is judged among this many, or one of each operator, because each is compared with all others. */
 const MAX_JUDGED = 16
@@ -29,7 +29,7 @@ export function isSensorLocked(site: Sensor, all: readonly Sensor[], weigh: Weig
   const total = alike.reduce((sum, { weight }) => sum + weight, 0)
   const ownWeight = alike.find(({ peerId }) => peerId === site.peerId)!.weight / total
   const others = alike.filter(isOther).map((other) => ({ weight: other.weight / total, offers: [other] }))
-  return isLockedAt(readingOf(site, { ownWeight, others }).emissary, wasLocked)
+  return isLockedAt(computeT(site, { ownWeight, others }).emissary, wasLocked)
 }
 
 /** The choice depends on the slots alone, so that all nodes that hear the same sensors follow the same ones. */

@@ -1,6 +1,8 @@
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { UnknownReason } from '../../coherence/index.ts'
 import type { Site } from '../compare.ts'
 import { authorIdentities } from '../exchange.ts'
+import { findUnknownReason, presentFrequency } from '../frequency.ts'
 import { Oscillators } from '../oscillators/driver.ts'
 import { compareGroup, groupOf, rowsOf, type Group } from '../oscillators/group.ts'
 import { isSameRhythm, midpointOf, phaseAt, trimmedMidpoint, wrapped } from '../oscillators/motion.ts'
@@ -64,6 +66,7 @@ export class SignalView {
         return group?.isLocked ?? lockedSensors(sensors, this.#weigh).length > 0
       },
       rhythm: () => this.#rhythm(name),
+      measure: () => this.#measure(name),
       lag: () => this.#lag(name),
     }
   }
@@ -116,6 +119,18 @@ export class SignalView {
     const followed = first === undefined ? [] : this.#weigh(this.#followed(name, hertzOf(first)))
     if (followed.length === 0) return undefined
     return { motion: midpointOf(followed, nowS, phaseAt(followed[0]!.motion, nowS)), rhythmHz: hertzOf(first!) }
+  }
+
+  #measure(name: string): number | UnknownReason | undefined {
+    const { own, sensors, group } = this.#parts(name)
+    if (group !== undefined) return undefined
+    const sites = (own ? [own] : lockedSensors(sensors, this.#weigh)).filter(
+      ({ isStalled, newest }) => !isStalled && newest?.track,
+    )
+    const measured = sites.flatMap((site) => presentFrequency(site)?.hz ?? [])
+    if (measured.length === 0) return sites[0] && findUnknownReason(sites[0])
+    // Without an own sensor, the rhythm has the frequency, because it weighs the sites.
+    return own && measured[0]
   }
 
   #lag(name: string): Lag | undefined {

@@ -1,4 +1,5 @@
-import type { Slot } from '../../../../protocols/signals/index.ts'
+import { isMeasured, type Slot } from '../../../../protocols/signals/index.ts'
+import { toTurns, type LockStatus } from '../../coherence/index.ts'
 import type { Series } from '../pairs.ts'
 import type { Shape } from '../types.ts'
 import { phaseAt, wrapped, type Motion } from './motion.ts'
@@ -25,20 +26,26 @@ export interface Tracked extends Motion {
  *
  * @returns undefined unless the latest slots are recent and hold a rhythm
  */
-export function track({ slots, newest, omega, slotUs }: Series & Shape, nowS: number): Tracked | undefined {
+export function track(
+  { slots, newest, omega, slotUs, standing }: Series & Shape & { standing?: LockStatus | undefined },
+  nowS: number,
+): Tracked | undefined {
   const slotS = slotUs / 1e6
   if (newest === undefined || !omega || !hasPhase(newest)) return undefined
   if (Math.abs(nowS - newest.number * slotS) > MAX_AGE.slots * slotS + MAX_AGE.seconds) return undefined
   const recent = Array.from({ length: SLOTS }, (_, k) => slots.get(newest.number - SLOTS + 1 + k))
-  const points = recent.filter(hasPhase).map(({ number, re, im }) => ({
-    timeS: number * slotS,
-    turns: Math.atan2(im, re) / (2 * Math.PI),
-    hertz: omega / (2 * Math.PI),
-  }))
+  const nominalHz = omega / (2 * Math.PI)
+  const isTracked = isMeasured(newest.track)
+  const points = recent.filter(hasPhase).flatMap((slot): Motion | [] => {
+    const timeS = slot.number * slotS
+    if (isMeasured(slot.track))
+      return { timeS, turns: toTurns(slot.track!), hertz: nominalHz + slot.track!.offset / slotS }
+    return isTracked ? [] : { timeS, turns: toTurns(slot), hertz: standing?.frequencyHz ?? nominalHz }
+  })
   const paces = points.slice(1).flatMap((point, at) => {
     const before = points[at]!
     const isNext = point.timeS - before.timeS < 1.5 * slotS
-    return isNext ? [point.hertz + wrapped(point.turns - phaseAt(before, point.timeS)) / slotS] : []
+    return isNext ? [before.hertz + wrapped(point.turns - phaseAt(before, point.timeS)) / slotS] : []
   })
   if (paces.length < CHECKED_SLOTS) return undefined
   let motion: Motion = { ...points[0]!, hertz: median(paces.slice(0, CHECKED_SLOTS + 1)) }
@@ -49,12 +56,21 @@ export function track({ slots, newest, omega, slotUs }: Series & Shape, nowS: nu
     const hertz = motion.hertz + (FREQUENCY_GAIN * error) / (timeS - motion.timeS)
     motion = { timeS, turns: turns - (1 - PHASE_GAIN) * error, hertz }
   }
-  const isPlausible = regular >= CHECKED_SLOTS && motion.hertz > 0
+  const last = points.at(-1)!
+  const isLevel = recent.slice(-CHECKED_SLOTS).every((slot) => slot?.track?.state === 'exact' && slot.track.isLevel)
+  const isRegular = regular >= CHECKED_SLOTS && Math.abs(motion.hertz - last.hertz) * slotS < 0.5
+  // The filter cannot follow a falling grid, but each of its slots is exact.
+  if (isLevel && !isRegular) motion = last
+  const isPlausible = (isRegular || isLevel) && motion.hertz > 0
   return isPlausible ? { ...motion, steadyHertz: median(paces.slice(-STEADY_TURNS)) } : undefined
 }
 
 function hasPhase(slot: Slot | undefined): slot is Slot {
-  return slot !== undefined && (slot.re !== 0 || slot.im !== 0)
+  return (
+    slot !== undefined &&
+    slot.track?.state !== 'outside-band' &&
+    (isMeasured(slot.track) || slot.re !== 0 || slot.im !== 0)
+  )
 }
 
 function median(values: readonly number[]): number {

@@ -1,14 +1,21 @@
+import { convertToHertz } from '../../../../consensus/chain/events.ts'
+import { bandPpm } from '../../../../consensus/chain/reference.ts'
 import { PHASES, type SteadySite } from '../../../../protocols/signals/index.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { describeEvent } from '../../../mesh/chain/index.ts'
 import { mayBeSite, SavedState, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
 import { isSameShape } from '../compare.ts'
 import { NamedSignal, type OwnSignal } from '../own-signal.ts'
+import type { SignalComparison } from '../routes.ts'
 import { staleAfterMs, type Feed, type PeerSites } from '../sites.ts'
 import type { SlotEvent } from '../types.ts'
 import { answerSites, askCell } from './asking.ts'
+import { DeepMaster } from './deep-master.ts'
+import { Excursions } from './excursions.ts'
 import { comparingOnce, readingOf, type OtherSites } from './rules.ts'
 import { resumeSlots, saveSlots } from './saved.ts'
+import { findSlip } from './slip.ts'
 import { MeshView, ROUND_MS } from './view.ts'
 import { ChainWeights } from './weights.ts'
 
@@ -21,20 +28,25 @@ const ASKING_SPAN_MS = 3000
 
 /** The slots from before a pause say nothing about the present, until a new one has joined them. */
 function waiting(reading: MeshReading, { series }: NamedSignal): MeshReading {
-  return { ...reading, frequency: null, warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6) }
+  return { ...reading, frequency: null, present: null, warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6) }
 }
 
-/** Applies the rules to what this node hears. It keeps no state but slots, so its windows are made anew from those. */
+/** Applies the rules to what this node hears. Its windows are made anew from the slots. */
 export class MeshReference implements MeshComparison {
   readonly view: MeshView
   readonly #node: NodeContext
   readonly #own: ReadonlyMap<string, OwnSignal>
   readonly #peers: PeerSites
   readonly #saved: SavedState
+  readonly #hour = new DeepMaster()
+  readonly #savedHour: SavedState
+  readonly #excursions = new WeakMap<NamedSignal, Excursions>()
   readonly #compare = comparingOnce()
   readonly #stopping = new AbortController()
   #known: { signal: NamedSignal; reading: MeshReading } | undefined
   #isChanging = false
+  /** The last slot that the deep Master has taken. */
+  #rememberedSlot: number | undefined
   #round = NaN
   #askedRound = NaN
   /** What a full node last answered, and until when that holds. */
@@ -48,6 +60,7 @@ export class MeshReference implements MeshComparison {
     this.#own = own
     this.#peers = peers
     this.#saved = new SavedState(node.store('transducers'), 'slots', node.log.forComponent('kairos:signals'))
+    this.#savedHour = new SavedState(node.store('transducers'), 'hour', node.log.forComponent('kairos:signals'))
     this.view = new MeshView({
       self: node.membership.self,
       cells: () => weights.cells(),
@@ -78,6 +91,7 @@ export class MeshReference implements MeshComparison {
   async stop(): Promise<void> {
     this.#stopping.abort()
     await this.#saved.flush()
+    await this.#savedHour.flush()
     await this.#node.network.libp2p.unhandle(PHASES.id)
   }
 
@@ -86,8 +100,10 @@ export class MeshReference implements MeshComparison {
     if (signal === undefined) return undefined
     if (this.#known?.signal === signal) return this.#known.reading
     const others = !signal.hasFreshSlot ? NOBODY : this.#others(signal)
-    const nearHz = signal.chain?.roughHz()
-    const reading = readingOf(signal.series, others, { nearHz, compare: this.#compare })
+    const compared = readingOf(signal.series, others, this.#compare)
+    const mayDissent = Math.min(compared.emissary, compared.master) ** 2 < this.#node.coherence.threshold
+    const slip = mayDissent ? findSlip(signal.series, others, this.#compare) : undefined
+    const reading = { ...compared, slip, event: this.#excursions.get(signal)?.event }
     this.#known = { signal, reading: signal.hasFreshSlot ? reading : waiting(reading, signal) }
     return this.#known.reading
   }
@@ -115,6 +131,7 @@ export class MeshReference implements MeshComparison {
     queueMicrotask(() => {
       this.#isChanging = false
       this.#node.coherence.noteLock()
+      this.#remember()
     })
   }
 
@@ -145,11 +162,46 @@ export class MeshReference implements MeshComparison {
   }
 
   /** Has the slots saved soon, if this one may belong to the windows. */
-  noteSlot({ isOwn, signal: name, ...shape }: SlotEvent): void {
+  noteSlot({ isOwn, signal: name, finding, ...shape }: SlotEvent): void {
     const { signal } = this
     if (signal === undefined || (isOwn ? name !== signal.settings.name : !isSameShape(shape, signal.series))) return
+    if (finding !== undefined && signal.emissary !== undefined)
+      this.#findExcursions(signal).take(signal.series, finding)
     if (isOwn) this.changed()
     this.#saved.changed(() => this.#encoded())
+  }
+
+  describeHour(name: string): SignalComparison['deepMaster'] {
+    const { signal } = this
+    return signal && this.#hour.describe(name, this.#node.meshTime.now(), signal.series.slotUs / 1e6)
+  }
+
+  #remember(): void {
+    const { signal } = this
+    if (signal === undefined || signal.series.newest?.number === this.#rememberedSlot) return
+    this.#rememberedSlot = signal.series.newest?.number
+    const { inStep, warmUpS } = this.reading()!
+    if (warmUpS > 0 || (inStep === undefined && !this.isUsed)) return
+    this.#hour.add(signal.settings.name, this.#node.meshTime.now(), inStep ?? 0, this.#node.history.isLocked())
+    this.#savedHour.changed(() => this.#hour.save())
+  }
+
+  #findExcursions(signal: NamedSignal): Excursions {
+    const { chain, events } = this.#node
+    const { name, rhythmHz: nominalHz = 1 } = signal.settings
+    const excursions =
+      this.#excursions.get(signal) ??
+      new Excursions({
+        nominalHz,
+        chain() {
+          const { policy, height, reference } = chain.state
+          return { bandPpm: bandPpm(policy), height: policy.events && reference?.next === 'mesh' ? height : undefined }
+        },
+        note: (event) =>
+          events.publish('excursion', { signal: name, ...describeEvent(convertToHertz(event, nominalHz)) }),
+      })
+    this.#excursions.set(signal, excursions)
+    return excursions
   }
 
   /** In a large mesh, the other sites' whole windows arrive anew in each round. */
@@ -163,6 +215,8 @@ export class MeshReference implements MeshComparison {
 
   async #resume(): Promise<void> {
     const { signal } = this
+    const hour = signal && (await this.#savedHour.read())
+    if (hour !== undefined) this.#hour.resume(hour)
     const bytes = signal && (await this.#saved.read())
     if (signal === undefined || bytes === undefined) return
     const peers = resumeSlots(bytes, signal.settings.name, signal.series, this.#node.meshTime.now())

@@ -1,6 +1,6 @@
 // The rules by which a site computes its T against the other sites (docs/features/signals.md, "The mesh as the reference").
 import { latchParams, MIN_EFFECTIVE_SAMPLES, type MeshReading, type Shape } from '../../coherence/index.ts'
-import { isRhythm, meanFrequency } from '../frequency.ts'
+import { isRhythm, meanFrequency, presentFrequency } from '../frequency.ts'
 import { NO_WINDOWS, pairWindows, slotsWorth, type PairWindows, type Series } from '../pairs.ts'
 
 /** Two thirds are inclusive, so rounding must not decide. */
@@ -41,12 +41,15 @@ function lastTaken(ownWeight: number, values: readonly { weight: number; value: 
   return sorted.find(({ weight }) => (taken += weight) >= NEEDED_WEIGHT)?.value
 }
 
-/** @param nearHz - a coarse measure of the site's frequency, as for `meanFrequency` */
-export function readingOf(
+export function readingOf(own: Series & Shape, others: OtherSites, compare: Compare = pairWindows): MeshReading {
+  return { ...computeT(own, others, compare), frequency: meanFrequency(own), present: presentFrequency(own) }
+}
+
+export function computeT(
   own: Series & Shape,
   { ownWeight, others }: OtherSites,
-  { nearHz, compare = pairWindows }: { nearHz?: number | null | undefined; compare?: Compare } = {},
-): MeshReading {
+  compare: Compare = pairWindows,
+): Omit<MeshReading, 'frequency' | 'present'> {
   const slotS = own.slotUs / 1e6
   const oldest = (own.newest?.number ?? Infinity) - MAX_BEHIND_S / slotS - MAX_BEHIND_SLOTS
   const pairs = others.map(({ weight, offers }) => ({
@@ -76,7 +79,7 @@ export function readingOf(
     master: valueIn('master'),
     nEff,
     warmUpS: nEff >= MIN_EFFECTIVE_SAMPLES ? 0 : lacking * slotS,
-    frequency: meanFrequency(own, nearHz),
+    inStep: overMesh((pair) => (hasRhythm && pair.nEff >= MIN_EFFECTIVE_SAMPLES ? pair.emissary : 0)),
   }
 }
 

@@ -1,7 +1,7 @@
 // The windows are made of slots alone, so these are all that a restart must keep. They are packed, which spares the disk.
 import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
-import { phases } from '../../../../protocols/signals/index.ts'
+import { isMeasured, phases } from '../../../../protocols/signals/index.ts'
 import { isSameShape } from '../compare.ts'
 import { SlotSeries } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
@@ -52,7 +52,11 @@ export function resumeSlots(bytes: Uint8Array, name: string, own: SlotSeries, no
   function filled(series: SlotSeries, { phases: packed, value, boundMs }: SavedSeries): SlotSeries {
     const past = [...unpack(packed).slots.values()]
       .filter(({ number }) => (number * own.slotUs) / 1000 <= nowMs)
-      .map((slot) => ({ ...slot, value: slot.value * value, boundMs: boundMs ?? Infinity }))
+      .map((slot) => ({
+        ...slot,
+        value: isMeasured(slot.track) ? value : slot.value * value,
+        boundMs: boundMs ?? Infinity,
+      }))
     for (const slot of [...past, ...series.slots.values()]) series.add(slot)
     return series
   }

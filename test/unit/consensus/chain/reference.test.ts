@@ -175,6 +175,7 @@ describe('an epoch of cells that are too large to name their sites', () => {
       recovery: { height: most, after: most },
       reference: { used: 'oscillator', next: 'oscillator' } as const,
       frequency: { hz: 0.1, nominalHz: 0.1, fromMs: most, toMs: most },
+      event: { startMs: most, endMs: most, voltageLostMs: most, nominalHz: 0.1, lowestHz: 0.1, highestHz: 0.1, greatestRateHzPerS: 0.1 },
       dissent: {
         sites: 32_768,
         islands: 32_768,
@@ -184,6 +185,10 @@ describe('an epoch of cells that are too large to name their sites', () => {
     const bytes = headerCodec.encode(header)
     expect(bytes.length).to.be.at.most(MAX_HEADER_BYTES)
     expect(readHeader(bytes)).to.deep.equal(header)
+    const { dissent, frequency: _, ...unlocked } = header
+    const named = dissent.named.slice(0, 3).map(({ key, cell }) => ({ key, cell }))
+    const split = { ...unlocked, split: times(4, { hz: 0.1, sites: 32_768, named }) }
+    expect(readHeader(headerCodec.encode(split))).to.deep.equal(split)
   })
 })
 

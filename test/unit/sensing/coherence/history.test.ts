@@ -31,6 +31,7 @@ describe('coherence history', () => {
             return own
           },
         },
+        onChange: () => undefined,
         get isLive() {
           return isLive
         },

@@ -36,8 +36,8 @@ describe('the comparison of sites', () => {
       expect(result.together).to.be.below(0.05)
     })
 
-  it('takes neither a common trend nor a harmonic for a slow rhythm', () => {
-    for (const wave of [(time) => 5 * time, tone(1)]) {
+  it('takes neither a common trend nor a harmonic above its band for a slow rhythm', () => {
+    for (const wave of [(time) => 5 * time, tone(1.5)]) {
       const [a, b] = ['a', 'b'].map((name) => virtualSite(name, { rhythmHz: 0.5 }).hear(wave, 80, 20))
       expect(compared(a, b).together).to.be.below(0.05)
     }

@@ -1,0 +1,115 @@
+import { weightOf } from '../../protocols/shared/weight.ts'
+import { compareBytes } from '../light/bytes.ts'
+import { MAX_HEADER_DISSENTERS, MAX_OMEGA, MAX_SPLIT_GROUPS } from './limits.ts'
+import {
+  BILLION,
+  hertzOf,
+  nominalHzOf,
+  usedReference,
+  weightedMedian,
+  type VerdictInit,
+  type WeighedSite,
+} from './reference.ts'
+import { EVENTS_VERSION } from './sites.ts'
+import type { AgreedEvent, EpochHeader, MeshState, SiteEvent, SplitGroup } from './types.ts'
+
+// What an epoch says with the policy key `events` (adr/0007-signed-events.md). All nodes must compute the same bits, so
+// this file uses only the operations + − · / of IEEE 754, in a fixed order.
+
+/** The direction in which each value of an event is sorted, so that the boldest claim comes first. */
+export const EVENT_ORDER = {
+  startMs: 1,
+  endMs: 1,
+  voltageLostMs: 1,
+  lowestPpb: 1,
+  highestPpb: -1,
+  ratePpb: -1,
+} as const
+export const EVENT_FIELDS = Object.keys(EVENT_ORDER) as readonly (keyof SiteEvent)[]
+/** Sites that slip the same way form two groups if they are this far apart, which is 50 mHz on mains of 50 Hz. */
+const GROUP_GAP_PPB = 1_000_000
+
+/** Whether the chain has seen a motion for the policy key `events`. Earlier releases cannot read such a chain. */
+export function knowsEvents({ version = 1 }: Pick<MeshState, 'version'>): boolean {
+  return version >= EVENTS_VERSION
+}
+
+/** Computes the fields of the header that only a chain with the policy key `events` has. */
+export function judgeEvents(
+  state: Pick<MeshState, 'policy' | 'reference'>,
+  { counted, totalWeight, collapsed }: VerdictInit,
+): Pick<EpochHeader, 'event' | 'split'> {
+  const nominalHz = nominalHzOf(counted[0]?.omega ?? 0)
+  // A report may name any ω, and a header that cannot be encoded would halt the chain.
+  if (!state.policy.events || usedReference(state) !== 'mesh' || !(nominalHz > 0 && nominalHz <= MAX_OMEGA / 8))
+    return {}
+  const event = agreeOnEvent(counted, totalWeight, nominalHz)
+  const split = collapsed ? [] : findGroups(counted, nominalHz)
+  return { ...(event && { event }), ...(split.length > 1 && { split }) }
+}
+
+/**
+ * An event needs over half of the reporting weight, and each value is the weighted median of its witnesses. Over a third
+ * of the whole weight must also claim at least that value, so an honest site does.
+ */
+function agreeOnEvent(
+  counted: readonly WeighedSite[],
+  totalWeight: number,
+  nominalHz: number,
+): AgreedEvent | undefined {
+  const witnesses = counted.filter(({ event }) => event !== undefined)
+  const witnessed = weightOf(witnesses)
+  if (2 * witnessed <= weightOf(counted)) return undefined
+  const agreed: { -readonly [Field in keyof SiteEvent]?: number } = {}
+  for (const field of EVENT_FIELDS) {
+    let taken = 0
+    const middle = witnesses
+      .flatMap(({ event, weight }) => (event![field] === undefined ? [] : { value: event![field], weight }))
+      .sort((a, b) => EVENT_ORDER[field] * (a.value - b.value))
+      .find(({ weight }) => 2 * (taken += weight) > witnessed && 3 * taken > totalWeight)
+    if (middle !== undefined) agreed[field] = middle.value
+  }
+  const { startMs } = agreed
+  return startMs === undefined ? undefined : convertToHertz({ ...agreed, startMs }, nominalHz)
+}
+
+export function convertToHertz(
+  { lowestPpb, highestPpb, ratePpb, ...times }: SiteEvent,
+  nominalHz: number,
+): AgreedEvent {
+  return {
+    ...times,
+    nominalHz,
+    ...(lowestPpb !== undefined && { lowestHz: hertzOf(lowestPpb, nominalHz) }),
+    ...(highestPpb !== undefined && { highestHz: hertzOf(highestPpb, nominalHz) }),
+    ...(ratePpb !== undefined && { greatestRateHzPerS: (nominalHz * ratePpb) / BILLION }),
+  }
+}
+
+/** Groups the sites by their slip and their frequency, once over two thirds of the measuring weight have taken a side. */
+function findGroups(counted: readonly WeighedSite[], nominalHz: number): SplitGroup[] {
+  const measured = counted.filter(({ frequency }) => frequency !== undefined)
+  const offset = ({ frequency }: WeighedSite): number => frequency!.offsetPpb
+  const sided = measured.filter(({ slip }) => slip !== undefined).sort((a, b) => offset(a) - offset(b))
+  if (3 * weightOf(sided) <= 2 * weightOf(measured)) return []
+  const groups: WeighedSite[][] = []
+  for (const side of Map.groupBy(sided, ({ slip }) => slip).values())
+    for (const [at, site] of side.entries()) {
+      if (at === 0 || offset(site) - offset(side[at - 1]!) > GROUP_GAP_PPB) groups.push([])
+      groups.at(-1)!.push(site)
+    }
+  const heaviest = groups
+    .map((sites) => ({ sites, weight: weightOf(sites) }))
+    .sort((a, b) => b.weight - a.weight)
+    .slice(0, MAX_SPLIT_GROUPS)
+  const described = heaviest.map(({ sites }) => ({
+    hz: hertzOf(offset(weightedMedian(sites, offset)), nominalHz),
+    sites: sites.length,
+    named: sites
+      .filter(({ author }) => author !== undefined)
+      .sort((a, b) => b.weight - a.weight || compareBytes(a.author!, b.author!))
+      .slice(0, MAX_HEADER_DISSENTERS / heaviest.length)
+      .map(({ author, cell }) => ({ key: author!, cell })),
+  }))
+  return described.sort((a, b) => b.hz - a.hz)
+}

@@ -1,0 +1,98 @@
+import type { AgreedEvent } from '../../../consensus/chain/types.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
+
+const MAX_EVENTS = 10_000
+const RANGE = { gt: 'event/', lt: 'event0', reverse: true }
+/** The medians move by up to this share of the rhythm when another set of sites reports. */
+const TOLERANCE = 1e-4
+
+/** An event, and the epoch that says most about it. */
+export interface ListedEvent {
+  /** Counts the events that this node has listed. */
+  readonly number: number
+  readonly height: number
+  /** The time of that epoch. */
+  readonly timeMs: number
+  /** The name of the signal that fed the chain, if this node knew it. */
+  readonly signal: string | undefined
+  readonly event: AgreedEvent
+}
+
+type Node = Pick<EarlyContext, 'chain' | 'store' | 'log'>
+
+/** Lists the events of the epochs that this node has followed, so that nobody has to search the chain for them. */
+export class SignedEvents {
+  readonly #node: Node
+  readonly #unsubscribe: () => void
+  #newest: ListedEvent | undefined
+  #writing: Promise<void> = Promise.resolve()
+
+  constructor(node: Node, nameSignal: () => string | undefined) {
+    this.#node = node
+    this.#unsubscribe = node.chain.onFinal(({ block }) => {
+      const { event, height, time } = block.header
+      if (event === undefined) return
+      this.#writing = this.#writing
+        .then(() => this.#note({ event, height, timeMs: time, signal: nameSignal() }))
+        .catch((error: unknown) =>
+          node.log.forComponent('kairos:phase').warn('an event was not listed', { height, reason: messageOf(error) }),
+        )
+    })
+  }
+
+  /** Yields the newest event first. */
+  async *list(): AsyncGenerator<ListedEvent> {
+    await this.#writing
+    yield* this.#read(MAX_EVENTS)
+  }
+
+  stop(): Promise<void> {
+    this.#unsubscribe()
+    return this.#writing
+  }
+
+  async *#read(limit: number): AsyncGenerator<ListedEvent> {
+    for await (const [, value] of this.#node.store('phase').entries({ ...RANGE, limit }))
+      yield JSON.parse(Buffer.from(value).toString()) as ListedEvent
+  }
+
+  async #note(signed: Omit<ListedEvent, 'number'>): Promise<void> {
+    if (this.#newest === undefined) for await (const stored of this.#read(1)) this.#newest = stored
+    const last = this.#newest
+    const isSame = last !== undefined && continues(signed.event, last)
+    if (isSame && !saysMore(signed.event, last.event)) return
+    const number = (last?.number ?? 0) + Number(!isSame)
+    this.#newest = { ...signed, number }
+    await this.#node.store('phase').batch(
+      [
+        { type: 'put', key: makeKey(number), value: Buffer.from(JSON.stringify(this.#newest)) },
+        { type: 'del', key: makeKey(Math.max(0, number - MAX_EVENTS)) },
+      ],
+      { sync: !isSame || signed.event.endMs !== undefined },
+    )
+  }
+}
+
+function makeKey(number: number): string {
+  return `event/${String(number).padStart(12, '0')}`
+}
+
+function continues({ nominalHz, startMs }: AgreedEvent, { event, timeMs }: ListedEvent): boolean {
+  return nominalHz === event.nominalHz && startMs <= (event.endMs ?? timeMs)
+}
+
+/** A site that has restarted, or no longer repeats an event, makes the medians milder. Such an epoch is no better proof. */
+function saysMore(now: AgreedEvent, before: AgreedEvent): boolean {
+  if (exceeds(now, before)) return true
+  return !exceeds(before, now) && (before.endMs === undefined || (now.endMs ?? 0) > before.endMs + 1000)
+}
+
+function exceeds(one: AgreedEvent, other: AgreedEvent): boolean {
+  const toleranceHz = TOLERANCE * one.nominalHz
+  return (
+    (one.lowestHz ?? Infinity) < (other.lowestHz ?? Infinity) - toleranceHz ||
+    (one.highestHz ?? 0) > (other.highestHz ?? 0) + toleranceHz ||
+    (one.voltageLostMs !== undefined && other.voltageLostMs === undefined)
+  )
+}

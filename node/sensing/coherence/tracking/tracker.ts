@@ -1,0 +1,109 @@
+import { inner } from '../complex.ts'
+import { SlotMaker, type Measured, type Shape, type Sums } from '../slots/maker.ts'
+import { chooseBand, isFast, isNarrow, MAX_SLOW_CYCLES } from './band.ts'
+import { BlockTracker } from './block-tracker.ts'
+import { PeriodTracker } from './period-tracker.ts'
+import { QuickEmissary, type Disturbance } from './quick-emissary.ts'
+import { toTurns, TURN, wrap, type TrackedSlot } from './turns.ts'
+import { makeRoughTrack, type Band, type Finding, type Rhythm } from './types.ts'
+
+/** If the fit at the nominal frequency explains this share of the variance, the rhythm is within `NEAR_TURNS` a slot of it. */
+const NEAR_SHARE = 0.4
+const NEAR_TURNS = 0.3
+/** With this share, no other period can fit much better. */
+const AMPLE_SHARE = 0.8
+
+export interface TrackerInit {
+  readonly arePhases: boolean
+  readonly band?: Band | undefined
+  /** A level has no finding. */
+  onSlot(slot: TrackedSlot & Measured, finding?: Finding): void
+  /** Only a live site has this. Without it, the findings have no moments either. */
+  readonly onDisturbance?: (disturbance: Disturbance) => void
+}
+
+/** Turns readings into slots, and follows the rhythm within its band (docs/features/events.md). Live and past comparisons share it. */
+export class Tracker {
+  readonly emissary: QuickEmissary | undefined
+  readonly #init: TrackerInit
+  readonly #rhythm: Rhythm
+  readonly #maker: SlotMaker
+  #follower: BlockTracker | PeriodTracker | undefined
+  #last: TrackedSlot | undefined
+  #lastTimeS = -Infinity
+
+  constructor(shape: Shape, init: TrackerInit) {
+    const [nominalHz, slotS] = [Number(((shape.omega ?? 0) / TURN).toPrecision(14)), shape.slotUs / 1e6]
+    const { arePhases, band = chooseBand(nominalHz, slotS), onDisturbance } = init
+    this.#init = init
+    this.#rhythm = { nominalHz, slotS, band, arePhases }
+    this.#maker = new SlotMaker(shape, arePhases, (...slot) => this.#complete(...slot))
+    this.emissary = onDisturbance && isFast(this.#rhythm) ? new QuickEmissary(onDisturbance) : undefined
+    this.#follower = this.#createFollower()
+  }
+
+  /**
+   * @param magnitude - the amplitude that belongs to a phase
+   * @returns false if the reading's slot is already complete
+   */
+  add(timeS: number, value: number, magnitude?: number): boolean {
+    this.#lastTimeS = Math.max(timeS, this.#lastTimeS)
+    this.#follower?.add(timeS, value, magnitude)
+    return this.#maker.add(timeS, value)
+  }
+
+  /** As for `SlotMaker`. */
+  startOverIfAfter(timeS: number): void {
+    this.#maker.startOverIfAfter(timeS)
+    if (this.#lastTimeS <= timeS + this.#rhythm.slotS) return
+    this.#lastTimeS = -Infinity
+    this.#follower = this.#createFollower()
+  }
+
+  /** Completes the current slot. */
+  flush(): void {
+    this.#maker.flush()
+  }
+
+  #createFollower(): BlockTracker | PeriodTracker | undefined {
+    const rhythm = this.#rhythm
+    const cycles = rhythm.nominalHz * rhythm.slotS
+    if (cycles === 0) return undefined
+    const hasBlocks = rhythm.arePhases || isFast(rhythm) || (isNarrow(rhythm) && cycles > MAX_SLOW_CYCLES)
+    return hasBlocks ? new BlockTracker(rhythm, this.emissary) : new PeriodTracker(rhythm)
+  }
+
+  #complete(number: number, measured: Measured, { variance }: Sums): void {
+    const slot = { number, ...measured }
+    if (this.#follower === undefined) return this.#init.onSlot(slot)
+    const finding = this.#follow(this.#follower, slot, variance)
+    const { track, amplitude } = finding
+    // The fit at the nominal frequency reads low beside it, and is otherwise the more exact one.
+    const isBeside =
+      this.#rhythm.arePhases || track.isLevel || Math.abs(track.offset) > (track.state === 'exact' ? 0.01 : 0.2)
+    const value =
+      this.#rhythm.arePhases && track.state === 'no-signal' ? 0 : isBeside ? (amplitude ?? slot.value) : slot.value
+    this.#last = slot
+    this.#init.onSlot({ ...slot, value, track }, finding)
+  }
+
+  /** Keeps the fit at the nominal frequency where it is evidently right. */
+  #follow(follower: BlockTracker | PeriodTracker, slot: TrackedSlot, variance: number): Finding {
+    const { nominalHz, slotS, band, arePhases } = this.#rhythm
+    const share = arePhases ? 0 : slot.value ** 2 / 2 / variance
+    const last = this.#last?.number === slot.number - 1 ? this.#last : undefined
+    const offset = last === undefined ? 0 : wrap(toTurns(inner(last, slot)) - nominalHz * slotS)
+    const hz = nominalHz + offset / slotS
+    const isNear =
+      share >= (last ? NEAR_SHARE : AMPLE_SHARE) && Math.abs(offset) < NEAR_TURNS && hz >= band[0] && hz <= band[1]
+    const near = { track: makeRoughTrack(toTurns(slot), offset) }
+    if (isNear && share >= AMPLE_SHARE && follower instanceof PeriodTracker) {
+      follower.confirm(hz, share)
+      return near
+    }
+    const finding = follower.measure(slot.number * slotS, variance)
+    const { state, offset: found } = finding.track
+    const isBetter = state === 'exact' || state === 'no-signal' || (state === 'rough' && Math.abs(found) < 0.5)
+    return isNear && !isBetter ? { ...finding, ...near, amplitude: slot.value } : finding
+  }
+}

@@ -1,0 +1,44 @@
+import type { Command } from 'commander'
+import type { Io } from '../../../base/cli/io.ts'
+import { narrowTable } from '../../../base/cli/narrow.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
+import { humanDuration } from '../../../base/cli/text.ts'
+import type { DocumentOf } from '../../../base/http/route.ts'
+import { listSignalEvents } from '../routes.ts'
+
+const HEADER = ['START', 'LASTED', 'LOWEST', 'HIGHEST', 'GREATEST RATE', 'VOLTAGE', 'EPOCH']
+
+export function registerEvents(signal: Command, io: Io): void {
+  routeVerb(signal, io, listSignalEvents, {
+    name: 'events',
+    description: 'list the signed events of a signal, each with the epoch that proves it',
+    examples: ['kairos signal events mains'],
+    flags: { limit: { short: '-n' } },
+    isTable: true,
+    text: formatEvents,
+    cut: ({ hasMore }) => (hasMore ? 'There are earlier events; raise --limit.' : undefined),
+  })
+}
+
+function formatEvents(
+  { name, events, feedsChain, isSigning }: DocumentOf<typeof listSignalEvents>,
+  width?: number,
+): string {
+  if (events.length === 0) {
+    if (!feedsChain) return `Epochs sign no events of ${name}, because it was not added with --chain.`
+    if (isSigning) return `The epochs that this node has followed have no event of ${name}.`
+    return 'Epochs sign no events yet. That needs two sites and the policy events=on; `kairos doctor` says what is missing.'
+  }
+  const format = (value: number | undefined, unit: string): string =>
+    value === undefined ? '-' : `${value.toFixed(3)} ${unit}`
+  const rows = events.map(({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, height }) => [
+    start,
+    end === undefined ? 'no end signed' : humanDuration(Math.max(0.1, (Date.parse(end) - Date.parse(start)) / 1000)),
+    format(lowestHz, 'Hz'),
+    format(highestHz, 'Hz'),
+    format(greatestRateHzPerS, 'Hz/s'),
+    voltageLost === undefined ? '-' : 'lost',
+    String(height),
+  ])
+  return narrowTable(HEADER, rows, width, { drop: ['LASTED', 'GREATEST RATE'] })
+}

@@ -1,0 +1,31 @@
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { DocumentOf } from '../../../base/http/route.ts'
+import { describeEvent } from '../../../mesh/chain/index.ts'
+import type { Site } from '../compare.ts'
+import type { listSignalEvents } from '../routes.ts'
+
+/** The chain knows a rhythm and no name, so an event belongs to the signal that fed the chain then, or feeds it now. */
+export async function listEvents(
+  node: NodeContext,
+  { name, limit }: { name: string; limit: number },
+  sites: readonly Site[],
+): Promise<DocumentOf<typeof listSignalEvents>> {
+  const feeding = sites.filter(({ isOwn, standing, feed }) =>
+    isOwn ? node.coherence.feed?.name === name : (feed ?? standing),
+  )
+  const hasRhythm = (hz: number): boolean =>
+    feeding.some(({ omega }) => Math.abs((omega ?? 0) / (2 * Math.PI * hz) - 1) < 1e-6)
+  const events = []
+  for await (const { signal, event, height } of node.signedEvents.list()) {
+    if (signal === name || hasRhythm(event.nominalHz)) events.push({ height, ...describeEvent(event) })
+    if (events.length > limit) break
+  }
+  const isSigning = node.chain.state.policy.events === true && node.reference() === 'mesh'
+  return {
+    name,
+    feedsChain: feeding.length > 0,
+    isSigning,
+    hasMore: events.length > limit,
+    events: events.slice(0, limit),
+  }
+}
