@@ -46,9 +46,9 @@ export interface HeightEngineInit {
   /**
    * Called before the engine's first effects.
    *
-   * @param records - the number of log records that were replayed
+   * @param records - the log records that were replayed
    */
-  onStart(records: number): void
+  onStart(records: readonly Uint8Array[]): void
   onEffects(effects: readonly EngineEffect[]): void
   /** Called when the engine accepts inputs. */
   onRunning(): void
@@ -111,7 +111,7 @@ export class HeightEngine {
     if (this.#isOver) return
     const effects = this.#boot(createEngine, log)
     if (effects === undefined) return
-    onStart(log.length)
+    onStart(log)
     onEffects(effects)
     if (this.isRunning) onRunning()
   }

@@ -14,6 +14,7 @@ import type {
 import { Outbox } from './outbox.ts'
 import type { PendingMessages } from './pending-messages.ts'
 import type { BftInit, BftOptions, ProposedBlock } from './ports.ts'
+import { SafetyGuard } from './safety-guard.ts'
 import { Timeouts } from './timers.ts'
 
 export interface HeightInit {
@@ -45,6 +46,7 @@ export class Height {
   readonly #blocks: ProposedBlocks
   readonly #builder: ProposalBuilder
   readonly #votes: VoteTally
+  readonly #guard: SafetyGuard
   readonly #ended = Promise.withResolvers<CommitCertificate | undefined>()
   #outbox: Outbox<HeldEffect>
   #certificate: CommitCertificate | undefined
@@ -60,6 +62,7 @@ export class Height {
     this.#init = init
     this.#outbox = this.#newOutbox()
     this.#votes = new VoteTally(init.validators)
+    this.#guard = new SafetyGuard(node.key, init.validators)
     this.#engine = this.#newEngine()
     this.#timeouts = new Timeouts(clock, options, (timeout) => this.#give({ type: 'timeout', timeout }))
     const give = (input: EngineInput) => void this.#give(input)
@@ -113,7 +116,7 @@ export class Height {
 
   #newEngine(): HeightEngine {
     const { number, validators, node, engines, onFail } = this.#init
-    const onStart = (records: number) => this.#started(records)
+    const onStart = (records: readonly Uint8Array[]) => this.#started(records)
     const onEffects = (effects: readonly EngineEffect[]) => this.#take(effects)
     const [onRunning, onTrap] = [() => this.#drain(), () => this.#trapped()]
     return new HeightEngine({ number, validators, node, engines, onStart, onEffects, onRunning, onTrap, onFail })
@@ -122,16 +125,20 @@ export class Height {
   #newOutbox(): Outbox<HeldEffect> {
     return new Outbox<HeldEffect>({
       append: (records) => this.#init.node.wal.append(this.#init.number, records),
-      release: (effect) => this.#perform(effect),
+      release: (effect) => this.#release(effect),
       // The decision may depend on this node's own precommit, so the height ends only after that is sent.
       onEmpty: () => this.#certificate !== undefined && this.#conclude(this.#certificate),
       onFail: this.#init.onFail,
     })
   }
 
-  #started(records: number): void {
+  #started(records: readonly Uint8Array[]): void {
     this.#outbox = this.#newOutbox()
-    if (records > 0) this.#firstFullRound = Infinity
+    if (records.length > 0) this.#firstFullRound = Infinity
+    for (const record of records) {
+      const message = decoded(this.#init.node, record)
+      if (message !== undefined) this.#guard.recall(message)
+    }
   }
 
   /** Delivers the messages and blocks that arrived while no engine was running. */
@@ -168,6 +175,17 @@ export class Height {
     if (last !== undefined) this.#outbox.hold(last)
     if (this.#isDone) this.#cancelTimersAndBuild()
     this.#outbox.pump()
+  }
+
+  #release(effect: HeldEffect): void {
+    try {
+      const message = effect.type === 'publish' ? decoded(this.#init.node, effect.bytes) : undefined
+      if (message !== undefined) this.#guard.checkMessage(message)
+      if (effect.type === 'decide') this.#guard.checkDecision(effect.certificate)
+    } catch (cause) {
+      return this.#init.onFail(cause)
+    }
+    this.#perform(effect)
   }
 
   #perform(effect: HeldEffect): void {

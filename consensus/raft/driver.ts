@@ -1,3 +1,4 @@
+import { assertInvariant } from '../../protocols/shared/invariant.ts'
 import { EngineRefusal } from '../../wasm/raft/types.ts'
 import type {
   CommittedEntry,
@@ -7,6 +8,7 @@ import type {
   EngineInput,
   EngineStart,
   EngineStatus,
+  HardState,
   OutMessage,
   SnapshotMeta,
 } from '../../wasm/raft/types.ts'
@@ -60,6 +62,8 @@ export class Driver {
   #state: 'starting' | 'running' | 'stopped' = 'starting'
   #engine!: Engine
   #writes!: WriteQueue
+  /** The term, vote and commit index that the engine has reported last. */
+  #hardState!: HardState
   /** The size in bytes of the entries that are not durable yet. */
   #unwritten = 0
   #applying = new ApplyQueue()
@@ -101,6 +105,7 @@ export class Driver {
     if (this.#state === 'stopped') return
     this.#starts += 1
     this.#writes = new WriteQueue(start)
+    this.#hardState = start.hardState
     this.#unwritten = 0
     this.#applying = new ApplyQueue()
     this.snapshot = start.snapshot
@@ -138,8 +143,24 @@ export class Driver {
   /** @returns whether the engine accepted the input */
   give(input: EngineInput): boolean {
     const effects = this.#input(input)
-    if (effects !== undefined) this.#take(effects)
-    return effects !== undefined
+    if (effects === undefined) return false
+    try {
+      if (effects.hardState !== undefined) this.#advance(effects.hardState)
+    } catch (cause) {
+      this.#fail(cause)
+      return false
+    }
+    this.#take(effects)
+    return true
+  }
+
+  /** @throws {CodedError} E_INVARIANT if the engine takes back what this member has promised */
+  #advance(next: HardState): void {
+    const { term, vote, commit } = this.#hardState
+    assertInvariant(next.term >= term, 'its Raft term would go back')
+    assertInvariant(next.term > term || vote === 0 || next.vote === vote, 'it would vote twice in one Raft term')
+    assertInvariant(next.commit >= commit, 'its Raft commit index would go back')
+    this.#hardState = next
   }
 
   /** @returns undefined if the engine refused the input, trapped, or is not running */
@@ -312,6 +333,7 @@ export class Driver {
   }
 
   #afterApply(applied: readonly Applied[], term: number): void {
+    assertInvariant(this.#init.machine.applied >= this.applied, 'the agreed state of its cell would go back')
     this.applied = this.#init.machine.applied
     this.#appliedTerm = term
     this.#events.onApplied(applied)

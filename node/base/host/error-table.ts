@@ -15,9 +15,7 @@ import {
 export const CORE_ERRORS: ErrorTable = {
   // The program, its command line and its API.
   E_INTERNAL: failed('A bug in kairos, or an error without a code.'),
-  E_INVARIANT: failed(
-    'The node stopped rather than break a rule of consensus or storage. This is a bug, or faulty hardware.',
-  ),
+  E_INVARIANT: failed('The node refused to break a rule of consensus or storage. This is a bug, or faulty hardware.'),
   E_IO: io('A file, directory or stream could not be read or written.'),
   E_USAGE: { exit: EXIT.usage, status: 400, meaning: 'The command line is invalid.' },
   E_INTERRUPTED: { exit: EXIT.interrupted, status: 503, meaning: 'The command was interrupted with Ctrl-C.' },

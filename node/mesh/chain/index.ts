@@ -7,7 +7,7 @@ export { sendMotion, whenFlags, type When } from './cli-validators.ts'
 export { resolutionsInExport, verifyEpochFile } from './epochs/epoch-file.ts'
 export { chainReasons } from './operations.ts'
 export { readMemory } from './recovery/memory-file.ts'
-export { changeToAccept, healsItself } from './recovery/own-cell.ts'
+export { changeToAccept } from './recovery/own-cell.ts'
 export { followRecovery, recoverChain } from './recovery/routes.ts'
 export { exportEpoch, listMotions, moveMotion, showValidators, voteOnMotion } from './routes.ts'
 export {

@@ -6,7 +6,7 @@ import { parseCheckpoint } from '../../../consensus/light/text.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { LocalChain } from './epochs/local-chain.ts'
-import { mayHaveOtherOperators, needsRecovery } from './recovery/own-cell.ts'
+import { findOwnRecovery } from './recovery/own-cell.ts'
 import type { ChainRecovery } from './recovery/service.ts'
 import type { ChainServiceInit } from './types.ts'
 import type { Validating } from './validating.ts'
@@ -81,8 +81,7 @@ function viewFacts(init: ParticipationInit): Facts {
       return init.recovery().recoverer.memory
     },
     get ownRecovery() {
-      if (cell === undefined || !needsRecovery(self.cell, cell.tree, localChain.state)) return undefined
-      return mayHaveOtherOperators(self.cell, cell.tree, localChain.state) ? 'undecided' : 'due'
+      return cell && findOwnRecovery(self.cell, cell.tree, localChain.state)
     },
     get isExpired() {
       return isBeyondTrust(init.latest() - localChain.state.time, localChain.state.policy)

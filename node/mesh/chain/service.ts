@@ -242,6 +242,10 @@ export class NodeChain implements ChainService {
     return (this.#localChain as LocalChain | undefined)?.chain.keep ?? retentionOf(this.#init).keep
   }
 
+  get participation(): ChainService['participation'] {
+    return this.#participant
+  }
+
   get trust(): ChainService['trust'] {
     return this.#catchUp.trust
   }

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import type { Participant } from '../../../consensus/chain/participation/participant.ts'
 import type { Scheduled } from '../../base/host/task.ts'
 import type { Gaps } from './gaps.ts'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
@@ -51,6 +52,8 @@ export interface ChainService extends Service, MeshOperations {
   readonly head: Uint8Array
   /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
+  /** The state machine that decides this node's part in the chain. */
+  readonly participation: Pick<Participant, 'state' | 'facts'>
   readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence' | 'isUnconfirmed'>
   readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'pledgedCells'>
   /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */

@@ -4,7 +4,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { isAway, laterGenerationIn, namesOf } from '../../mesh/cell/index.ts'
-import { changeToAccept, healsItself } from '../../mesh/chain/index.ts'
+import { changeToAccept } from '../../mesh/chain/index.ts'
 import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
 import { givenFound } from '../../mesh/membership/index.ts'
 import { showFacts, type CellFacts, type ChainFacts, type RunningFacts } from './routes.ts'
@@ -124,7 +124,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     })),
     motions: motions.map(({ id, change, state: is }) => ({ id, change, needsOwnVote: is === 'open' && !hasVoted(id) })),
     unaccepted: (cellState && changeToAccept(cell, cellState.tree, state)) ?? null,
-    healsItself: cellState !== undefined && healsItself(cell, cellState.tree, state),
+    healsItself: chain.participation.facts.ownRecovery === 'due',
     underWay: without && { without, waiting: waiting.map(({ kind, text }) => ({ kind, text })) },
     offered: told === undefined ? null : { height: told.height, checkpoint: told.checkpoint, by: told.by.name },
     recoveredAt: recoveries.at(-1)?.height ?? 0,

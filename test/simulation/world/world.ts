@@ -143,7 +143,7 @@ export class World {
         if (!code) return
         node.lastError = /^error E_.*/ms.exec(stderr)?.[0] ?? stderr.slice(-800)
         this.note(`${node.id} stops: ${node.lastError}`, true)
-        if (!/^error E_(?!INTERNAL)/.test(node.lastError))
+        if (!/^error E_(?!INTERNAL|INVARIANT)/.test(node.lastError))
           this.report('a node crashes', `${node.id}: ${node.lastError}`)
         else if (/^error E_\w*(CORRUPT|DAMAGED|DIVERGED)/.test(node.lastError) && !node.isDamaged)
           this.report('a store breaks on a sound disk', `${node.id}: ${node.lastError}`)
@@ -284,7 +284,8 @@ export class World {
       ' ',
     )
     this.note(outcome.trim() === '' ? line : `${line} # ${outcome}`, isTyped)
-    if (answer.stderr.includes('"E_INTERNAL"')) this.report('a command has an internal error', `${line}: ${outcome}`)
+    if (/"E_(INTERNAL|INVARIANT)"/.test(answer.stderr))
+      this.report('a command has an internal error', `${line}: ${outcome}`)
     return answer
   }
 }

@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { assertInvariant } from '../../../../protocols/shared/invariant.ts'
 import type { PinMode, HeldStat } from './types.ts'
 import type { Transaction } from './ledger.ts'
 import * as rows from './records.ts'
@@ -54,6 +55,8 @@ export async function begin(tx: Transaction, root: CID, mode: PinMode, since: nu
 export async function hold(tx: Transaction, root: Uint8Array, block: HeldBlock, maxLinks: number): Promise<PinRecord> {
   const before = await readPin(tx, root)
   if (before === undefined) throw new CodedError('E_PIN_UNKNOWN', `${block.cid} is of a pin that is not there`)
+  const isPremature = block.pinnedAt !== undefined && block.links?.cids.length !== 0
+  assertInvariant(!isPremature, 'it would report a pin as complete before it has the linked blocks')
   const record = { ...before, totalBytes: block.totalBytes ?? before.totalBytes }
   const memberKey = rows.memberKey(root, block.cid.multihash.bytes)
   const member = await tx.get(memberKey)

@@ -12,6 +12,7 @@ import {
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { assertInvariant } from '../../../../protocols/shared/invariant.ts'
 import { nameFollow, nameUnfollow } from '../follow-commands.ts'
 import { ClaimEdit, followersOf } from './claim-edit.ts'
 import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
@@ -119,6 +120,7 @@ export function pinChangesOf({ tree, pins }: ClaimEdit, self: string): PinChange
 }
 
 function specOf(cid: string, { claims, origins, allocations, ...pin }: ClaimedPin, owner: string): PinSpec {
+  assertInvariant(claims.length > 0, 'it would keep a pin whose last claim has ended')
   const preferred = allocations && { allocations: [...allocations] }
   return { cid, owner, ...pin, origins: [...origins], ...preferred, expires: null, ...strongestTerms(claims) }
 }

@@ -51,7 +51,7 @@ export function lacksSigners(cell: string, tree: Tree, state: MeshState): boolea
 }
 
 /** Whether the cell is the only operator, and the chain cannot continue with its validators, members or generation. */
-export function needsRecovery(cell: string, tree: Tree, state: MeshState): boolean {
+function needsRecovery(cell: string, tree: Tree, state: MeshState): boolean {
   const [only, ...others] = state.operators
   if (only?.cell !== cell || others.length > 0) return false
   if (isUnrecorded(cell, tree, state) || lacksSigners(cell, tree, state)) return true
@@ -63,7 +63,7 @@ export function needsRecovery(cell: string, tree: Tree, state: MeshState): boole
  * Whether other operators may have joined in epochs that this node has lost: its epochs are older than the state that its
  * generation began with, and the cell has invited another cell. A recovery would then split the mesh, so a person must ask for it.
  */
-export function mayHaveOtherOperators(cell: string, tree: Tree, state: MeshState): boolean {
+function mayHaveOtherOperators(cell: string, tree: Tree, state: MeshState): boolean {
   const began = generationOf(tree)?.previous.time ?? 0
   const marginMs = state.height === 0 ? 0 : state.policy.idleEpochMs + pulseMs(state.policy) + OLD_EPOCHS_MS
   if (state.time + marginMs > began) return false
@@ -76,9 +76,10 @@ export function mayHaveOtherOperators(cell: string, tree: Tree, state: MeshState
   )
 }
 
-/** Whether the only operator is about to recover its chain without being asked. */
-export function healsItself(cell: string, tree: Tree, state: MeshState): boolean {
-  return needsRecovery(cell, tree, state) && !mayHaveOtherOperators(cell, tree, state)
+/** Says whether the only operator recovers its chain by itself, or waits to be asked; undefined if it needs no recovery. */
+export function findOwnRecovery(cell: string, tree: Tree, state: MeshState): 'due' | 'undecided' | undefined {
+  if (!needsRecovery(cell, tree, state)) return undefined
+  return mayHaveOtherOperators(cell, tree, state) ? 'undecided' : 'due'
 }
 
 /** Returns the change of this cell that the other operators must accept before its attestations count again. */

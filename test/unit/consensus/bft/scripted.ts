@@ -110,9 +110,13 @@ export class Scripted {
 
   /** The engine gets a message and does this for it. */
   receive(message: BftMessage, from = 'validator' in message ? message.validator : KEYS[1]!): void {
+    this.mesh.receive(from, message.height, this.encode(message))
+  }
+
+  encode(message: BftMessage): Uint8Array {
     const bytes = new TextEncoder().encode(`${this.#said.size}`)
     this.#said.set(String(bytes), message)
-    this.mesh.receive(from, message.height, bytes)
+    return bytes
   }
 
   /** The engine does this now. */
@@ -145,7 +149,8 @@ export const log = (name = 'r'): EngineEffect => ({ type: 'log', record: new Tex
 export const publish = (name: string): EngineEffect => ({ type: 'publish', bytes: new TextEncoder().encode(name) })
 
 export function decide(height: number, block: ProposedBlock, round = 0): EngineEffect {
-  return { type: 'decide', certificate: { height, round, value: block.value, signatures: [] } }
+  const signatures = KEYS.map((validator) => ({ validator, signature: SIGNATURE }))
+  return { type: 'decide', certificate: { height, round, value: block.value, signatures } }
 }
 
 export function vote(height: number, block: ProposedBlock | undefined, by = 1, round = 0): BftMessage {

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { encodeInput } from '../../../../wasm/raft/codec.ts'
+import { loadRaft } from '../../../../wasm/raft/load.ts'
 import { engineWith, Members, until } from './members.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -29,6 +30,37 @@ describe('cell: what fails, and starts again', () => {
     expect(members.fatal.get(1)).to.have.property('message', 'a defect')
     expect(await codeFrom(put(cell, 'z'))).to.equal('E_NO_QUORUM')
   })
+
+  for (const [breach, fault] of Object.entries({
+    'term would go back': { term: 0 },
+    'vote twice': { vote: 2 },
+    'commit index would go back': { commit: 0 },
+  }))
+    it(`a member with a faulty engine stops before it writes: ${breach}`, async () => {
+      members = new Members([1])
+      const create = await loadRaft()
+      const faulty = (start) => {
+        const engine = create(start)
+        let { hardState } = start
+        function input(given) {
+          const effects = engine.input(given)
+          hardState = effects.hardState ?? hardState
+          return hardState.commit > 0 && given.type === 'propose'
+            ? { ...effects, hardState: { ...hardState, ...fault } }
+            : effects
+        }
+        return { input, free: () => engine.free() }
+      }
+      const cell = await members.start(1, { loadEngine: async () => faulty })
+      await until(() => cell.status.commit > 0)
+      const before = structuredClone(await members.logs.get(1)!.read())
+      expect(await codeFrom(put(cell, 'a'))).to.be.a('string')
+      expect(members.fatal.get(1))
+        .to.include({ code: 'E_INVARIANT' })
+        .and.have.property('message')
+        .that.includes(breach)
+      expect(await members.logs.get(1)!.read()).to.deep.equal(before)
+    })
 
   it('one that fails gives its engine back', async () => {
     members = new Members([1])
