@@ -226,6 +226,25 @@ describe('the rules of folder sync', function () {
     expect(b.files['e/149']).to.equal('scrambled 149')
   })
 
+  for (const gone of ['d', 'r/.git'])
+    it(`goes on after git gc and a cleaned node_modules, and still pauses when ${gone} goes`, async () => {
+      const loose = Array.from({ length: 110 }, (_, n) => [
+        `r/.git/objects/ab/${`${n}`.padStart(38, '0')}`,
+        `object ${n}`,
+      ])
+      await start({
+        ...many(110, 'plain'),
+        ...many(110, 'code', 'node_modules'),
+        ...Object.fromEntries(loose),
+        'r/.git/HEAD': 'main',
+      })
+      a.write({ 'r/.git/objects/pack/pack-1.pack': 'all objects' })
+      for (const path of ['r/.git/objects/ab', 'node_modules']) a.remove(path)
+      expect(await a.sync()).to.equal('settled')
+      a.remove(gone)
+      expect(await a.sync()).to.equal('mass change')
+    })
+
   for (const names of [['..'], ['x/y'], [''], ['f', 'f']]) {
     it(`blocks a listing with the names ${JSON.stringify(names)}, and deletes nothing`, async () => {
       await start({ 'd/f': 'one' })
