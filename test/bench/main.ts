@@ -35,6 +35,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   content: async () => (await import('./content/content.ts')).benchContent,
   files: async () => (await import('./content/many-files.ts')).benchManyFiles,
   pins: async () => (await import('./content/pins.ts')).benchPins,
+  scrub: async () => (await import('./content/scrub.ts')).benchScrub,
   folders: async () => (await import('./content/folders.ts')).benchFolders,
   gateway: async () => (await import('./content/gateway.ts')).benchGateway,
   backup: async () => (await import('./backup.ts')).benchBackup,

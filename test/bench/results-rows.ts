@@ -146,6 +146,13 @@ export const SECTIONS: Record<string, Section> = {
     ],
     method: 'The gateways run on loopback. Kubo pins with `ipfs dag import`.',
   },
+  scrub: {
+    rows: [
+      ['bytes written, of those read', ['scrub: written, *']],
+      ['memory with four times the store', ['scrub: memory *']],
+      ['p99 of writes, against no scrub', ['scrub: p99 of writes, *']],
+    ],
+  },
   backup: {
     rows: [['back up 512 MB of content; restore it', ['backup of 512 MB *: time', 'restore of 512 MB *: time']]],
     method: 'One client writes during the backup.',

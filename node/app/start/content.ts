@@ -26,6 +26,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       datastore: new LevelDatastore(database.sublevel('helia')),
       blocksPath: runtime.paths.blocks,
       pinIndex: database.sublevel('local-pins'),
+      healthRecords: database.sublevel('block-health'),
       // A backup with secrets includes the stores that have this prefix.
       builtIndex: database.sublevel('feature-built-roots'),
       limits: { quotaBytes: config.content.quota_bytes, maxBlockBytes: config.content.max_block_bytes },

@@ -175,6 +175,12 @@ export const content = z
         'Share of the quota for the epochs that a full node pins automatically; unlimited if mesh.keep_epochs is 0.',
       ),
     max_block_bytes: count(MAX_BLOCK_BYTES, 1024, MAX_BLOCK_BYTES, 'Largest block accepted.'),
+    scrub_period_s: count(
+      2_592_000,
+      0,
+      315_360_000,
+      'The node reads and checks all its blocks once in this many seconds; 0 turns that off.',
+    ),
   })
   .prefault({})
   .describe('Content-addressed storage.')

@@ -1,5 +1,4 @@
 import type { PeerId } from '@libp2p/interface'
-import { statfs } from 'node:fs/promises'
 import { NamespaceDatastore } from 'datastore-core'
 import { Key } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
@@ -7,6 +6,7 @@ import type { Push } from '../../../protocols/blocks/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import { roomFor } from '../../base/storage/disk-room.ts'
 import type {
   AddEntry,
   AddHooks,
@@ -29,6 +29,7 @@ import { BUILT_BATCH, BuiltRoots } from './built.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 import type { GetBlock } from './dag.ts'
 import { Fetcher, type FetchOptions } from './fetch/fetcher.ts'
+import { StoreHealth } from './health/store-health.ts'
 import { createBlockExchange, type BlockExchange } from './helia.ts'
 import { coded, inOurCodes } from './error-mapping.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
@@ -53,6 +54,7 @@ class ContentService implements Content {
   readonly local: LocalPins
   readonly repo: RepoOperations
   readonly built: BuiltRoots
+  readonly health: StoreHealth
   servedBytes = 0
   readonly #store: BlockStore
   #blocks: BlockService | undefined
@@ -70,12 +72,16 @@ class ContentService implements Content {
       makeRoom: async () => (await this.local.makeRoom()) || ((await this.#yielding?.free()) ?? false),
       onStored: (cid) => {
         this.local.stored(cid)
+        this.health.damage.noteStored(cid)
         this.#exchange?.announce(cid)
       },
-      onDamaged: (cid) => {
-        init.log.forComponent('kairos:content').error('block %c was damaged and is removed', cid)
+      onDamaged: (cid, { message }) => {
+        init.log.forComponent('kairos:content').error('%s', message)
+        this.health.damage.noteDamaged(cid, message)
         this.local.damaged(cid)
       },
+      onReplaced: (cid) => this.health.damage.noteDamaged(cid, `the stored block ${cid} was damaged and is replaced`),
+      onDirectoryGone: () => this.health.searchMissing(),
       onIndexDamaged: (error) =>
         init.log
           .forComponent('kairos:content')
@@ -86,11 +92,15 @@ class ContentService implements Content {
       sublevel: init.pinIndex,
       now: init.now ?? machineTime,
       store: this.#store,
+      onBroken: (root) => this.health.damage.noteBroken(root),
       onSettled: (root, isPinned) => {
+        this.health.damage.noteSettled(root)
         this.#blocks?.settled(root)
         if (isPinned) init.provide?.(root)
       },
     })
+    const now = init.now ?? machineTime
+    this.health = new StoreHealth({ store: this.#store, local: this.local, records: init.healthRecords, now })
     this.built = new BuiltRoots(init.builtIndex, this.#store)
     this.repo = createRepo({
       store: this.#store,
@@ -105,6 +115,7 @@ class ContentService implements Content {
   async start(): Promise<void> {
     if (this.#exchange !== undefined) return
     const { libp2p, datastore, log } = this.#init
+    await this.health.start()
     await this.#store.open()
     if (!(await isRecorded(this.#init.blocksPath))) {
       await this.built.inherit()
@@ -158,6 +169,7 @@ class ContentService implements Content {
     this.#blocks = undefined
     await exchange?.helia.stop()
     await this.local.close()
+    await this.health.stop()
     await this.#store.close()
   }
 
@@ -274,15 +286,11 @@ class ContentService implements Content {
 
   async space({ withYielding = false } = {}): Promise<{ freeBytes: number; totalBytes: number }> {
     const { quotaBytes } = this.#init.limits
-    const [held, used, disk] = [
-      await this.local.stat(),
-      await this.#store.usedBytes(),
-      await statfs(this.#init.blocksPath),
-    ]
+    const [held, used] = [await this.local.stat(), await this.#store.usedBytes()]
     const yielding = withYielding ? this.#yielding?.yieldableBytes() : 0
     const keptBytes = Math.max(0, held.bytes - (yielding ?? 0))
     // What no pin holds can go, so it counts as free.
-    const onDisk = disk.bavail * disk.bsize + Math.max(0, used - keptBytes)
+    const onDisk = Math.floor(roomFor('content', this.#init.blocksPath)) + Math.max(0, used - keptBytes)
     return { freeBytes: Math.max(0, Math.min(quotaBytes - keptBytes, onDisk)), totalBytes: quotaBytes }
   }
 
@@ -324,7 +332,7 @@ class ContentService implements Content {
   async #resolve(path: string, signal: AbortSignal): Promise<{ cid: CID; tree: TreeOptions }> {
     const { resolveName } = this.#init
     const parsed = parsePath(isNamed(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
-    const tree = { get: this.#running().operation(), signal }
+    const tree = { get: this.#running().operation({ isReadOnly: true }), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }
 

@@ -5,6 +5,7 @@ import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '..
 import { serve, type Call } from '../../base/http/serve.ts'
 import { addContent, addPublic, outsideIpfs, type PinningAddOptions, type PinOptions } from '../pins/index.ts'
 import { readHandedFile } from './by-path.ts'
+import { HealthService } from './health/service.ts'
 import { kuboLayout } from './layout.ts'
 import { readMultipart } from './multipart.ts'
 import * as route from './routes.ts'
@@ -19,7 +20,10 @@ const DAY_MS = 86_400_000
 export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
   const beside = besideQuota(node.paths)
+  const health = node.content.health && new HealthService(node, node.content.health)
   return {
+    start: async () => health?.start(),
+    stop: async () => health?.stop(),
     handlers: [
       serve(addContent, (call) => {
         const add = () => content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
@@ -32,14 +36,22 @@ export function create(node: NodeContext): RunningFeature {
       }),
       serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
       serve(route.statContent, ({ params: { path, ...options }, signal }) => content.stat(path, signal, options)),
-      serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await beside() })),
+      serve(route.showRepo, async () => ({
+        ...(await repo.stat()),
+        ...(await health?.stat()),
+        beside: await beside(),
+      })),
       serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
-      serve(route.verifyRepo, ({ params: { repair }, signal }) => repo.verify({ repair }, signal)),
+      serve(route.verifyRepo, ({ params: { repair, clear }, signal }) => {
+        if (clear) node.content.health?.damage.clear()
+        const rows = repo.verify({ repair }, signal)
+        return health?.explain(rows, signal) ?? rows
+      }),
     ],
     tasks: [
       { name: 'built roots', everyMs: DAY_MS, delayMs: DAY_MS / 24, run: (signal) => node.content.built.sweep(signal) },
     ],
-    checks: () => checkGrowth(node),
+    checks: async () => [...((await health?.check()) ?? []), ...(await checkGrowth(node))],
   }
 }
 

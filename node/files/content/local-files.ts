@@ -1,13 +1,13 @@
-import { createReadStream, type Stats } from 'node:fs'
+import type { Stats } from 'node:fs'
 import { lstat, open, readdir, readlink, stat } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readInput } from '../../base/cli/input.ts'
 import { createTemporary, writeNew } from '../../base/cli/output.ts'
 import { someOf } from '../../base/cli/text.ts'
-import { countBuffers } from '../../base/host/heap.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
+import { readSteadily } from './steady-read.ts'
 import type { TarEntry } from './tar/write.ts'
 
 /** This many skipped files are named individually. */
@@ -25,6 +25,8 @@ export interface FilesOptions {
   signal?: AbortSignal
   /** Reports what is left out. */
   note(text: string): void
+  /** Reports a file that has changed. The default is `note`. */
+  warn?(text: string): void
 }
 
 /** The files that cannot be added as content, by kind. */
@@ -59,13 +61,13 @@ async function rootAt(path: string, { recursive }: FilesOptions): Promise<Place>
 }
 
 /** An archive states the size of a file before its bytes, so what comes through a pipe is kept in a temporary file. */
-async function* entryOfPipe({ path, name }: Place, { signal }: FilesOptions): AsyncIterable<TarEntry> {
+async function* entryOfPipe({ path, name }: Place, { signal, note }: FilesOptions): AsyncIterable<TarEntry> {
   const temporary = createTemporary(temporaryParent())
   try {
     const file = join(temporary.path, 'content')
     await writeNew(file, readInput(path, signal ?? new AbortController().signal))
-    const { size } = await stat(file)
-    yield { path: name, type: 'file', size, content: contentOf(file, size) }
+    const found = await stat(file)
+    yield { path: name, type: 'file', size: found.size, content: readSteadily(file, found, note) }
   } finally {
     await temporary.remove()
   }
@@ -112,7 +114,8 @@ async function* entriesAt(place: Place, walk: Walk): AsyncIterable<TarEntry> {
   if (link !== undefined && walk.dereference) walk.note(`kept as a link, because its target cannot be read: ${path}`)
   if (link !== undefined) yield { path: name, type: 'symlink', size: 0, link }
   else if (await hasUnknownSize(place)) yield* entryOfPipe(place, walk)
-  else if (found.isFile()) yield { path: name, type: 'file', size: found.size, content: contentOf(path, found.size) }
+  else if (found.isFile())
+    yield { path: name, type: 'file', size: found.size, content: readSteadily(path, found, walk.warn ?? walk.note) }
   else if (found.isDirectory()) {
     const self = `${found.dev}:${found.ino}`
     if (above.includes(self)) leaveOut(walk.others, 'link back to a directory that it lies in', path)
@@ -151,16 +154,4 @@ function leaveOut(others: SkippedFiles, kind: string, path: string): void {
 
 function counted({ length }: readonly string[], kind: string): string {
   return length === 1 ? `1 ${kind}` : `${length} ${kind.replace(/^(\w+(?: pipe)?)/, '$1s')}`
-}
-
-/** Opened when its turn comes; a file that grows meanwhile is read to the size that was announced. */
-async function* contentOf(path: string, size: number): AsyncIterable<Uint8Array> {
-  if (size === 0) return
-  for await (const chunk of createReadStream(path, {
-    end: size - 1,
-    highWaterMark: 1_048_576,
-  }) as AsyncIterable<Buffer>) {
-    countBuffers(chunk.byteLength)
-    yield chunk
-  }
 }

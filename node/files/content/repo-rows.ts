@@ -1,5 +1,5 @@
 import { EXIT } from '../../base/host/error-kinds.ts'
-import type { GcRow, VerifyRow } from './schemas.ts'
+import type { AffectedPin, GcRow, VerifyRow } from './schemas.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { createStatusLine, percent, rate } from '../../base/cli/progress.ts'
 import { humanSize, printable } from '../../base/cli/text.ts'
@@ -21,7 +21,14 @@ export async function showVerify(io: Io, rows: AsyncIterable<VerifyRow>): Promis
   }
   line.clear()
   if (open > 0) io.exitCode = EXIT.unhealthy
-  if (last !== undefined && !io.flags.json) await io.write(`${summary(last, open)}\n`)
+  if (last === undefined || io.flags.json) return
+  for (const pin of open > 0 ? (last.affected ?? []) : []) await io.write(`affected: ${formatAffected(pin)}\n`)
+  await io.write(`${summary(last, open)}\n`)
+}
+
+export function formatAffected({ cid, name, files, isPartial }: AffectedPin): string {
+  const paths = files.length === 0 ? '' : ` (${files.join(', ')}${isPartial ? ' and perhaps more' : ''})`
+  return printable(`the pin ${cid}${name && ` "${name}"`}${paths}`)
 }
 
 function checkedText({ blocks, bytes, totalBlocks }: VerifyRow, started: number): string {

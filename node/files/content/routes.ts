@@ -87,6 +87,9 @@ export const verifyRepo = defineRoute({
   path: '/api/v1/repo/verify',
   policy: 'admin',
   summary: 'Checks every block of this node against its hash; `repair` fetches damaged blocks from other nodes.',
-  params: z.strictObject({ repair: z.boolean().default(false) }),
+  params: z.strictObject({
+    repair: z.boolean().default(false),
+    clear: z.boolean().default(false).describe('First resets the counts of damaged blocks'),
+  }),
   answers: { rows: verifyRow },
 })

@@ -31,6 +31,23 @@ export const statDocument = z
   .meta({ id: 'StatDocument' })
 export type StatDocument = z.output<typeof statDocument>
 
+const affectedPin = z.object({
+  cid: z.string(),
+  name: z.string(),
+  files: z.array(z.string()).describe('The paths below the pin that lack a block'),
+  isPartial: z.boolean().describe('Further files may be affected'),
+})
+export type AffectedPin = z.output<typeof affectedPin>
+
+const scrubProgress = z.object({
+  state: z.enum(['running', 'waiting', 'paused', 'off']),
+  checkedBlocks: count.describe('In the running pass, or else in the last one'),
+  checkedBytes: bytes,
+  finished: z.string().nullable().describe('When the last pass ended'),
+  next: z.string().nullable().describe('When the next pass begins'),
+})
+export type ScrubProgress = z.output<typeof scrubProgress>
+
 export const verifyRow = z
   .object({
     type: z.enum(['progress', 'damaged', 'missing', 'repaired', 'failed', 'end']),
@@ -39,6 +56,7 @@ export const verifyRow = z
     blocks: count.describe('Number checked so far'),
     bytes,
     totalBlocks: count.exactOptional().describe('Total number of blocks to check, as far as it is known'),
+    affected: z.array(affectedPin).exactOptional().describe('In the last row: the pins that still lack blocks'),
   })
   .meta({ id: 'VerifyRow' })
 export type VerifyRow = z.output<typeof verifyRow>
@@ -64,6 +82,11 @@ export const repoStatDocument = z
       .object({ chainBytes: bytes, cellBytes: bytes, journalBytes: bytes, databaseBytes: bytes })
       .exactOptional()
       .describe('The other stores of the node, which do not count towards the quota'),
+    scrub: scrubProgress.exactOptional(),
+    damage: z
+      .object({ found: count, healed: count, last: z.string() })
+      .exactOptional()
+      .describe('Counts of damaged blocks, if one was found in the last week'),
   })
   .meta({ id: 'RepoStatDocument' })
 export type RepoStatDocument = z.output<typeof repoStatDocument>

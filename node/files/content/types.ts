@@ -10,6 +10,7 @@ import type { PutOptions } from './blocks/index.ts'
 import type { BuiltRoots } from './built.ts'
 import type { GetBlock } from './dag.ts'
 import type { FetchOptions } from './fetch/fetcher.ts'
+import type { StoreHealth } from './health/store-health.ts'
 import type { Layout } from './layout.ts'
 import type { Lease, LocalPins } from './pins/index.ts'
 import type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './schemas.ts'
@@ -23,6 +24,8 @@ export interface ContentInit {
   pinIndex: Sublevel
   /** Holds the records of the roots that this node has built. */
   builtIndex: Sublevel
+  /** Holds the damage log and the position of the scrub. */
+  healthRecords?: Sublevel
   limits: ContentLimits
   log: ComponentLogger
   /** The disk of the blocks can no longer be trusted: stop the node. */
@@ -48,7 +51,7 @@ export interface ContentLimits {
   blockTimeoutMs?: number
 }
 
-export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'onProblem'> {
+export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'isReadOnly' | 'onProblem'> {
   /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
   members?: readonly string[]
 }
@@ -77,6 +80,8 @@ export interface Content extends Service, ContentOperations {
   /** What is pinned on this node. */
   readonly local: LocalPins
   readonly repo: RepoOperations
+  /** Absent in roles that keep no content. */
+  readonly health?: StoreHealth
   /** `add` records its own roots. Whoever builds a DAG from bytes with `put` records its root here. */
   readonly built: Pick<BuiltRoots, 'add' | 'find' | 'sweep'>
   add(

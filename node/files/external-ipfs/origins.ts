@@ -74,7 +74,7 @@ export class Origins {
     for await (const key of store.keys()) {
       signal.throwIfAborted()
       const cid = CID.createV1(raw.code, Digest.decode(key))
-      const isGone = !(await this.#content.local.isHeld(cid)) && !(await this.#content.has(cid))
+      const isGone = !(await this.#content.local.isHeld(cid)) && !(await this.#content.local.isStored(cid))
       if (isGone && ++absent > MAX_ABSENT) await store.del(key, { sync: false })
     }
   }

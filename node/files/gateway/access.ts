@@ -60,7 +60,7 @@ export class Access {
       let bytes = this.#recent.get(cid) ?? (await content.stored(cid, 'checksum'))
       if (bytes === undefined && isOnlyIfCached) throw notCached()
       if (bytes !== undefined && isLeaf(cid) && hasOwnBuffer(bytes)) unshared.add(bytes.buffer)
-      bytes ??= await (fetch ??= content.fetching())(cid, signal)
+      bytes ??= await (fetch ??= content.fetching({ isReadOnly: true }))(cid, signal)
       index().noteRead(cid, bytes)
       if (isPublic) this.#recent.keep(cid, bytes)
       return bytes

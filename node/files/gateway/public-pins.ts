@@ -19,7 +19,7 @@ export class PublicPins implements Published {
 
   constructor(node: NodeContext) {
     this.#node = node
-    this.#counted = new PublicIndex(() => node.content.fetching())
+    this.#counted = new PublicIndex(() => node.content.fetching({ isReadOnly: true }))
   }
 
   /** It may be called more than once. */

@@ -73,7 +73,7 @@ async function* heldBlocks({ content }: Source, root: CID, written: Set<string>)
 function walkedBlocks({ content, network }: Source, pin: AgreedPin, signal: AbortSignal): AsyncIterable<Block> {
   const isReachable = network.libp2p.getPeers().some((peer) => pin.allocations.includes(peer.toString()))
   const stored = async (cid: CID) => (await content.stored(cid)) ?? Promise.reject(new Error(`${cid} is not here`))
-  const get = isReachable ? content.fetch(pin.origins, { members: pin.allocations }) : stored
+  const get = isReachable ? content.fetch(pin.origins, { members: pin.allocations, isReadOnly: true }) : stored
   const seen = new Set<string>()
   const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
     const links = pin.mode === 'direct' ? [] : linksOf(cid, bytes).filter((link) => !seen.has(keyOf(link.bytes)))

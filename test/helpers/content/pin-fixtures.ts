@@ -53,7 +53,9 @@ export class MemoryBlocks implements PinStore {
   }
 
   async put(cid: CID, bytes: Uint8Array): Promise<CID> {
-    if (!this.blocks.has(nameOf(cid))) this.#fuse.step(() => void this.blocks.set(nameOf(cid), { cid, bytes }))
+    const stored = this.blocks.get(nameOf(cid))?.bytes
+    if (stored === undefined || Buffer.compare(stored, bytes) !== 0)
+      this.#fuse.step(() => void this.blocks.set(nameOf(cid), { cid, bytes }))
     return cid
   }
 

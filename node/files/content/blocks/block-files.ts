@@ -1,5 +1,5 @@
-import { mkdir, open, opendir, readdir, rm, stat, statfs, unlink, type FileHandle } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, open, opendir, readdir, readFile, rm, stat, statfs, unlink, type FileHandle } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
@@ -7,6 +7,7 @@ import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ensureDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
+import { INDEX_DIRECTORY } from './block-index.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
 import { markIfEmpty } from './records-mark.ts'
 import { rename } from '../../../base/system/files.ts'
@@ -19,6 +20,9 @@ const FILE_MODE = 0o600
 const MAX_WRITES = 16
 /** Where an unfinished file lies; emptied when the store opens. */
 const UNFINISHED = 'unfinished'
+/** The name is that of an unfinished file, so that `list` removes one that a crash has left. */
+const PROBE = '.probe.tmp'
+const PROBE_BYTES = 131_072
 const SHARD = /^[A-Z2-7]{2}$/
 /** Matches the files that blockstore-fs, which wrote older stores, leaves after an interrupted write. */
 const OLD_UNFINISHED = /^\..*\.tmp$/
@@ -34,6 +38,7 @@ export class BlockFiles {
   readonly #directories = new Map<string, Promise<void>>()
   readonly #settled = new Map<string, Promise<void>>()
   #unfinished = 0
+  #device: number | undefined
 
   constructor(path: string) {
     this.#path = path
@@ -43,6 +48,7 @@ export class BlockFiles {
   async open(): Promise<void> {
     await ensureDirectory(this.#path, CONFIG_KEY)
     try {
+      this.#device = (await stat(this.#path)).dev
       await markIfEmpty(this.#path)
       await rm(join(this.#path, UNFINISHED), { recursive: true, force: true })
       await mkdir(join(this.#path, UNFINISHED), { mode: DIRECTORY_MODE })
@@ -53,7 +59,9 @@ export class BlockFiles {
 
   /** @returns bytes that may still be written to this disk */
   async free(): Promise<{ free: number; total: number }> {
-    const { bavail, blocks, bsize } = await statfs(this.#path)
+    const { bavail, blocks, bsize } = await statfs(this.#path).catch((cause: unknown) => {
+      throw storageError(cause, this.#path, CONFIG_KEY)
+    })
     return { free: bavail * bsize, total: blocks * bsize }
   }
 
@@ -67,13 +75,35 @@ export class BlockFiles {
     const { directory, file } = this.#place(multihash)
     await this.#writes.run(async () => {
       try {
-        await this.#directory(directory)
-        await this.#writeFile(file, bytes)
+        await this.#writeInto(directory, file, bytes)
         await this.#syncs.sync(directory).catch(syncFailed)
       } catch (cause) {
         throw storageError(cause, file, CONFIG_KEY)
       }
     })
+  }
+
+  /** Writes a file beside that of a block, reads it and removes it. @throws {CodedError} as `write` */
+  async probe(multihash: MultihashDigest): Promise<void> {
+    const { directory } = this.#place(multihash)
+    const file = join(directory, PROBE)
+    try {
+      await this.#writeInto(directory, file, new Uint8Array(PROBE_BYTES))
+      await readFile(file).finally(() => unlink(file))
+    } catch (cause) {
+      throw storageError(cause, directory, CONFIG_KEY)
+    }
+  }
+
+  isDirectoryGone(multihash: MultihashDigest): Promise<boolean> {
+    return isGone(this.#place(multihash).directory)
+  }
+
+  /** Whether the store was deleted with its index. A drive that was unmounted does not count. */
+  async isWiped(): Promise<boolean> {
+    if (!(await isGone(join(this.#path, INDEX_DIRECTORY)))) return false
+    const place = await stat(this.#path).catch(() => stat(dirname(this.#path)).catch(() => undefined))
+    return place?.dev === this.#device
   }
 
   /** @returns undefined when there is no such file, null when it has another size */
@@ -144,6 +174,20 @@ export class BlockFiles {
     return { directory, file: join(directory, `${name}${EXTENSION}`) }
   }
 
+  /** Makes the directories again if they have gone, unless the index has gone with them. */
+  async #writeInto(directory: string, file: string, bytes: Uint8Array): Promise<void> {
+    try {
+      await this.#directory(directory)
+      await this.#writeFile(file, bytes)
+    } catch (cause) {
+      if (!isMissing(cause) || (await isGone(join(this.#path, INDEX_DIRECTORY)))) throw cause
+      this.#directories.delete(directory)
+      await mkdir(join(this.#path, UNFINISHED), { recursive: true, mode: DIRECTORY_MODE })
+      await this.#directory(directory)
+      await this.#writeFile(file, bytes)
+    }
+  }
+
   async #writeFile(file: string, bytes: Uint8Array): Promise<void> {
     const temporary = join(this.#path, UNFINISHED, String(this.#unfinished++))
     try {
@@ -173,6 +217,10 @@ export class BlockFiles {
     }
     return made
   }
+}
+
+function isGone(path: string): Promise<boolean> {
+  return stat(path).then(() => false, isMissing)
 }
 
 async function readWhole(handle: FileHandle, size: number): Promise<Uint8Array | null> {

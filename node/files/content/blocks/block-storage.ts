@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
@@ -12,9 +12,10 @@ import { FreshBlocks } from './fresh-blocks.ts'
 import { matches } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
 import { RecentRows } from './recent-rows.ts'
-import { absent, damaged, overQuota } from './refusals.ts'
+import { absent, damaged, isDiskError, overQuota, unreadable } from './refusals.ts'
 import type { Row } from './row.ts'
 import { openIndex } from './salvage-index.ts'
+import { UnreadableBlocks } from './unreadable-blocks.ts'
 
 /**
  * Smaller blocks are packed into the database, where one sync serves many. Measured on a busy disk:
@@ -27,7 +28,7 @@ export interface BlockStoreInit {
   path: string
   /** Bytes of blocks, ≥ 0. */
   quotaBytes: number
-  /** Called when a block does not fit into the quota. @returns whether there is more room now */
+  /** Called when a block does not fit into the quota or on the disk. @returns whether there is more room now */
   makeRoom?: () => Promise<boolean>
   /** The size limit of new blocks, at most 2 MiB. */
   maxBlockBytes: number
@@ -35,8 +36,12 @@ export interface BlockStoreInit {
   onStored: (cid: CID) => void
   /** Called once when the disk can no longer be trusted; nothing is written after it. */
   onFatal?: (error: CodedError) => void
-  /** Called for each block that was found damaged, or its file gone, and is therefore no longer held. */
-  onDamaged?: (cid: CID) => void
+  /** Called for each block that was found damaged, unreadable or without its file, and is therefore no longer held. */
+  onDamaged?: (cid: CID, cause: CodedError) => void
+  /** Called before `onStored` when a put has replaced damage that no read had found. */
+  onReplaced?: (cid: CID) => void
+  /** Called when a block's whole directory has gone, so that more blocks are likely to be missing. */
+  onDirectoryGone?: () => void
   /** Called when `open` finds the index damaged and rebuilds it. */
   onIndexDamaged?: (error: unknown) => void
 }
@@ -63,6 +68,8 @@ interface WriteOptions {
  *
  * A file without a row (after a crash, or from a store that had no index) is indexed after `open`, in the background or
  * on request. A row whose file is gone is removed by `get`.
+ *
+ * A block is deleted only after its bytes were read and found wrong. After any other failure it is left where it is.
  */
 export class BlockStorage {
   readonly fresh = new FreshBlocks()
@@ -71,6 +78,9 @@ export class BlockStorage {
   readonly #room: DiskRoom
   readonly #queue = new KeyedLock()
   readonly #recent = new RecentRows()
+  readonly #unreadable = new UnreadableBlocks()
+  /** The last block whose file could not be written, until a probe in its directory succeeds. */
+  #unwritten: MultihashDigest | undefined
   #index: BlockIndex | undefined
   #state: State = 'closed'
   #adopting: Promise<void> | undefined
@@ -135,11 +145,37 @@ export class BlockStorage {
     if (this.#state === 'adopting') await this.#adopt()
   }
 
-  async sizeOf({ multihash }: CID): Promise<number | undefined> {
-    const recent = this.#recent.get(textOf(multihash))
+  /** Tries the disk again if a write has failed. @throws {CodedError} why it still fails */
+  async checkWrites(): Promise<void> {
+    const multihash = this.#unwritten
+    if (multihash === undefined) return
+    await this.#write([{ multihash }], () => this.#files.probe(multihash))
+    if (this.#unwritten === multihash) this.#unwritten = undefined
+  }
+
+  isWiped(): Promise<boolean> {
+    return this.#files.isWiped()
+  }
+
+  isUnreadable({ multihash }: CID): boolean {
+    return this.#unreadable.has(textOf(multihash))
+  }
+
+  /** Reports a block as `get` does if its file has gone, without reading a file that is there. */
+  async checkPresence(cid: CID, row: Row): Promise<void> {
+    if (row.packed || (await this.#files.sizeOf(cid.multihash).catch(ignoreDiskError)) === row.bytes) return
+    await this.get(cid).catch(() => undefined)
+  }
+
+  async sizeOf(cid: CID): Promise<number | undefined> {
+    const { multihash } = cid
+    const key = textOf(multihash)
+    if (this.#unreadable.isDue(key)) await this.get(cid).catch(() => undefined)
+    if (this.#unreadable.has(key)) return undefined
+    const recent = this.#recent.get(key)
     if (recent !== undefined) return recent.bytes
     const row = await this.#opened().row(multihash.bytes)
-    return row === undefined && !this.#isAdopted ? this.#files.sizeOf(multihash) : row?.bytes
+    return row === undefined && !this.#isAdopted ? this.#files.sizeOf(multihash).catch(ignoreDiskError) : row?.bytes
   }
 
   list(after: Uint8Array | undefined, limit: number): Promise<{ key: Uint8Array; row: Row }[]> {
@@ -152,9 +188,9 @@ export class BlockStorage {
 
   /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
   async get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
-    return (
-      (await this.#sound(cid, check)) ?? this.#queue.run(textOf(cid.multihash), undefined, () => this.#examine(cid))
-    )
+    const key = textOf(cid.multihash)
+    const bytes = this.#unreadable.has(key) ? undefined : await this.#sound(cid, check).catch(ignoreDiskError)
+    return bytes ?? this.#queue.run(key, undefined, () => this.#examine(cid))
   }
 
   delete(cid: CID): Promise<void> {
@@ -167,8 +203,24 @@ export class BlockStorage {
       const found = await Promise.all(
         cids.map(async ({ multihash }) => ({ multihash, row: await this.#row(multihash) })),
       )
-      await this.#discard(found.flatMap(({ multihash, row }) => (row === undefined ? [] : [{ multihash, row }])))
+      const stored = found.flatMap(({ multihash, row }) => (row === undefined ? [] : [{ multihash, row }]))
+      await this.#discard(stored).catch(async (error: unknown) => {
+        if (codeOf(error) !== 'E_DISK_FULL' || !(await this.#removeFilesFirst(stored))) throw error
+      })
     })
+  }
+
+  /**
+   * The index needs room to note a removal. If the files free too little for that, their rows wait for the next sweep.
+   *
+   * @returns whether there were any files
+   */
+  async #removeFilesFirst(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<boolean> {
+    const files = blocks.filter(({ multihash, row }) => !row.packed && !this.#unreadable.has(textOf(multihash)))
+    for (const { multihash } of files) this.#unreadable.add(textOf(multihash))
+    await Promise.all(files.map(({ multihash }) => this.#files.remove(multihash)))
+    await this.#discard(blocks).catch(ignoreDiskError)
+    return files.length > 0
   }
 
   #opened(): BlockIndex {
@@ -176,7 +228,7 @@ export class BlockStorage {
     return this.#index
   }
 
-  #write(cids: readonly CID[], task: () => Promise<void>): Promise<void> {
+  #write(cids: readonly Pick<CID, 'multihash'>[], task: () => Promise<void>): Promise<void> {
     const keys = cids.map(({ multihash }) => textOf(multihash))
     return this.#queue.run(keys, undefined, async () => {
       if (this.#failed !== undefined) throw this.#failed
@@ -196,16 +248,32 @@ export class BlockStorage {
   }
 
   async #store(cid: CID, bytes: Uint8Array, { isDeferred = false, isJustRead }: StoreOptions): Promise<void> {
-    const known = this.#recent.get(textOf(cid.multihash)) ?? (await this.#row(cid.multihash))
-    if (known !== undefined && (isJustRead === true || (await this.#isStoredAs(cid, known, bytes))))
+    const key = textOf(cid.multihash)
+    const known = this.#recent.get(key) ?? (await this.#row(cid.multihash))
+    const wasUnreadable = this.#unreadable.has(key)
+    if (known !== undefined && !wasUnreadable && (isJustRead === true || (await this.#isStoredAs(cid, known, bytes))))
       return this.#reuse(cid, known, isDeferred)
     const release = this.#claim(Math.max(0, bytes.byteLength - (known?.bytes ?? 0)))
     try {
       await this.#room.write(bytes.byteLength, () => this.#keep(cid, bytes, { known, release, isDeferred }))
+      // A disk that takes writes but cannot read them has not repaired anything.
+      if (known !== undefined) await this.#noting(cid, this.#sound(cid, 'checksum'))
     } finally {
       release()
     }
+    this.#unreadable.delete(key)
+    if (known !== undefined && !wasUnreadable) this.#init.onReplaced?.(cid)
     this.#init.onStored(cid)
+  }
+
+  /** Remembers a failure to store a block, for `checkWrites`. */
+  async #noting({ multihash }: CID, storing: Promise<unknown>): Promise<void> {
+    try {
+      await storing
+    } catch (error) {
+      this.#unwritten = multihash
+      throw error
+    }
   }
 
   /** A writer may delete its own copy next, so a damaged block is replaced instead of being taken for the new one. */
@@ -226,7 +294,7 @@ export class BlockStorage {
       before: known,
       ...(packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }),
     }
-    if (!packed) await this.#files.write(multihash, bytes)
+    if (!packed) await this.#noting(cid, this.#files.write(multihash, bytes))
     try {
       await this.#opened().commit([change], release)
       if (isDeferred) this.#deferred.written += 1
@@ -267,13 +335,13 @@ export class BlockStorage {
     }
   }
 
-  /** @returns the block when it is here and undamaged */
-  async #sound(cid: CID, check: Check): Promise<Uint8Array | undefined> {
+  /** @returns the block; undefined if it is not here, and null if it is damaged */
+  async #sound(cid: CID, check: Check): Promise<Uint8Array | undefined | null> {
     const packed = await this.#opened().packed(cid.multihash.bytes)
     const bytes = packed ?? (await this.#file(cid.multihash))
-    if (bytes == null) return undefined
+    if (bytes == null) return bytes
     if (check === 'checksum' && packed == null && (await this.#hasChecksum(cid, bytes))) return bytes
-    return (await matches(cid, bytes)) ? bytes : undefined
+    return (await matches(cid, bytes)) ? bytes : null
   }
 
   async #hasChecksum({ multihash }: CID, bytes: Uint8Array): Promise<boolean> {
@@ -284,8 +352,8 @@ export class BlockStorage {
   async #file(multihash: MultihashDigest): Promise<Uint8Array | undefined | null> {
     const row = await this.#opened().row(multihash.bytes)
     // An oversized block has bypassed `put`, and sending it would hang bitswap. The setting applies only to new blocks.
-    if (row === undefined || row.packed || row.bytes > MAX_BLOCK_BYTES) return undefined
-    return this.#files.read(multihash, row.bytes)
+    if (row === undefined) return undefined
+    return row.packed || row.bytes > MAX_BLOCK_BYTES ? null : this.#files.read(multihash, row.bytes)
   }
 
   /**
@@ -293,19 +361,45 @@ export class BlockStorage {
    * block.
    */
   async #examine(cid: CID): Promise<Uint8Array> {
-    const row = await this.#row(cid.multihash)
-    if (row === undefined) throw absent(cid)
+    const key = textOf(cid.multihash)
+    const [isReported, begunMs] = [this.#unreadable.has(key), performance.now()]
+    const found = await this.#readOrDiscard(cid).catch((error: unknown) => {
+      if (!isDiskError(error)) throw error
+      this.#unreadable.add(key, performance.now() - begunMs)
+      return unreadable(cid, error)
+    })
+    if (found instanceof CodedError) {
+      if (!isReported) this.#init.onDamaged?.(cid, found)
+      throw found
+    }
+    this.#unreadable.delete(key)
+    if (found === undefined) throw absent(cid)
+    if (isReported) this.#init.onStored(cid)
+    return found
+  }
+
+  async #readOrDiscard(cid: CID): Promise<Uint8Array | CodedError | undefined> {
+    const { multihash } = cid
+    const row = await this.#row(multihash)
+    if (row === undefined) return undefined
     const bytes = await this.#sound(cid, 'hash')
-    if (bytes !== undefined) return bytes
-    await this.#discard([{ multihash: cid.multihash, row }])
-    this.#init.onDamaged?.(cid)
-    throw damaged(cid)
+    if (bytes != null) return bytes
+    if (bytes === undefined) {
+      // The file may come back with its directory or its drive, and is then indexed again.
+      this.#isAdopted = false
+      if (await this.#files.isDirectoryGone(multihash)) this.#init.onDirectoryGone?.()
+    }
+    await this.#discard([{ multihash, row }], { keepsFiles: bytes === undefined })
+    return damaged(cid)
   }
 
   /**
    * Removes the row first. A crash then leaves only a file without a row, from a removal that was never acknowledged.
    */
-  async #discard(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<void> {
+  async #discard(
+    blocks: readonly { multihash: MultihashDigest; row: Row }[],
+    { keepsFiles = false } = {},
+  ): Promise<void> {
     for (const { multihash } of blocks) {
       this.#recent.delete(textOf(multihash))
       this.fresh.delete(multihash.bytes)
@@ -313,14 +407,15 @@ export class BlockStorage {
     await this.#opened().commit(
       blocks.map(({ multihash, row }) => ({ key: multihash.bytes, row: undefined, before: row })),
     )
-    await Promise.all(blocks.map(({ multihash, row }) => (row.packed ? undefined : this.#files.remove(multihash))))
+    await Promise.all(blocks.map(({ multihash, row }) => row.packed || keepsFiles || this.#files.remove(multihash)))
+    for (const { multihash } of blocks) this.#unreadable.delete(textOf(multihash))
   }
 
   /** Must be called only during the block's turn. */
   async #row(multihash: MultihashDigest): Promise<Row | undefined> {
     const row = await this.#opened().row(multihash.bytes)
     if (this.#isAdopted) return row
-    if (row?.packed === true) await this.#files.remove(multihash)
+    if (row?.packed === true) await this.#files.remove(multihash).catch(ignoreDiskError)
     if (row !== undefined) return row
     const bytes = await this.#files.sizeOf(multihash)
     if (bytes === undefined) return undefined
@@ -347,6 +442,10 @@ export class BlockStorage {
     await this.#opened().setState('open')
     this.#state = 'open'
   }
+}
+
+function ignoreDiskError(error: unknown): undefined {
+  if (!isDiskError(error)) throw error
 }
 
 function textOf({ bytes }: MultihashDigest): string {

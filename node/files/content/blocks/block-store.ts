@@ -21,6 +21,8 @@ export interface ListedBlock {
 export interface PutOptions extends StoreOptions {
   /** A full store first makes room, unless this is false. */
   makeRoom?: boolean
+  /** Gets the bytes of a put that is about to fail. Helia passes it on from a `get` that has fetched them. */
+  onRefused?: (bytes: Uint8Array) => void
 }
 
 type Bytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
@@ -38,11 +40,14 @@ const PAGE = 256
  */
 export class BlockStore implements Blockstore {
   readonly #init: BlockStoreInit
-  readonly #shelf: BlockStorage
+  #shelf: BlockStorage
   readonly #inFlight = new Semaphore(IN_FLIGHT_BYTES)
   #deletions = 0
+  #mustReopen = false
   /** how many blocks were asked for */
   reads = 0
+  /** how many blocks were put */
+  writes = 0
 
   constructor(init: BlockStoreInit) {
     this.#init = init
@@ -65,6 +70,34 @@ export class BlockStore implements Blockstore {
   /** Resolves when all pending calls have ended. */
   close(): Promise<void> {
     return this.#shelf.close()
+  }
+
+  /** Begins an empty store if this one was deleted while it was open. @returns whether it did */
+  async reopenIfWiped(): Promise<boolean> {
+    this.#mustReopen ||= await this.#shelf.isWiped()
+    if (!this.#mustReopen) return false
+    await this.#shelf.close().catch(() => undefined)
+    this.#shelf = new BlockStorage(this.#init)
+    await this.#shelf.open()
+    this.#mustReopen = false
+    return true
+  }
+
+  /** Tries the disk again if a write has failed. @throws {CodedError} why it still fails */
+  checkWrites(): Promise<void> {
+    return this.#shelf.checkWrites()
+  }
+
+  /** Whether the block counts as absent only because its last read failed. */
+  isUnreadable(cid: CID): boolean {
+    return this.#shelf.isUnreadable(cid)
+  }
+
+  /** Reports every block whose file has gone, as a read of it would. */
+  async checkPresence(signal: AbortSignal): Promise<void> {
+    let page = await this.#shelf.list(undefined, PAGE)
+    for (; page.length > 0 && !signal.aborted; page = await this.#shelf.list(page.at(-1)!.key, PAGE))
+      for (const { key, row } of page) await this.#shelf.checkPresence(cidOf(key, row), row)
   }
 
   /** The total size of all blocks. If the store is still being indexed, this waits until that is done. */
@@ -122,13 +155,19 @@ export class BlockStore implements Blockstore {
     if (bytes.byteLength > maxBlockBytes) throw tooLarge(cid, bytes.byteLength, maxBlockBytes)
     if (isIdentity(cid)) return cid
     requireCheckable(cid)
+    this.writes += 1
     let deletions = 0
     const put = (): Promise<void> => {
       deletions = this.#deletions
       return this.#shelf.put(cid, bytes, options)
     }
     const makeRoom = options?.makeRoom === false ? undefined : (): Promise<boolean> => this.#makeRoom(deletions)
-    await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)
+    try {
+      await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)
+    } catch (error) {
+      options?.onRefused?.(bytes)
+      throw error
+    }
     return cid
   }
 
@@ -138,7 +177,7 @@ export class BlockStore implements Blockstore {
     yield* pipelined(collected(source), limits, ({ cid, bytes }) => this.put(cid, bytes, options))
   }
 
-  /** @throws {CodedError} E_CONTENT_NOT_FOUND or E_BLOCK_CORRUPT, both named NotFoundError; E_STORAGE_* */
+  /** @throws {CodedError} E_CONTENT_NOT_FOUND, E_BLOCK_CORRUPT or E_BLOCK_UNREADABLE, all named NotFoundError */
   async *get(cid: CID, options?: AbortOptions): AsyncGenerator<Uint8Array> {
     this.reads += 1
     options?.signal?.throwIfAborted()

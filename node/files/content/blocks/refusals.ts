@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 
 export function tooLarge(cid: CID, bytes: number, maxBytes: number): CodedError {
   return new CodedError('E_BLOCK_TOO_LARGE', `block ${cid} has ${bytes} bytes, the limit is ${maxBytes}`, {
@@ -19,6 +19,19 @@ export function absent(cid: CID): CodedError {
 
 export function damaged(cid: CID): CodedError {
   return notFound('E_BLOCK_CORRUPT', `the stored block ${cid} was damaged and has been removed`)
+}
+
+export function unreadable(cid: CID, cause: unknown): CodedError {
+  return notFound('E_BLOCK_UNREADABLE', `the stored block ${cid} cannot be read: ${messageOf(cause)}`)
+}
+
+/** Whether the quota or the disk has no room for a write. */
+export function isOutOfRoom(error: unknown): boolean {
+  return ['E_QUOTA', 'E_DISK_FULL'].includes(codeOf(error))
+}
+
+export function isDiskError(error: unknown): boolean {
+  return ['E_DISK_FULL', 'E_STORAGE_IO', 'E_STORAGE_UNWRITABLE'].includes(codeOf(error))
 }
 
 function notFound(code: string, message: string): CodedError {

@@ -1,6 +1,6 @@
-import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { isOutOfRoom } from './refusals.ts'
 
-/** Repeats a write that the quota refuses for as long as `makeRoom` frees something. */
+/** Repeats a write that the quota or a full disk refuses, for as long as `makeRoom` frees something. */
 export async function withRoom<T>(
   write: () => Promise<T>,
   makeRoom: (() => Promise<boolean>) | undefined,
@@ -10,7 +10,7 @@ export async function withRoom<T>(
     try {
       return await write()
     } catch (error) {
-      if (codeOf(error) !== 'E_QUOTA' || (await makeRoom?.()) !== true) throw error
+      if (!isOutOfRoom(error) || (await makeRoom?.()) !== true) throw error
       signal?.throwIfAborted()
     }
   }

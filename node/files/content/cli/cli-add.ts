@@ -23,6 +23,7 @@ import type { HandedFile } from '../by-path.ts'
 import { notUtf8 } from '../file-names.ts'
 import { kuboLayout } from '../layout.ts'
 import { localEntries, type FilesOptions } from '../local-files.ts'
+import { watchStdin } from '../steady-read.ts'
 import type { AddEntry } from '../types.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
@@ -251,7 +252,11 @@ async function bodyOf(io: Io, paths: string[], flags: Flags): Promise<Body> {
 
 /** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */
 async function streamOf(io: Io, [path = '', ...others]: string[], { name }: Flags) {
-  if (path === '-') return { path: name ?? 'stdin', content: readStdin(io) }
+  if (path === '-')
+    return {
+      path: name ?? 'stdin',
+      content: watchStdin(readStdin(io), (io.stdin as { fd?: number }).fd, (text) => warn(io, text)),
+    }
   const found = others.length === 0 ? await stat(path).catch(() => undefined) : undefined
   if (found === undefined || !(found.isFIFO() || (found.isFile() && found.size === 0))) return undefined
   return { path: name ?? basename(path), content: readInput(path, io.signal) }
@@ -264,10 +269,16 @@ function filesOf(io: Io, paths: string[], { name, recursive, hidden, dereference
     dereference: dereference === true,
     wrap: wrapWithDirectory === true,
     note: io.note,
+    warn: (text) => warn(io, text),
     signal: io.signal,
   }
   const entries = localEntries(paths, options)
   return name === undefined ? entries : renamed(entries, name)
+}
+
+/** Unlike a note, this is also printed with `-q`. */
+function warn(io: Io, text: string): void {
+  io.stderr.write(`warning: ${printable(text)}\n`)
 }
 
 async function* renamed<T extends { path: string }>(entries: AsyncIterable<T>, name: string): AsyncIterable<T> {

@@ -35,20 +35,43 @@ function registerVerify(repo: Command, io: Io): void {
     .command('verify')
     .description('check every block against its hash; exit code 5 if one is damaged')
     .option('--repair', 'fetch damaged blocks from other nodes')
-    .action(({ repair }: { repair?: true }) => showVerify(io, createClient(io).rows(verifyRepo, { repair })))
+    .option('--clear', 'first reset the counts of damaged blocks, of which `doctor` warns')
+    .action(({ repair, clear }: { repair?: true; clear?: true }) =>
+      showVerify(io, createClient(io).rows(verifyRepo, { repair, clear })),
+    )
   examples(command, 'kairos repo verify --repair')
 }
 
-function statText({ blocks, usedBytes, quotaBytes, freeBytes, pins, path, uses, beside }: RepoStatDocument): string {
+function statText(stat: RepoStatDocument): string {
+  const { blocks, usedBytes, quotaBytes, freeBytes, pins, path, uses, beside } = stat
   return list([
     ['blocks', String(blocks)],
     ['used', [`${humanSize(usedBytes)} of ${humanSize(quotaBytes)}`, percent(usedBytes, quotaBytes)].join(', ')],
     ...usesRows(uses),
     ['free for pins', `${humanSize(freeBytes)}, with what gc would free`],
     ['pins', `${pins.pinned} pinned, ${pins.pinning} on the way, ${pins.failed} failed`],
+    ...scrubRows(stat),
     ['path', path],
     ...besideRows(beside),
   ])
+}
+
+function scrubRows({ scrub, damage, blocks }: RepoStatDocument): [string, string][] {
+  if (scrub === undefined) return []
+  const { state, checkedBlocks, checkedBytes, finished, next } = scrub
+  const total = Math.max(blocks, checkedBlocks)
+  const now = {
+    running: `running, ${percent(checkedBlocks, total || 1)}, ${checkedBlocks} of ${total} blocks, ${humanSize(checkedBytes)}`,
+    waiting: `next at ${next}`,
+    paused: 'paused in low power',
+    off: 'off',
+  }
+  const rows: [string, string][] = [
+    ['scrub', now[state]],
+    ['  last finished', finished ?? 'never'],
+  ]
+  if (damage) rows.push(['damaged blocks', `${damage.found} found, ${damage.healed} repaired, last at ${damage.last}`])
+  return rows
 }
 
 function usesRows(uses: RepoStatDocument['uses']): [string, string][] {

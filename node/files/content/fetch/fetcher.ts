@@ -9,6 +9,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { BlockFetch } from './block-fetch.ts'
 import type { BlockStore } from '../blocks/index.ts'
+import { isDiskError } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
 import type { GetBlock } from '../dag.ts'
@@ -36,8 +37,16 @@ export interface FetchOptions {
   holders?: Iterable<PeerId>
   /** Whether the store is left out: for blocks that are damaged there. */
   isRemote?: boolean
+  /** The caller only passes the bytes on, so it gets a fetched block even if the disk cannot store it. */
+  isReadOnly?: boolean
   /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
+}
+
+interface Fetched {
+  bytes: Uint8Array
+  /** Why the block is not stored. */
+  refusal: unknown
 }
 
 /**
@@ -53,7 +62,7 @@ export class Fetcher {
   readonly #timeoutMs: number
   readonly #cancels: Cancels
   readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
-  readonly #fetches = new SharedTasks<Uint8Array>()
+  readonly #fetches = new SharedTasks<Fetched>()
   /** Large blocks that were read from a file or came over our protocol, each in a buffer of its own, and that only one caller has. */
   readonly #unshared = new WeakSet<Uint8Array>()
   /** Emits the multihash of each block that this node has stored by itself. */
@@ -86,10 +95,11 @@ export class Fetcher {
       const local = options.isRemote === true ? undefined : await this.#local(cid)
       if (local !== undefined) return local
       let isJoining = true
-      const bytes = await this.#fetches.run(keyOf(cid.bytes), signal, (shared) => {
+      const { bytes, refusal } = await this.#fetches.run(keyOf(cid.bytes), signal, (shared) => {
         isJoining = false
         return this.#remote(cid, operation, shared)
       })
+      if (refusal !== undefined && options.isReadOnly !== true) throw refusal
       if (isJoining) this.#unshared.delete(bytes)
       return bytes
     }
@@ -122,27 +132,37 @@ export class Fetcher {
     }
   }
 
-  async #remote(cid: CID, operation: Operation, signal: AbortSignal): Promise<Uint8Array> {
+  async #remote(cid: CID, operation: Operation, signal: AbortSignal): Promise<Fetched> {
     const { client, store } = this.#init
+    let refusal: unknown
+    const onRefused = (error: unknown): void => {
+      if (!isDiskError(error)) throw error
+      refusal = error
+    }
     const fetch = new BlockFetch({
       cid,
       client,
       signal,
       holders: operation.holders,
       put: async (bytes) => {
-        await store.put(cid, bytes)
+        await store.put(cid, bytes).catch(onRefused)
         this.#markUnshared(bytes)
       },
-      search: (either) => this.#search(cid, operation, either),
+      search: (either) => this.#search(cid, operation, either, onRefused),
       onProblem: (code, message) => operation.problem(cid, code, message),
     })
     const bytes = await fetch.run()
     operation.fetched()
-    this.#init.onFetched?.(bytes.byteLength)
-    return bytes
+    if (refusal === undefined) this.#init.onFetched?.(bytes.byteLength)
+    return { bytes, refusal }
   }
 
-  async #search(cid: CID, operation: Operation, signal: AbortSignal): Promise<Uint8Array> {
+  async #search(
+    cid: CID,
+    operation: Operation,
+    signal: AbortSignal,
+    onRefused: (error: unknown) => void,
+  ): Promise<Uint8Array> {
     const timeout = AbortSignal.timeout(this.#timeoutMs)
     const arrived = new AbortController()
     const onStored = (): void => arrived.abort()
@@ -152,11 +172,12 @@ export class Fetcher {
     const { helia } = this.#init
     const slow = setTimeout(() => operation.problem(cid, 'no_providers', `${this.#asked()} for ${cid}`), REASK_MS)
     try {
-      const { bytes, sender } = await this.#broadcasts.run(
+      const { bytes, sender, refusal } = await this.#broadcasts.run(
         () => searchBlock(cid, { helia, cancels: this.#cancels, signal: either }),
         either,
       )
       if (sender !== undefined) operation.holders.add(sender)
+      if (refusal !== undefined) onRefused(refusal)
       return bytes
     } catch (error) {
       signal.throwIfAborted()

@@ -10,21 +10,23 @@ import { REASK_MS } from '../constants.ts'
  * Gets a block over bitswap from whoever has it: asks every connected peer, and the holders that the DHT names, until one
  * sends it. Ends by its signal, and then takes back the wants, which bitswap does not.
  *
- * @returns the block, which is then stored, and who sent it
+ * @returns the block and who sent it. It is then stored, unless there is a `refusal` of the store.
  */
 export async function searchBlock(
   cid: CID,
   { helia, cancels, signal }: { helia: Helia; cancels: Cancels; signal: AbortSignal },
-): Promise<{ bytes: Uint8Array; sender: PeerId | undefined }> {
+): Promise<{ bytes: Uint8Array; sender: PeerId | undefined; refusal?: unknown }> {
   for (let roundMs = REASK_MS; ; roundMs *= 2) {
     signal.throwIfAborted()
     let sender: PeerId | undefined
     const onProgress = (event: { type: string; detail?: unknown }): void => {
       if (event.type === 'bitswap:block') sender = (event.detail as { sender: PeerId }).sender
     }
+    let refused: Uint8Array | undefined
+    const onRefused = (bytes: Uint8Array): void => void (refused = bytes)
     const round = AbortSignal.timeout(roundMs)
     try {
-      const options = { signal: anySignal([signal, round]), onProgress }
+      const options = { signal: anySignal([signal, round]), onProgress, onRefused }
       const bytes = await collect(helia.blockstore.get(cid, options))
       void cancels.cancelEverywhere(cid, sender)
       return { bytes, sender }
@@ -32,7 +34,9 @@ export async function searchBlock(
       // A message may be lost, or taken for a repetition: once taken back, the want is new again.
       await cancels.cancelEverywhere(cid)
       signal.throwIfAborted()
-      if (!round.aborted) throw error
+      if (round.aborted) continue
+      if (refused === undefined) throw error
+      return { bytes: refused, sender, refusal: error }
     }
   }
 }

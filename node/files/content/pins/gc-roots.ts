@@ -56,7 +56,9 @@ export class ExpectedRoots {
 
 export interface SweepLeasesInit {
   expected: ExpectedRoots
-  store: Pick<PinStore, 'has' | 'get'>
+  store: Pick<PinStore, 'has' | 'get' | 'isUnreadable'>
+  /** A pin holds what lies below its blocks, so an unreadable one of them need not stop a sweep. */
+  isPinned?: (cid: CID) => Promise<boolean>
   lease: OwnLease
   signal: AbortSignal
 }
@@ -103,7 +105,7 @@ export class SweepLeases {
 /** Yields each block below a root that is in the store once for each codec, parents before their children. */
 export async function* storedBlocks(
   root: CID,
-  { store, signal }: Pick<SweepLeasesInit, 'store' | 'signal'>,
+  { store, isPinned, signal }: Pick<SweepLeasesInit, 'store' | 'isPinned' | 'signal'>,
 ): AsyncGenerator<CID> {
   const seen = new Set<string>()
   const waiting = [root]
@@ -111,10 +113,11 @@ export async function* storedBlocks(
     signal.throwIfAborted()
     // A link with the raw codec says nothing about what lies below the same block under another codec.
     const name = keyOf(asV1(cid).bytes)
-    if (seen.has(name) || !(await store.has(cid))) continue
+    if (seen.has(name) || !((await store.has(cid)) || store.isUnreadable?.(cid))) continue
     seen.add(name)
     yield cid
-    if (!isLeaf(cid)) waiting.push(...(await storedLinks(cid, store)))
+    if (isLeaf(cid) || (store.isUnreadable?.(cid) && (await isPinned?.(cid)))) continue
+    waiting.push(...(await storedLinks(cid, store)))
   }
 }
 

@@ -84,7 +84,7 @@ export async function hold(tx: Transaction, root: Uint8Array, block: HeldBlock, 
 export async function end(
   tx: Transaction,
   root: Uint8Array,
-  change: Pick<PinRecord, 'state' | 'since' | 'error'>,
+  change: Pick<PinRecord, 'state' | 'since' | 'error' | 'wasWhole'>,
 ): Promise<PinRecord | undefined> {
   const before = await readPin(tx, root)
   if (before === undefined) return undefined
@@ -105,7 +105,8 @@ export async function lose(
   change: Pick<PinRecord, 'state' | 'since' | 'error'>,
 ): Promise<boolean> {
   const member = await tx.get(rows.memberKey(root, multihash.bytes))
-  if (member === undefined || (await end(tx, root, change)) === undefined) return false
+  const mark = (await readPin(tx, root))?.state === 'pinned' && { wasWhole: true as const }
+  if (member === undefined || (await end(tx, root, { ...change, ...mark })) === undefined) return false
   const codecs = rows.decodeVarints(member)
   // Its depth is not known any more, and was within the limits.
   for (const codec of codecs) tx.put(rows.wantedKey(root, rows.cidOf(multihash.bytes, codec)), rows.encodeVarints([0]))

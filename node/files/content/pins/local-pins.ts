@@ -31,6 +31,8 @@ export interface LocalPinsInit {
   store: PinStore
   /** A pin has become whole, or is gone. */
   onSettled?: (root: CID, isPinned: boolean) => void
+  /** A pin has lost a block. */
+  onBroken?: (root: CID) => void
   now?: () => number
   limits?: Partial<WalkLimits>
 }
@@ -48,6 +50,7 @@ class PinIndex implements LocalPins {
   readonly #sublevel: Sublevel
   readonly #store: PinStore
   readonly #onSettled: (root: CID, isPinned: boolean) => void
+  readonly #onBroken: (root: CID) => void
   readonly #now: () => number
   readonly #limits: WalkLimits
   readonly #ledger: Ledger
@@ -69,6 +72,7 @@ class PinIndex implements LocalPins {
     this.#sublevel = init.sublevel
     this.#store = init.store
     this.#onSettled = init.onSettled ?? (() => {})
+    this.#onBroken = init.onBroken ?? (() => {})
     this.#now = init.now ?? machineTime
     this.#limits = { ...PIN_LIMITS, ...init.limits }
     this.#ledger = new Ledger(init.sublevel)
@@ -80,7 +84,13 @@ class PinIndex implements LocalPins {
       gc: () => this.gc(this.#closing),
     })
     const parts = { sublevel: init.sublevel, ledger: this.#ledger, turns: this.#turns, store, now }
-    this.#lost = new LostBlockScan({ ...parts, onLost: (root) => this.#onLost(root) })
+    this.#lost = new LostBlockScan({
+      ...parts,
+      onLost: (root) => {
+        this.#onBroken(root)
+        this.#onLost(root)
+      },
+    })
   }
 
   async open(): Promise<void> {
@@ -166,7 +176,7 @@ class PinIndex implements LocalPins {
   }
 
   async isStored(cid: CID): Promise<boolean> {
-    return this.#store.has(cid)
+    return (await this.#store.has(cid)) || this.#store.isUnreadable?.(cid) === true
   }
 
   hold(): Lease {
@@ -186,9 +196,21 @@ class PinIndex implements LocalPins {
     this.#onDamaged = listener
   }
 
+  async findUnlisted({ after, last }: Parameters<LocalPins['findUnlisted']>[0]): Promise<void> {
+    const upTo = { ...rows.allCounts(), ...(last && { lt: rows.beyond(Uint8Array.from(rows.countKey(last))) }) }
+    const range = after === undefined ? upTo : beginAfter(upTo, rows.countKey(after))
+    for await (const keys of pagesOfKeys(this.#sublevel, range, this.#closing))
+      for (const cid of keys.map((key) => rows.cidOf(rows.keyEnd(key))))
+        if (!(await this.isStored(cid))) this.damaged(cid)
+  }
+
+  traced(): Promise<void> {
+    return this.#lost.settled()
+  }
+
   recheck(): Promise<number> {
     const parts = { sublevel: this.#sublevel, ledger: this.#ledger, store: this.#store, now: this.#now }
-    return recheckPins(parts, this.#closing)
+    return recheckPins({ ...parts, onBroken: this.#onBroken }, this.#closing)
   }
 
   guardGc(isKnown: () => Promise<void>): void {
@@ -212,7 +234,13 @@ class PinIndex implements LocalPins {
     this.#checkOpen()
     const [store, sublevel, leases, signal] = [this.#store, this.#sublevel, this.#leases, this.#closing]
     const lease = leases.hold()
-    const sparing = new SweepLeases({ expected: this.#expected, store, lease, signal })
+    const sparing = new SweepLeases({
+      expected: this.#expected,
+      store,
+      lease,
+      signal,
+      isPinned: (cid) => this.isPinned(cid),
+    })
     const endSweep = this.#expected.beginSweep()
     try {
       await discard(roots, { store, sublevel, leases, sparing, signal })
@@ -228,7 +256,13 @@ class PinIndex implements LocalPins {
     if (this.#young !== undefined) throw new CodedError('E_GC_RUNNING', 'the block store is being swept already')
     const lease = (this.#young = this.#leases.hold())
     const [store, sublevel, leases] = [this.#store, this.#sublevel, this.#leases]
-    const sparing = new SweepLeases({ expected: this.#expected, store, lease, signal })
+    const sparing = new SweepLeases({
+      expected: this.#expected,
+      store,
+      lease,
+      signal,
+      isPinned: (cid) => this.isPinned(cid),
+    })
     const endSweep = this.#expected.beginSweep()
     try {
       yield* collectGarbage({ store, sublevel, leases, sparing, signal })
@@ -356,7 +390,7 @@ class PinIndex implements LocalPins {
     // First find blocks that are counted but not stored, because reading removes a damaged block.
     for await (const page of counted) {
       const lost: CID[] = []
-      for (const cid of page) if (!(await this.#store.has(cid))) lost.push(cid)
+      for (const cid of page) if (!(await this.isStored(cid))) lost.push(cid)
       yield lost
     }
     yield* pagesOf(async (page) => (await this.#store.list(page)).map(({ cid }) => cid))

@@ -84,7 +84,7 @@ export class LostBlockScan {
     await turns.run(keyOf(root), undefined, async () => {
       // Somebody may have fetched it meanwhile.
       if (await store.has(cid)) return
-      const error = { code: 'E_BLOCK_CORRUPT', message: `block ${cid} of it was damaged and is gone` }
+      const error = { code: 'E_BLOCK_CORRUPT', message: `block ${cid} of it is damaged or cannot be read` }
       const change = { state: 'failed' as const, since: now(), error }
       if (await ledger.run((tx) => steps.lose(tx, root, cid, change))) onLost(CID.decode(root))
     })

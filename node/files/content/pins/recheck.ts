@@ -1,4 +1,4 @@
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import * as steps from './index-transactions.ts'
 import type { Ledger } from './ledger.ts'
@@ -11,6 +11,7 @@ export interface RecheckInit {
   ledger: Ledger
   store: Pick<PinStore, 'has'>
   now: () => number
+  onBroken: (root: CID) => void
 }
 
 /**
@@ -28,7 +29,11 @@ export async function recheckPins(init: RecheckInit, signal: AbortSignal): Promi
   return broken
 }
 
-async function recheckPin({ sublevel, ledger, store, now }: RecheckInit, root: Uint8Array, signal: AbortSignal) {
+async function recheckPin(
+  { sublevel, ledger, store, now, onBroken }: RecheckInit,
+  root: Uint8Array,
+  signal: AbortSignal,
+) {
   let isLacking = false
   for await (const keys of pagesOfKeys(sublevel, rows.membersOf(root), signal)) {
     const lost: CID[] = []
@@ -41,5 +46,6 @@ async function recheckPin({ sublevel, ledger, store, now }: RecheckInit, root: U
       for (const cid of lost) await steps.lose(tx, root, cid, { state: 'failed', since: now(), error })
     })
   }
+  if (isLacking) onBroken(CID.decode(root))
   return isLacking
 }

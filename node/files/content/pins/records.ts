@@ -54,7 +54,16 @@ export const decodePin = (bytes: Uint8Array): PinRecord => JSON.parse(Buffer.fro
 export function localPin(root: Uint8Array, record: PinRecord): LocalPin {
   const { mode, state, blocks, bytes, since, error } = record
   const cid = CID.decode(root).toString()
-  return { cid, mode, state, blocks, bytes, since, ...(error === undefined ? {} : { error }) }
+  return {
+    cid,
+    mode,
+    state,
+    blocks,
+    bytes,
+    since,
+    ...(error === undefined ? {} : { error }),
+    ...(record.wasWhole && state !== 'pinned' && { wasWhole: true }),
+  }
 }
 
 export function decodeTotals(bytes: Uint8Array | undefined): HeldStat {

@@ -5,13 +5,15 @@ import type { GetBlock } from '../dag.ts'
 /** What the index needs of the block store. Blocks are known by their multihash, whatever the codec. */
 export interface PinStore {
   has(cid: CID): Promise<boolean>
+  /** Whether `has` denies the block only because its last read failed. */
+  isUnreadable?(cid: CID): boolean
   /** The size of a block that was just made durable. */
   freshSizeOf?(cid: CID): number | undefined
   /** How many blocks were read so far: gc makes way where somebody reads. */
   readonly reads?: number
-  /** Checks the hash. @throws {CodedError} E_CONTENT_NOT_FOUND, E_BLOCK_CORRUPT */
+  /** Checks the hash. @throws {CodedError} E_CONTENT_NOT_FOUND, E_BLOCK_CORRUPT, E_BLOCK_UNREADABLE */
   get(cid: CID): AsyncIterable<Uint8Array>
-  /** Resolves when the block is durable, also when it was there. */
+  /** Resolves when the block is durable, also when it was there. A damaged one is replaced. */
   put(cid: CID, bytes: Uint8Array, options?: { isJustRead: boolean }): Promise<unknown>
   delete(cid: CID): Promise<void>
   /** The total size of all blocks. Without this method, no room is made for a pin. */
@@ -37,6 +39,8 @@ export interface LocalPin {
   since: number
   /** Set in the state `failed`. */
   error?: { code: string; message: string }
+  /** Set while a copy that was whole waits for its repair. */
+  wasWhole?: true
 }
 
 export interface PinWalkProgress {
@@ -118,17 +122,21 @@ export interface LocalPins {
   isPinned(cid: CID): Promise<boolean>
   /** Whether a pin or a lease holds the block. */
   isHeld(cid: CID): Promise<boolean>
-  /** Whether the store has the block, held or not. */
+  /** Whether the store has the block, held or not, even if its last read failed. */
   isStored(cid: CID): Promise<boolean>
   hold(): Lease
   /** To be called by the store for each new block: gc spares what came after it began. */
   stored(cid: CID): void
   /**
-   * The store calls this for each block that it removed as damaged. Every pin that needs the block is then incomplete.
+   * The store calls this for each block that it found damaged. Every pin that needs the block is then incomplete.
    */
   damaged(cid: CID): void
   /** Calls the listener after each `damaged`, whether or not a pin holds the block. */
   onDamaged(listener: (block: CID) => void): void
+  /** Handles each pinned block that the store does not list as `damaged` does. The bounds are multihashes. */
+  findUnlisted(range: { after?: Uint8Array | undefined; last?: Uint8Array | undefined }): Promise<void>
+  /** Resolves when the pins of all damaged blocks have been found. */
+  traced(): Promise<void>
   /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many */
   recheck(): Promise<number>
   /** Every gc waits for `isKnown`, and fails with it: nothing is collected while it is in doubt what must be kept. */

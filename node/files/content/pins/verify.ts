@@ -18,6 +18,7 @@ type State = { state: 'good'; bytes: number } | { state: 'damaged' | 'missing'; 
 
 const STATES: ReadonlyMap<string, 'damaged' | 'missing'> = new Map([
   ['E_BLOCK_CORRUPT', 'damaged'],
+  ['E_BLOCK_UNREADABLE', 'damaged'],
   ['E_CONTENT_NOT_FOUND', 'missing'],
 ])
 
@@ -82,8 +83,6 @@ async function repair(
   try {
     await lease.add(cid)
     const bytes = await get(cid, signal)
-    // A damaged block that is still there would be taken for the one that is put.
-    await store.delete(cid)
     await store.put(cid, bytes)
     return { type: 'repaired' }
   } catch (error) {

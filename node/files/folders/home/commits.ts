@@ -2,12 +2,12 @@ import { CID } from 'multiformats/cid'
 import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { Lease } from '../../content/index.ts'
+import { isOutOfRoom, type Lease } from '../../content/index.ts'
 import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
 import { folders, type Roles } from './commands.ts'
 import { buildDeltas, fetchNewBlocks, type Get } from './deltas.ts'
@@ -154,7 +154,7 @@ async function commit(
     if (tip !== undefined && received.size > 0) for (const cid of blocks) received.delete(`${peerId}/${cid}`)
     return tip !== undefined || head() === version
   } catch (error) {
-    throw codeOf(error) === 'E_QUOTA' ? homeIsFull(node, error) : error
+    throw isOutOfRoom(error) ? homeIsFull(node, error) : error
   } finally {
     // Even if this node gets no copy of the delta, its gc now spares the blocks until the holders have them.
     lease.release()

@@ -280,7 +280,8 @@ export class Push {
     return store
       .write(isAtHome ? counted(content, onSent) : content, step.file.size, this.#modelOf(step), ahead)
       .catch((error: unknown) => {
-        if (codeOf(error) === 'E_QUOTA' && this.#room !== undefined) this.#noteRefusal(step, error, this.#room, 'own')
+        const isFull = ['E_QUOTA', 'E_DISK_FULL'].includes(codeOf(error))
+        if (isFull && this.#room !== undefined) this.#noteRefusal(step, error, this.#room, 'own')
         throw error
       })
   }

@@ -42,7 +42,7 @@ interface Check {
 
 /** Whether a copy is whole, or was until it lost a block. The rest of it may be what another damaged copy lacks. */
 export function isWorthKeeping(held: LocalPin | undefined): boolean {
-  return held?.state === 'pinned' || held?.error?.code === 'E_BLOCK_CORRUPT'
+  return held?.state === 'pinned' || held?.wasWhole === true || held?.error?.code === 'E_BLOCK_CORRUPT'
 }
 
 /** Before this node gives up its blocks of a pin, it has the other holders hash theirs. */

@@ -1,0 +1,73 @@
+import { CID } from 'multiformats/cid'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import type { BlockStore } from '../blocks/index.ts'
+import type { LocalPins } from '../pins/index.ts'
+import { DamageLog, MAX_PINS } from './damage-log.ts'
+
+export interface StoreHealthInit {
+  store: BlockStore
+  local: LocalPins
+  /** Holds the damage log and the position of the scrub. Without it, they last until the node stops. */
+  records: Sublevel | undefined
+  /** The machine's time, Unix milliseconds. */
+  now: () => number
+}
+
+/** What a node has observed of the disk below its blocks. */
+export class StoreHealth {
+  readonly parts: StoreHealthInit
+  readonly damage: DamageLog
+  #stopped = new AbortController()
+  #searching: Promise<void> | undefined
+  #checking: Promise<string | undefined> | undefined
+
+  constructor(init: StoreHealthInit) {
+    this.parts = init
+    this.damage = new DamageLog(init.records, init.now)
+  }
+
+  start(): Promise<void> {
+    this.#stopped = new AbortController()
+    return this.damage.open()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await Promise.all([this.#searching, this.#checking])
+    await this.damage.settled()
+  }
+
+  /** @returns why the store cannot be written, or undefined if it can. It writes only after a write has failed. */
+  findWriteFault(): Promise<string | undefined> {
+    this.#checking ??= this.#checkWrites()
+      .then(() => undefined, messageOf)
+      .finally(() => (this.#checking = undefined))
+    return this.#checking
+  }
+
+  /** Looks for the other blocks that have gone with a directory. If that fails, the scrub finds them. */
+  searchMissing(): void {
+    this.#searching ??= this.parts.store
+      .checkPresence(this.#stopped.signal)
+      .catch(() => undefined)
+      .finally(() => (this.#searching = undefined))
+  }
+
+  /** Finds the broken pins for which the log had no room. It goes through all pins, so it waits until there is much room. */
+  async refillPins(): Promise<void> {
+    const [{ damage }, { local }, limit] = [this, this.parts, 512]
+    if (!damage.hasMorePins || damage.pins.size > MAX_PINS / 2) return
+    damage.hasMorePins = false
+    let page = await local.list({ limit })
+    for (; page.length > 0 && !damage.hasMorePins; page = await local.list({ limit, after: page.at(-1)!.cid }))
+      for (const { cid, wasWhole } of page) if (wasWhole) damage.noteBroken(CID.parse(cid))
+  }
+
+  async #checkWrites(): Promise<void> {
+    const { store, local } = this.parts
+    if (this.#stopped.signal.aborted) return
+    if (await store.reopenIfWiped()) await local.findUnlisted({})
+    await store.checkWrites()
+  }
+}
