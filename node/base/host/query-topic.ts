@@ -17,7 +17,21 @@ export interface PeerValue {
  * The value is given by a function, or by a path such as `disk.freeBytes`. A path that ends in `Bytes`, `Seconds` or
  * `Percent` is shown and compared in that unit.
  */
-export type QueryColumn = readonly [title: string, width: number, value: string | ((row: PeerValue) => string)]
+export type QueryColumn = readonly [
+  title: string,
+  width: number,
+  value: string | ((row: PeerValue) => string),
+  kind?: FieldKind,
+]
+
+/**
+ * What a field can hold, so that a condition which can never match is refused: a list of all its words, or a kind of value.
+ * A unit and the methods `flag`, `number` and `exponential` imply it. `words` is free text in any letter case.
+ */
+export type FieldKind = readonly string[] | 'number' | 'time' | 'words'
+
+export const YES_OR_NO = ['yes', 'no']
+export const ROLE_WORDS = ['full', 'light', 'witness', 'relay']
 
 /** A topic of `kairos query`. Its name has up to 32 lower-case letters and hyphens. */
 export interface QueryDeclaration {

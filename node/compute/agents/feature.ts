@@ -20,8 +20,8 @@ export const agents = defineFeature({
     agents: {
       need: ['agent.read'],
       columns: [
-        ['OWNED', 8, (row) => row.at('owned').text()],
-        ['AWAKE', 0, (row) => row.at('awake').text()],
+        ['OWNED', 8, (row) => row.at('owned').text(), 'number'],
+        ['AWAKE', 0, (row) => row.at('awake').text(), 'number'],
       ],
     },
   },

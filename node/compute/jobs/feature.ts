@@ -20,8 +20,8 @@ export const jobs = defineFeature({
     jobs: {
       need: ['job.read'],
       columns: [
-        ['SLOTS', 8, (row) => row.at('slots').text()],
-        ['RUNNING', 0, (row) => row.at('running').text()],
+        ['SLOTS', 8, (row) => row.at('slots').text(), 'number'],
+        ['RUNNING', 0, (row) => row.at('running').text(), 'number'],
       ],
     },
   },

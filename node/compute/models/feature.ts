@@ -18,7 +18,7 @@ export const models = defineFeature<Models>({
       need: ['model.use', 'model.read'],
       columns: [
         ['MODEL', 32, (row) => row.at('name').text()],
-        ['STATE', 0, (row) => row.at('state').text()],
+        ['STATE', 0, (row) => row.at('state').text(), ['loading', 'loaded', 'failing']],
       ],
     },
   },

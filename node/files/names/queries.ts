@@ -8,7 +8,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     columns: [
       ['NAME', 24, 'name'],
       ['CID', 60, (name) => name.at('cid').text()],
-      ['SINCE', 0, (name) => name.at('time').text()],
+      ['SINCE', 0, (name) => name.at('time').text(), 'time'],
     ],
   },
 }

@@ -13,7 +13,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     need: EVERYBODY,
     columns: [
       ['PEER', 52, (entry) => entry.at('peerId').text()],
-      ['STATUS', 7, (entry) => entry.at('status').text()],
+      ['STATUS', 7, (entry) => entry.at('status').text(), ['active', 'left', 'revoked']],
       ['SLEEPS', 6, (entry) => entry.at('sleeps').flag('yes', 'no')],
       [
         'RIGHTS',

@@ -1,6 +1,7 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
+import { listOwnRoster } from '../cell/index.ts'
 import { agreedMembers } from './peers/agreed-members.ts'
 import { answerFullNodes, createCellSearch } from './peers/cell-search.ts'
 import { checkNetwork } from './checks.ts'
@@ -17,8 +18,10 @@ export function create(node: NodeContext): RunningFeature {
     checks: () => checkNetwork(node),
     answers: {
       'full-nodes': answerFullNodes(node),
-      async *peers({ cell }) {
+      async *peers({ cell, roster }) {
         yield* typeof cell === 'string' ? await network.peers({ cell }) : await operations.peers()
+        if (roster !== undefined && cell === node.membership.self.cell)
+          yield* listOwnRoster(node).filter(({ peerId }) => node.membership.member(peerId) === undefined)
       },
     },
     handlers: [

@@ -1,5 +1,5 @@
 import { EVERYBODY } from '../../base/host/member-limit.ts'
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   peers: {
@@ -7,18 +7,18 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     columns: [
       ['PEER', 53, 'peerId'],
       ['ITS NAME', 12, 'name'],
-      ['ROLE', 8, (peer) => peer.at('role').text()],
+      ['ROLE', 8, (peer) => peer.at('role').text(), ROLE_WORDS],
       ['CELL', 10, (peer) => peer.at('cell').text()],
       ['CONNECTED', 10, (peer) => peer.at('connected').flag('yes', 'no')],
     ],
     moreColumns: [
       ['VERSION', 9, 'version'],
-      ['LINK', 8, 'link'],
-      ['RTT', 8, 'roundTripMs'],
-      ['SCORE', 7, 'score'],
+      ['LINK', 8, 'link', ['direct', 'punched', 'relayed']],
+      ['RTT', 8, 'roundTripMs', 'number'],
+      ['SCORE', 7, 'score', 'number'],
       ['RECEIVED', 10, 'receivedBytes'],
       ['SENT', 10, 'sentBytes'],
-      ['LAST SEEN', 25, 'lastSeen'],
+      ['LAST SEEN', 25, 'lastSeen', 'time'],
     ],
   },
   'full-nodes': {

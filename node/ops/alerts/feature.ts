@@ -17,7 +17,7 @@ export const alerts = defineFeature<Alerts>({
     alerts: {
       need: ['alert.read'],
       columns: [
-        ['STATE', 8, (alert) => alert.at('state').text()],
+        ['STATE', 8, (alert) => alert.at('state').text(), ['pending', 'firing']],
         ['ALERT', 24, (alert) => alert.at('id').text()],
         ['WHAT', 0, (alert) => alert.at('text').text()],
       ],

@@ -4,8 +4,8 @@ import os from 'node:os'
 import type { PeerId } from '@libp2p/interface'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { counted, humanSize } from '../../base/cli/text.ts'
-import { bad, good, LEAST_FREE_BYTES, type Finding } from '../../base/host/findings.ts'
+import { counted } from '../../base/cli/text.ts'
+import { good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
 
@@ -86,11 +86,10 @@ async function hostOf(node: Node, uptimeSeconds: number) {
   }
 }
 
-/** `kairos doctor` looks at the disk from outside the node, so that check is added here. */
-async function findingsOf(node: Node): Promise<Finding[]> {
-  const [findings, { freeBytes }] = await Promise.all([node.operations.doctor(), diskOf(node)])
-  const free = `${humanSize(freeBytes)} are free`
-  return [...findings, freeBytes < LEAST_FREE_BYTES ? bad('disk', free, 'make room on the disk') : good('disk', free)]
+/** `kairos doctor` also looks at the node's files from outside, so those checks are added here. */
+async function findingsOf({ operations, paths }: Node): Promise<Finding[]> {
+  const { examineOwnFiles } = await import('../status/index.ts')
+  return (await Promise.all([operations.doctor(), examineOwnFiles(paths)])).flat()
 }
 
 /** Returns a row for each problem, or one row that says that there is none. */
@@ -108,10 +107,10 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
     })
 }
 
-/** Nothing is fetched. A node that lacks the block has no row, and only its own cell learns what it pins. */
+/** The block is read, but not fetched. A node that lacks it has no row, and only its own cell learns what it pins. */
 async function blockRows({ content }: Node, text: string, isOwn: boolean): Promise<object[]> {
   const cid = parseCid(text)
-  const sizeBytes = (await content.has(cid)) ? await content.sizeOf(cid) : undefined
+  const sizeBytes = (await content.has(cid)) ? (await content.stored(cid, 'checksum'))?.byteLength : undefined
   if (sizeBytes === undefined) return []
   return [{ cid: cid.toString(), sizeBytes, ...(isOwn && { isPinned: await content.local.isPinned(cid) }) }]
 }

@@ -6,7 +6,9 @@ import { errorDocument } from '../../base/host/errors.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import { MAX_LISTED_PEERS, peerIdOf, requireKnownCell, type Introduction } from '../../mesh/network/index.ts'
+import { listOwnRoster } from '../../mesh/cell/index.ts'
 import { Choice } from './choice.ts'
+import { askRosters, mergeMembers } from './members.ts'
 import type { QueryFilter, QueryParams, QueryRow, QueryTarget, QueryTopic } from './routes.ts'
 import { selectAt, selectRows } from './select.ts'
 import { membersThrough, visit, walk } from './walk.ts'
@@ -31,38 +33,56 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
   const choice = new Choice(node, { peers, roles, labels })
   const askPeers = (members: readonly Asked[]) => peerRows(node, question, choice, members)
   const known = await network.peers(cell === undefined ? {} : { cell })
-  if ('peer' in target) {
-    // A full node that has been absent since this node started is known only from the agreed state.
-    const member = known.find(({ peerId, name }) => [peerId, name].includes(target.peer))
-    return yield* askPeers([{ peerId: target.peer, name: '', ...member, cell: member?.cell ?? '' }])
-  }
-  requireKnownCell(known, membership.self.cell, cell)
   const inLargeMesh = declaredTable('queries')[what]?.inLargeMesh
+  const ofRoster = question.ofRoster === true && inLargeMesh !== 'connected' && !choice.isOfFullNodes
   const self = { ...membership.self, addresses: [] }
-  const others = known
-    .filter(({ connected }) => connected || !network.isLarge || inLargeMesh !== 'connected')
+  const hasOwnCell = cell === undefined || cell === self.cell
+  const met = known
+    .filter(({ connected }) => 'peer' in target || connected || !network.isLarge || inLargeMesh !== 'connected')
     .map((row) => ({ ...row, role: row.role ?? '', cell: row.cell ?? '' }))
-  const members = cell === undefined || cell === self.cell ? [self, ...others] : others
+  let others = mergeMembers(met, ofRoster && hasOwnCell ? listOwnRoster(node) : [])
+  if ('peer' in target) {
+    const find = (some: readonly Introduction[]) =>
+      some.find(({ peerId, name }) => [peerId, name].includes(target.peer))
+    const member = find(others) ?? (ofRoster ? find((await askRosters(node, others, signal)).members) : undefined)
+    return yield* askPeers([member ?? { peerId: target.peer, name: '', cell: '' }])
+  }
+  requireKnownCell(known, self.cell, cell)
   // One large cell does not make the mesh large for the others, but only its full nodes know its sites.
   const hasUnknownSites = network.isLarge || node.pool.summaries.fresh().some(({ names }) => names.length === 0)
   const isWhole = hasUnknownSites && inLargeMesh === undefined
+  const listed = ofRoster && !hasUnknownSites ? await askRosters(node, others, signal) : { members: [], failures: [] }
+  others = mergeMembers(others, listed.members)
+  // Members that were named one by one cannot be overlooked.
+  const isOpen = peers?.some((pattern) => /[*?]/.test(pattern)) ?? true
+  const unlisted = new Map(isOpen ? listed.failures.map((row) => [row.peerId, row]) : [])
+  const members = hasOwnCell ? [self, ...others] : others
   async function* ask(some: readonly Introduction[]): AsyncGenerator<QueryRow> {
     const remote = some.filter(({ peerId }) => peerId !== self.peerId)
     if (remote.length < some.length) yield* own()
-    yield* isWalk && hasUnknownSites ? visit(network.libp2p, remote, askPeers) : askPeers(remote)
+    for await (const row of isWalk && hasUnknownSites ? visit(network.libp2p, remote, askPeers) : askPeers(remote)) {
+      // A node that has not listed its cell gets one error, also if it answers the question.
+      const failure = unlisted.get(row.peerId)
+      if (unlisted.delete(row.peerId) && row.error === undefined) yield failure!
+      yield row
+    }
     if (isWalk) signal.throwIfAborted()
   }
   const isWalk = isWhole || page !== undefined || (!network.isLarge && others.length > MAX_LISTED_PEERS)
-  const membersOf = isWhole && !choice.isOfFullNodes ? membersThrough(network.libp2p, signal) : undefined
+  const membersOf = isWhole && !choice.isOfFullNodes ? membersThrough(network.libp2p, signal, ofRoster) : undefined
   const chosen = members.filter((member) => choice.includes(member))
   if (membersOf === undefined) choice.requireMatches()
-  if (!isWalk) return yield* ask(chosen)
+  if (!isWalk) {
+    yield* ask(chosen)
+    return yield* unlisted.values()
+  }
   let isComplete = page?.after === undefined
   const isChosen = (member: Introduction): boolean => choice.includes(member)
   for await (const row of walk({ self, known: members, membersOf, isChosen, ask }, page ?? {})) {
     isComplete &&= row.next === undefined
     yield row
   }
+  if (isComplete) yield* unlisted.values()
   if (isComplete) choice.requireMatches()
 }
 

@@ -99,8 +99,6 @@ async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Pr
   const { all, cell, role, label, nodes, afterNode } = params
   const isLocal = (flags.peer ?? all ?? cell ?? role ?? label ?? nodes ?? afterNode) === undefined
   if (what === 'block' && where === undefined) io.note('None of the asked nodes holds the block.')
-  else if (where?.some((text) => /=.*,[^=<>~]*$/.test(text)))
-    io.note("Nothing matches. Alternatives are separated by `|`, as in 'role=full|light'.")
   else if (isLocal && what !== 'block' && where) io.note('No row of this node matches; --all asks the whole mesh.')
   else if (where ?? role ?? label) io.note('Nothing matches.')
 }

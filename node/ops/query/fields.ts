@@ -2,7 +2,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
-import type { PeerValue, QueryColumn } from '../../base/host/query-topic.ts'
+import type { FieldKind, PeerValue, QueryColumn } from '../../base/host/query-topic.ts'
 
 /** One row of an answer, with the name of the node that gave it. */
 export interface Answer {
@@ -25,6 +25,7 @@ export interface Field {
   /** The value's place in the JSON document, which names the field too. */
   path?: string
   unit?: (typeof UNITS)[number] | undefined
+  kind?: FieldKind | undefined
   value(answer: Answer): FieldValue
   text(answer: Answer): string
 }
@@ -110,16 +111,41 @@ function nameOf(title: string): string {
   return title.trim().toLowerCase().replace('|t|²', 't2').replaceAll(/[ _]/g, '-')
 }
 
-function fieldOf([title, width, source]: QueryColumn, isUsual: boolean): Field {
+function fieldOf([title, width, source, kind]: QueryColumn, isUsual: boolean): Field {
   const column = { name: nameOf(title), title, width, isUsual }
   if (typeof source === 'function') {
     const text = ({ data }: Answer): string => source(new UntrustedValue(data))
-    return { ...column, text, value: (answer) => valueShownAs(text(answer)) }
+    return { ...column, kind: kind ?? inferKind(source), text, value: (answer) => valueShownAs(text(answer)) }
   }
   const unit = UNITS.find((suffix) => source.endsWith(suffix))
   const keys = source.split('.')
   const value = ({ data }: Answer): FieldValue => new UntrustedValue(data).at(...keys).value()
-  return { ...column, path: source, unit, value, text: (answer) => textOf(value(answer), unit) }
+  return {
+    ...column,
+    path: source,
+    unit,
+    kind: unit ? 'number' : kind,
+    value,
+    text: (answer) => textOf(value(answer), unit),
+  }
+}
+
+/** Sees with which method a column prints its value. A column that adds text of its own has no kind. */
+function inferKind(print: (row: PeerValue) => string): FieldKind | undefined {
+  let kind: FieldKind | undefined
+  const note = (seen: FieldKind | undefined): string => {
+    kind = seen
+    return '-'
+  }
+  const probe: PeerValue = {
+    at: () => probe,
+    list: () => [],
+    text: () => note(undefined),
+    number: () => note('number'),
+    exponential: () => note('number'),
+    flag: (yes, no) => note([yes, no]),
+  }
+  return print(probe) === '-' ? kind : undefined
 }
 
 function valueShownAs(text: string): FieldValue {

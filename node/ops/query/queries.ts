@@ -1,4 +1,4 @@
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { YES_OR_NO, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   host: {
@@ -9,9 +9,9 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['STORE', 9, 'store.usedBytes'],
       ['QUOTA', 9, 'store.quotaBytes'],
       ['MEMORY', 7, 'memory.usedPercent'],
-      ['LOAD', 6, 'load.oneMinute'],
+      ['LOAD', 6, 'load.oneMinute', 'number'],
       ['UPTIME', 8, 'uptimeSeconds'],
-      ['SYSTEM', 0, 'system.name'],
+      ['SYSTEM', 0, 'system.name', 'words'],
     ],
     moreColumns: [
       ['DISK SIZE', 10, 'disk.totalBytes'],
@@ -19,12 +19,12 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['MEMORY SIZE', 12, 'memory.totalBytes'],
       ['MEMORY FREE', 12, 'memory.freeBytes'],
       ['RSS', 9, 'memory.rssBytes'],
-      ['LOAD5', 6, 'load.fiveMinutes'],
-      ['LOAD15', 7, 'load.fifteenMinutes'],
-      ['CPUS', 5, 'system.cpus'],
+      ['LOAD5', 6, 'load.fiveMinutes', 'number'],
+      ['LOAD15', 7, 'load.fifteenMinutes', 'number'],
+      ['CPUS', 5, 'system.cpus', 'number'],
       ['KERNEL', 24, 'system.release'],
       ['SYSTEM UPTIME', 14, 'system.uptimeSeconds'],
-      ['ROLE', 8, 'role'],
+      ['ROLE', 8, 'role', ROLE_WORDS],
       ['CELL', 10, 'cell'],
       ['VERSION', 9, 'version'],
     ],
@@ -32,12 +32,12 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   doctor: {
     need: ['status.read'],
     columns: [
-      ['VERDICT', 8, 'verdict'],
-      ['CHECK', 18, 'check'],
+      ['VERDICT', 8, 'verdict', ['ok', 'warn', 'bad']],
+      ['CHECK', 18, 'check', 'words'],
       ['MESSAGE', 0, 'message'],
     ],
     moreColumns: [
-      ['OK', 4, 'ok'],
+      ['OK', 4, 'ok', YES_OR_NO],
       ['REMEDY', 0, 'remedy'],
     ],
   },
@@ -46,7 +46,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     params: ['cid'],
     columns: [
       ['SIZE', 10, 'sizeBytes'],
-      ['PINNED', 7, 'isPinned'],
+      ['PINNED', 7, 'isPinned', YES_OR_NO],
       ['CID', 0, 'cid'],
     ],
   },

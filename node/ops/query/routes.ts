@@ -71,6 +71,8 @@ export interface QueryFilter {
   labels?: readonly string[] | undefined
   /** Reads all pages of each node. */
   allRows?: boolean | undefined
+  /** Also asks the members that this node has not met, as a question from a person must. */
+  ofRoster?: boolean
 }
 /** A topic that a feature declares in its `queries`. */
 export type QueryTopic = string

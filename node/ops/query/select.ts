@@ -11,6 +11,8 @@ import { USUAL_ROWS, type QueryFilter } from './routes.ts'
 
 export const SELECT = 'select'
 
+/** Release 0.6.0 finds no row for some conditions that match now. It refuses a topic with this ending. */
+const REVISED = '/2'
 const PAGE_ROWS = 1000
 /** An asked node looks through this many pages, and then returns a cursor with which the requester continues. */
 const MAX_PAGES_FOR_PEER = 10
@@ -40,11 +42,12 @@ export function selectRows(source: Source, name: string, selection: Selection, m
 /** Asks a peer for the rows that meet the conditions. */
 export async function* selectAt(source: Source, name: string, selection: Selection): AsyncGenerator<unknown> {
   const { what, where = [], labels = [] } = selection
-  const conditions = Object.fromEntries([
-    ...where.map((text, at) => [`where${at}`, text]),
-    ...labels.map((text, at) => [`label${at}`, text]),
-  ])
-  const ask = (params: QueryParams) => source({ what: SELECT, params: { ...params, ...conditions, topic: what } })
+  const numbered = (prefix: string, texts: readonly string[]) =>
+    Object.fromEntries(texts.map((text, at) => [`${prefix}${at}`, text]))
+  const select = (topic: string, params: QueryParams) =>
+    source({ what: SELECT, params: { ...params, ...numbered('label', labels), topic } })
+  const ask = (params: QueryParams) =>
+    select(where.length > 0 ? `${what}${REVISED}` : what, { ...params, ...numbered('where', where) })
   let hasRows = false
   try {
     for await (const row of fillPage(selection, ask, { maxPages: MAX_PAGES })) {
@@ -53,17 +56,21 @@ export async function* selectAt(source: Source, name: string, selection: Selecti
     }
   } catch (error) {
     if (hasRows || codeOf(error) !== 'E_QUERY_UNKNOWN') throw error
-    if (labels.length > 0)
+    if (labels.length === 0) return yield* selectRows(source, name, selection)
+    try {
+      yield* selectRows(({ params }) => select(what, params), name, selection)
+    } catch (cause) {
+      if (codeOf(cause) !== 'E_QUERY_UNKNOWN') throw cause
       throw new CodedError('E_QUERY_UNKNOWN', 'the peer cannot compare its labels and needs an upgrade', {
         hint: 'ask at a full node of its cell, which knows them',
       })
-    yield* selectRows(source, name, selection)
+    }
   }
 }
 
 /** Reads a peer's request for `select`. */
 export function selectionIn(given: QueryParams): Selection {
-  const what = String(given['topic'])
+  const what = String(given['topic']).replace(REVISED, '')
   const declared = declaredTable('queries')
   if (!Object.hasOwn(declared, what)) throw new CodedError('E_QUERY_UNKNOWN', `this node answers no "${what}"`)
   const texts = (prefix: string, length: number): string[] =>

@@ -88,7 +88,7 @@ async function* ask(
   const entries = Object.entries({ history, cid, after, from, limit, ...extra }).filter(
     ([, value]) => value !== undefined,
   )
-  const filter = { where, labels: label, allRows }
+  const filter = { where, labels: label, allRows, ofRoster: true }
   yield* operations.query(what, targetOf(given), signal, Object.fromEntries(entries) as Record<string, string>, filter)
 }
 

@@ -59,7 +59,7 @@ async function rosterOf({ self, membersOf, isChosen = () => true }: WalkInit, kn
   const all = new Map(known.map((member) => [member.peerId, member]))
   const failures: QueryRow[] = []
   const askOne = async (fullNode: Introduction): Promise<void> => {
-    const { peerId, name, cell } = fullNode
+    const { cell } = fullNode
     try {
       for (const member of (await membersOf?.(fullNode)) ?? []) {
         const met = all.get(member.peerId)
@@ -72,18 +72,31 @@ async function rosterOf({ self, membersOf, isChosen = () => true }: WalkInit, kn
         )
       }
     } catch (cause) {
-      const error = errorDocument(cause)
-      const message = `its light nodes may be missing, because it did not list them: ${error.message}`
-      failures.push({ peerId, name, cell, error: { ...error, message } })
+      failures.push(reportUnlisted(fullNode, cause))
     }
   }
   await Promise.all(known.filter(({ role, peerId }) => role === 'full' && peerId !== self.peerId).map(askOne))
   return { members: [...all.values()].filter(isChosen).sort((a, b) => (a.peerId < b.peerId ? -1 : 1)), failures }
 }
 
-export function membersThrough(libp2p: Libp2p, signal: AbortSignal): NonNullable<WalkInit['membersOf']> {
+export function reportUnlisted({ peerId, name, cell }: Introduction, cause: unknown): QueryRow {
+  const error = errorDocument(cause)
+  const message = `its light nodes may be missing, because it did not list them: ${error.message}`
+  return { peerId, name, cell, error: { ...error, message } }
+}
+
+export function membersThrough(
+  libp2p: Libp2p,
+  signal: AbortSignal,
+  ofRoster = false,
+): NonNullable<WalkInit['membersOf']> {
   return ({ peerId, cell }) =>
-    askForMembers(libp2p, peerIdOf(peerId), { what: 'peers', params: { cell } }, { most: MAX_OF_CELL, signal })
+    askForMembers(
+      libp2p,
+      peerIdOf(peerId),
+      { what: 'peers', params: { cell, ...(ofRoster && { roster: 1 }) } },
+      { most: MAX_OF_CELL, signal },
+    )
 }
 
 /** Asks members, and then closes the connections to light nodes that were opened for this. */

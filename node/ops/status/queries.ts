@@ -1,14 +1,14 @@
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   status: {
     need: ['status.read'],
     columns: [
-      ['ROLE', 8, (status) => status.at('role').text()],
+      ['ROLE', 8, (status) => status.at('role').text(), ROLE_WORDS],
       ['CELL', 10, (status) => status.at('cell').text()],
       ['VERSION', 9, (status) => status.at('version').text()],
       ['READY', 6, (status) => status.at('ready').flag('yes', 'no')],
-      ['PEERS', 6, 'peers.connected'],
+      ['PEERS', 6, 'peers.connected', 'number'],
       ['|T|²', 6, (status) => status.at('coherence', 'magnitudeSquared').number(3)],
       ['STATE', 13, (status) => status.at('coherence', 'collapsed').flag('phase-locked', 'no lock')],
       ['FALSE ALARM', 12, (status) => status.at('coherence', 'falseAlarm').exponential(1)],
@@ -18,10 +18,10 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['PEER', 53, 'peerId'],
       ['UPTIME', 8, 'uptimeSeconds'],
       ['RSS', 9, 'memory.rssBytes'],
-      ['KNOWN PEERS', 12, 'peers.known'],
-      ['REACH', 8, 'network.reachability'],
-      ['HEIGHT', 10, 'chain.height'],
-      ['PINNED', 8, 'pins.pinned'],
+      ['KNOWN PEERS', 12, 'peers.known', 'number'],
+      ['REACH', 8, 'network.reachability', ['public', 'hidden', 'local', 'unknown']],
+      ['HEIGHT', 10, 'chain.height', 'number'],
+      ['PINNED', 8, 'pins.pinned', 'number'],
       ['WHY', 0, 'reasons.0'],
     ],
   },

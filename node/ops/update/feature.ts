@@ -28,7 +28,12 @@ export const update = defineFeature({
       need: ['status.read'],
       columns: [
         ['VERSION', 12, (row) => row.at('version').text()],
-        ['UPDATE', 12, (row) => row.at('state').text()],
+        [
+          'UPDATE',
+          12,
+          (row) => row.at('state').text(),
+          ['running', 'halted', 'rolling back', 'rolled back', 'confirmed'],
+        ],
         ['FOLLOWS', 0, (row) => row.at('follows').text()],
       ],
     },

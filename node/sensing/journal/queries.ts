@@ -5,8 +5,8 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   journal: {
     need: ['journal.read'],
     columns: [
-      ['ENTRIES', 10, (journal) => journal.at('size').text()],
-      ['FROM', 25, (journal) => journal.at('from').text()],
+      ['ENTRIES', 10, (journal) => journal.at('size').text(), 'number'],
+      ['FROM', 25, (journal) => journal.at('from').text(), 'time'],
       [
         'CHECKED BY',
         0,
@@ -35,9 +35,9 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     need: ['journal.read'],
     columns: [
       ['JOURNAL OF', 12, (journal) => journal.at('name').text()],
-      ['ENTRIES', 10, (journal) => journal.at('size').text()],
-      ['CHECKED', 25, (journal) => journal.at('checked').text()],
-      ['IS', 0, (journal) => journal.at('state').text()],
+      ['ENTRIES', 10, (journal) => journal.at('size').text(), 'number'],
+      ['CHECKED', 25, (journal) => journal.at('checked').text(), 'time'],
+      ['IS', 0, (journal) => journal.at('state').text(), ['whole', 'left', 'rewritten']],
     ],
   },
 }

@@ -31,8 +31,8 @@ export const kv = defineFeature<KeyService>({
     kv: {
       need: ['kv.read', 'kv.write'],
       columns: [
-        ['REVISION', 16, (row) => row.at('revision').text()],
-        ['KEYS', 0, (row) => row.at('keys').text()],
+        ['REVISION', 16, (row) => row.at('revision').text(), 'number'],
+        ['KEYS', 0, (row) => row.at('keys').text(), 'number'],
       ],
     },
   },

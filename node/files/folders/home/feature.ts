@@ -20,7 +20,7 @@ export const folderHome = defineFeature<FolderHome>({
     'hosted-folders': {
       need: NOBODY,
       columns: [
-        ['STATE', 8, (row) => row.at('state').text()],
+        ['STATE', 8, (row) => row.at('state').text(), ['held', 'lacking']],
         ['VERSION', 0, (row) => row.at('version').text()],
       ],
     },

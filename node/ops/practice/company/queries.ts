@@ -8,7 +8,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     columns: [
       ['PERSON', 20, (person) => person.at('name').text()],
       ['GLYPH', 20, (person) => person.at('glyph').text()],
-      ['BREATHS', 8, (person) => person.at('breaths').text()],
+      ['BREATHS', 8, (person) => person.at('breaths').text(), 'number'],
       ['|T|²', 0, (person) => person.at('coherence').number(2)],
     ],
   },

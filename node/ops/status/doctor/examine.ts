@@ -32,16 +32,7 @@ export async function examine(io: Io): Promise<Finding[]> {
     (loaded) => loaded.config,
     () => undefined,
   )
-  const local: Promise<Finding>[] = [
-    checked('configuration', () => checkConfiguration(paths, io.env)),
-    checked('directory', () => checkDirectory(paths)),
-    checked('key', () => checkKey(paths)),
-    checked('mesh', async () => `member of ${(await requireMembership(paths)).genesis.name}`),
-    checked('disk', async () => {
-      await requireDrives(paths, io.env)
-      return checkDisk(config === undefined ? paths : applyConfiguredPaths(paths, config))
-    }),
-  ]
+  const local = checkFiles(config === undefined ? paths : applyConfiguredPaths(paths, config), io.env)
   const running = await lockHolder(paths.lock).catch(() => undefined)
   if (running === undefined && io.flags.api === undefined) {
     const { checkStores } = await import('./stores.ts')
@@ -56,6 +47,32 @@ export async function examine(io: Io): Promise<Finding[]> {
     ]
   }
   return [...(await Promise.all(local)), ...(await askNode(io, paths, running))]
+}
+
+/** The checks that `examine` makes from outside, for a running node that is asked by another. */
+export function examineOwnFiles(paths: Paths): Promise<Finding[]> {
+  // A node inside another program may have no API.
+  return Promise.all([...checkFiles(paths, process.env), ...(existsSync(paths.api) ? [checkToken(paths, true)] : [])])
+}
+
+function checkFiles(paths: Paths, env: NodeJS.ProcessEnv): Promise<Finding>[] {
+  return [
+    checked('configuration', () => checkConfiguration(paths, env)),
+    checked('directory', () => checkDirectory(paths)),
+    checked('key', () => checkKey(paths)),
+    checked('mesh', async () => `member of ${(await requireMembership(paths)).genesis.name}`),
+    checked('disk', async () => {
+      await requireDrives(paths, env)
+      return checkDisk(paths)
+    }),
+  ]
+}
+
+function checkToken(paths: Paths, isRead: boolean): Promise<Finding> {
+  return checked('token', async () => {
+    if (isRead) await readSecretFile(paths.apiToken)
+    return (await checkAccess(paths.root, [paths.apiToken])) ? 'readable only for this user' : UNKNOWN_ACCESS
+  })
 }
 
 /** @param look - gives the good news, or throws the bad with its remedy as the hint */
@@ -141,10 +158,7 @@ async function checkPort({ api }: Config): Promise<string> {
 }
 
 async function askNode(io: Io, paths: Paths, pid: number | undefined): Promise<Finding[]> {
-  const token = await checked('token', async () => {
-    if (io.flags.token === undefined) await readSecretFile(paths.apiToken)
-    return (await checkAccess(paths.root, [paths.apiToken])) ? 'readable only for this user' : UNKNOWN_ACCESS
-  })
+  const token = await checkToken(paths, io.flags.token === undefined)
   try {
     const { findings } = await createClient(io).ask(runDoctor)
     return [

@@ -58,6 +58,50 @@ describe('query: conditions', () => {
     expect(() => parseConditions('host', ['load>high'])(row)).to.throw('cannot be compared with "high"')
   })
 
+  it('take back what commands print', () => {
+    const since = new Date(Date.now() - 7_230_000).toISOString()
+    const pin = { cid: 'bafkreifzjut3te7nhyekk', copies: [{ status: 'pin_error', since, proven: null }] }
+    const cases = [
+      [
+        'doctor',
+        { verdict: 'bad', ok: false, message: 'it failed' },
+        'verdict=BAD;verdict=bad,warn;ok=False;message~failed|missing;message~^it.*ed$',
+      ],
+      ['pins', pin, `status=PIN_ERROR;status=*error;proven=never;cid=bafkreifzjut3t;since=2h 0m ago;since<1h ago`],
+      ['pins', pin, `since<=${since.slice(0, 10)};since=${since};since=${since.slice(0, 16)}Z`],
+      [
+        'status',
+        { uptimeSeconds: 273_700, coherence: { collapsed: false } },
+        'uptime=3d 4h;state=No Lock;node=one,two;uptime>1d,uptime<4d',
+      ],
+    ] as const
+    for (const [topic, data, all] of cases)
+      for (const where of all.split(';'))
+        expect(parseConditions(topic, [where])({ name: 'one', data }), where).to.equal(true)
+  })
+
+  it('are refused if they can never match, with the legal values', () => {
+    const hints = {
+      'pins status=error': 'pin_error',
+      'pins status~fail': 'pin_error',
+      'pins since=yesterday': '2026-03-01',
+      'doctor verdict=bad|warning': 'ok, warn, bad',
+      'doctor verdict>warn': 'ok, warn, bad',
+      'doctor verdict=bad,verdict=warn': 'alternatives',
+      'status ready=maybe': 'yes, no',
+      'status state=locked': 'phase-locked, no lock',
+      'status peers=none': 'a number',
+      'status peers>5,peers<2': 'all conditions',
+    }
+    for (const [line, hint] of Object.entries(hints)) {
+      const [topic, where] = line.split(' ')
+      expect(() => parseConditions(topic, [where]), line)
+        .to.throw(CodedError)
+        .with.property('hint')
+        .that.includes(hint)
+    }
+  })
+
   it('order rows by value, with missing values last', () => {
     const by = (field: string) => hosts.toSorted(parseOrder('host', [field])).map(({ name }) => name)
     expect(by('free')).to.eql(['web-10', 'web-2', 'odd'])
@@ -113,6 +157,14 @@ describe('query: a filter over many pages', () => {
     travelled = 0
     expect(await failed(current)).to.have.length(4)
     expect(travelled).to.equal(4 + 2)
+  })
+
+  it('leaves only the labels to a node of 0.6.0, which reads conditions differently', async () => {
+    async function* released({ params }: any) {
+      if (params.topic !== 'pins') throw new CodedError('E_QUERY_UNKNOWN', 'unknown')
+      if (params.where0 === undefined && params.label0 === 'region=eu') yield* pins.slice(5998, 6001)
+    }
+    expect(await failed(released, {}, { where: ['status=PIN_ERROR'], labels: ['region=eu'] })).to.eql([pins[5999]])
   })
 
   it('does not guess the labels of a node of an earlier release', async () => {
