@@ -1,5 +1,6 @@
 export { allocate, defaultReplication, replicationOf } from './allocation.ts'
 export { limitRaise } from './capacity.ts'
+export { fullMembersSkip, hasNoRoom, skipsFullMembers } from './full-members.ts'
 export {
   checkComplete,
   createCommandTable,

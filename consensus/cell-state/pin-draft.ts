@@ -1,5 +1,6 @@
 import { allocate, defaultReplication, domainsOf, replicationOf, type Replication } from './allocation.ts'
 import type { Draft } from './draft.ts'
+import { hasNoRoom, skipsFullMembers } from './full-members.ts'
 import { EVERYWHERE } from './pin-fields.ts'
 import { pinRecord, type PinRecord } from './pin-records.ts'
 import { isQuarantined } from './quarantine.ts'
@@ -17,6 +18,8 @@ export class PinDraft {
   readonly #usual: Replication
   /** The seats in quarantine. There are none unless all members know the commands of version 5. */
   readonly #quarantined: readonly number[]
+  /** The seats without room. There are none before a command of version 9. */
+  readonly #full: readonly number[]
   readonly #pending = new Map<string, PinRecord | undefined>()
   /** The change in each seat's number of pins. */
   readonly #changes = new Map<number, number>()
@@ -31,6 +34,8 @@ export class PinDraft {
     this.#quarantined = this.#able
       .filter(({ peerId }) => isQuarantined(draft.tree, peerId, draft.time))
       .map(({ seat }) => seat)
+    const full = skipsFullMembers(draft.tree) ? this.#able.filter(({ peerId }) => hasNoRoom(draft.tree, peerId)) : []
+    this.#full = full.map(({ seat }) => seat)
   }
 
   get(cid: string): PinRecord | undefined {
@@ -54,15 +59,20 @@ export class PinDraft {
 
   /**
    * Assigns a pin to its holders. A member that is being drained also keeps its copy, until repair has seen that the
-   * others have it. A member in quarantine gets a new copy only if it is preferred or the minimum needs it.
+   * others have it. A member in quarantine or without room gets a new copy only if it is preferred or
+   * the minimum needs it.
    */
   allot(cid: string, pin: Omit<PinRecord, 'revision'>, preferred: readonly number[]): Refusal | undefined {
     const { min, max } = replicationOf(pin, this.#usual)
     const wanted = { cid, min, max, preferred, kept: pin.seats }
-    const steady = this.#able.filter(
-      ({ seat }) => !this.#quarantined.includes(seat) || pin.seats.includes(seat) || preferred.includes(seat),
-    )
-    const seats = allocate(steady, wanted) ?? allocate(this.#able, wanted)
+    const without = (avoided: readonly number[]): number[] | undefined =>
+      allocate(
+        this.#able.filter(
+          ({ seat }) => !avoided.includes(seat) || pin.seats.includes(seat) || preferred.includes(seat),
+        ),
+        wanted,
+      )
+    const seats = without([...this.#quarantined, ...this.#full]) ?? without(this.#full) ?? without([])
     if (seats === undefined)
       return { ok: false, code: 'E_PIN_SHORT', wants: Math.max(1, min), has: domainsOf(this.#able) }
     const leaving = pin.seats.filter((seat) => this.#standing.some((one) => one.seat === seat && one.draining))

@@ -46,6 +46,8 @@ export interface RepairPlan {
  * again, so with a stable membership planning comes to an end. All of this concerns the members that are always on, and
  * `sleeping-copies.ts` plans for the others.
  *
+ * A copy that its holder has failed to store is replaced as soon as another member has room for it, also above min.
+ *
  * @param options.rebalance - whether pins move also for balance: from the member with the most pins to one with far
  *   fewer
  */
@@ -60,7 +62,6 @@ export function planRepair(
   // A successor takes its copies by itself, and keeps them beyond max until it is promoted.
   const successors = sleepers.length > 0 ? listSuccessors(tree) : []
   const settled = sleepers.filter(({ peerId }) => !successors.includes(peerId))
-  const isUp = (peerId: string): boolean => facts.isDown(peerId) === undefined
   const held = new Map(standing.map(({ seat, pins }) => [seat, pins]))
   const quarantined = standing.filter(({ peerId }) => isQuarantined(tree, peerId))
   const moves: PinMove[] = []
@@ -72,6 +73,7 @@ export function planRepair(
     const awake = [...copies.sound, ...repaired.add]
     const has = awake.length === 0 ? 0 : domainsOf([...awake, ...sleepingHolders(whole, sleepers, copies)])
     if (has < whole.min) short.push({ cid: pin.cid, name: pin.name, wants: whole.min, has })
+    const isUp = (peerId: string) => facts.isDown(peerId) === undefined && !facts.lacksRoom?.(peerId, pin.cid)
     const isRest = isNothing(repaired)
     const extra = isRest && settled.length > 0 ? sleepingChange(whole, settled, copies, isUp) : NOTHING
     if (!isNothing(extra)) {
@@ -106,11 +108,11 @@ function spread(pin: AgreedPin, copies: Copies): Change {
 }
 
 function repair(pin: AgreedPin, copies: Copies): Change {
-  const { gone, leaving, sound, weak, hasSource } = copies
+  const { gone, leaving, sound, weak, failed, hasSource } = copies
   const isBelow = domainsOf(sound) < pin.min
-  const isMoving = isBelow || gone.length > 0 || leaving.length > 0
+  const isMoving = isBelow || gone.length > 0 || leaving.length > 0 || failed.length > 0
   // A weak copy may come back, so it is replaced only below min, and counts until then.
-  const most = pin.max - (isBelow ? 0 : weak.length)
+  const most = pin.max - (isBelow ? 0 : weak.length - failed.length)
   const filled = isMoving ? refill(pin, copies, isBelow ? most : Math.max(most, sound.length)) : NOTHING
   const over = sound.length + filled.add.length - filled.drop.length + weak.length - pin.max
   const weakest = hasSource || filled.add.length > 0 ? weak.slice(0, Math.max(0, over)) : []
@@ -150,7 +152,11 @@ function surplus(pin: AgreedPin, { sound, pinned }: Copies): string[] {
   return sound.filter(({ seat }) => !keep.includes(seat)).map(({ peerId }) => peerId)
 }
 
-function reasonOf(pin: AgreedPin, { gone, leaving, weak, bad, sound }: Copies, { add, drop }: Change): RepairReason {
+function reasonOf(
+  pin: AgreedPin,
+  { gone, leaving, weak, bad, failed, sound }: Copies,
+  { add, drop }: Change,
+): RepairReason {
   if (pin.max === EVERYWHERE && add.length > 0) return 'everywhere'
   if (
     add.length === 0 &&
@@ -158,6 +164,7 @@ function reasonOf(pin: AgreedPin, { gone, leaving, weak, bad, sound }: Copies, {
   )
     return 'above_max'
   const isBelow = domainsOf(sound) < pin.min
+  if (failed.length > 0) return isBelow ? 'below_min' : 'lost'
   if (isBelow && weak.some(({ peerId }) => bad.has(peerId))) return 'proof_failed'
   if (gone.length > 0 || (isBelow && weak.length > 0)) return 'lost'
   return leaving.length > 0 ? 'draining' : 'below_min'
@@ -171,6 +178,10 @@ export interface RepairFacts {
   badCopies(cid: string): readonly string[]
   /** @returns peer ids of those that were seen to have it whole */
   pinnedCopies(cid: string): readonly string[]
+  /** @returns peer ids of those that say that they cannot store it, and whose grace period is over */
+  failedCopies?(cid: string): readonly string[]
+  /** Whether a member could not store a copy of this pin. */
+  lacksRoom?(peerId: string, cid: string): boolean
 }
 
 /** The copies of a pin, by category. */
@@ -178,9 +189,11 @@ interface Copies {
   /** The peer ids of holders that were removed. */
   readonly gone: readonly string[]
   readonly leaving: readonly Seat[]
-  /** Holders that have been down too long or failed a proof, in the order in which they are to be dropped. */
+  /** Holders that have been down too long or have a bad copy, in the order in which they are to be dropped. */
   readonly weak: readonly Seat[]
   readonly bad: ReadonlySet<string>
+  /** The weak holders that cannot store their copy. */
+  readonly failed: readonly Seat[]
   readonly sound: readonly Seat[]
   /** The sound copies that are known to be pinned. */
   readonly pinned: readonly Seat[]
@@ -197,7 +210,8 @@ interface Change {
 }
 
 function copiesOf(pin: AgreedPin, standing: readonly Seat[], facts: RepairFacts): Copies {
-  const bad = new Set(facts.badCopies(pin.cid))
+  const failed = facts.failedCopies?.(pin.cid) ?? []
+  const bad = new Set([...facts.badCopies(pin.cid), ...failed])
   const seen = new Set(facts.pinnedCopies(pin.cid))
   const isUp = ({ peerId }: Seat) => facts.isDown(peerId) === undefined
   const isWeak = (seat: Seat) => bad.has(seat.peerId) || !isUp(seat)
@@ -212,10 +226,13 @@ function copiesOf(pin: AgreedPin, standing: readonly Seat[], facts: RepairFacts)
     leaving,
     weak: staying.filter(isWeak).sort((a, b) => downSince(a) - downSince(b) || a.seat - b.seat),
     bad,
+    failed: staying.filter(({ peerId }) => failed.includes(peerId)),
     sound,
     pinned,
     hasSource: pinned.length > 0 || leaving.some((seat) => seen.has(seat.peerId) && !isWeak(seat)),
-    candidates: standing.filter((seat) => !seat.draining && !isWeak(seat) && !held.includes(seat)),
+    candidates: standing.filter(
+      (seat) => !seat.draining && !isWeak(seat) && !held.includes(seat) && !facts.lacksRoom?.(seat.peerId, pin.cid),
+    ),
   }
 }
 

@@ -1,5 +1,6 @@
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
+import type { Census } from './copies/census.ts'
 import type { CellPinHealth, PinHealth } from './health.ts'
 
 /** A pin that is fetched gets a block every few seconds; without any for so long, something is wrong. */
@@ -12,7 +13,14 @@ export async function checkPins({ pins }: Pick<Parts, 'pins'>): Promise<Finding[
   const own = [failed(health), queue(health), ...handover(health)]
   const { cell } = health
   if (cell === undefined) return own
-  return [...own, copies(cell), repair(cell), proofs(cell), space(cell), ...((await pins.removals?.findings()) ?? [])]
+  return [
+    ...own,
+    checkHolders(cell) ?? checkCopies(health.census),
+    repair(cell),
+    proofs(cell),
+    space(cell),
+    ...((await pins.removals?.findings()) ?? []),
+  ]
 }
 
 const counted = (count: number, noun = 'pin'): string => `${count} ${noun}${count === 1 ? '' : 's'}`
@@ -46,13 +54,37 @@ function handover({ withheld = [] }: PinHealth): Finding[] {
   return [warning('pin handover', `${message}: ${first.reason}`, remedy)]
 }
 
-function copies({ agreed, short: { count, looked, first }, away }: CellPinHealth): Finding {
-  const isPart = looked < agreed
-  if (first === undefined)
-    return good(
+function checkCopies(census: Census | undefined): Finding {
+  const { lacking = [], isPartial, looked } = census ?? {}
+  const among = isPartial ? `, among the first ${looked} pins` : ''
+  const worst =
+    lacking.find(({ gap }) => gap === 'failed') ?? lacking.find(({ gap }) => gap !== 'fetching') ?? lacking[0]
+  if (isPartial && census?.hasFailures && (worst?.gap ?? 'fetching') === 'fetching')
+    return warning(
       'pin copies',
-      isPart ? `each of the first ${looked} pins has enough holders` : 'every pin has enough holders',
+      `some copies have failed, and only ${looked} pins were counted`,
+      '`kairos stable` counts all',
     )
+  if (worst === undefined) return good('pin copies', `every pin has enough copies${among}`)
+  const { cid, name, wants, has, gap, holders } = worst
+  const message = `too few copies of ${counted(lacking.length)}${among}; ${cid}${name && ` (${name})`} wants ${wants} and has ${has}`
+  const names = holders.join(', ')
+  if (gap === 'fetching') return good('pin copies', `${message}, and is being copied to ${names}`)
+  const plan = '`kairos pin plan` shows what repair will do'
+  if (gap === 'unplaced') return warning('pin copies', message, plan)
+  if (gap === 'silent')
+    return warning('pin copies', `${message}, with no answer from ${names}`, `start ${names}; ${plan}`)
+  return bad(
+    'pin copies',
+    `${message}, because it failed on ${names}`,
+    `\`kairos pin status ${cid}\` says why, and ${plan}`,
+  )
+}
+
+/** Finds pins for which the cell has too few members, whatever these hold. */
+function checkHolders({ agreed, short: { count, looked, first }, away }: CellPinHealth): Finding | undefined {
+  const isPart = looked < agreed
+  if (first === undefined) return undefined
   const of = isPart ? `the first ${looked} pins` : counted(agreed)
   const gone = away.length === 0 ? '' : ` (away: ${away.join(', ')})`
   return bad(

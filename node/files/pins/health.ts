@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import {
+  hasNoRoom,
   pinCount,
   pins,
   seats,
@@ -11,6 +12,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import type { Census } from './copies/census.ts'
 import type { Withheld } from './copies/guard.ts'
 import type { PinReason, PinSummary } from './schemas.ts'
 import type { PinCell, PinMesh, Proofs } from './ports.ts'
@@ -48,6 +50,7 @@ export interface CellPinHealth {
 export interface PinHealth extends TrackedHealth {
   /** undefined on a node that is in no cell */
   cell: CellPinHealth | undefined
+  census?: Census
   withheld?: readonly Withheld[]
 }
 
@@ -143,10 +146,12 @@ export async function findShort(
   const byCid = new Map<string, AgreedPin>()
   // The answer is the same for all pins, and asking the network for each copy would take most of the time.
   const present = new Set(seats(tree).flatMap(({ peerId }) => (isThere(peerId) ? peerId : [])))
+  const full = new Set([...present].filter((peerId) => hasNoRoom(tree, peerId)))
   const look = (): void => {
     const facts = {
       isDown: (peerId: string) => (present.has(peerId) ? undefined : 0),
       badCopies: () => [],
+      lacksRoom: (peerId: string) => full.has(peerId),
       pinnedCopies: (cid: string) => byCid.get(cid)!.allocations,
     }
     const { short } = planRepair(tree, byCid.values(), facts, { rebalance: false })

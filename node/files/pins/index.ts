@@ -87,3 +87,4 @@ export {
   type Report,
 } from './copies/hosted.ts'
 export { outsideIpfs, type Outside, type PinHosting, type SourceRecord } from './optional.ts'
+export { countCopies, holdsAll } from './copies/count.ts'

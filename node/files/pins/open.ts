@@ -23,6 +23,7 @@ import { createAudit, type AuditResult } from './audit/index.ts'
 import { boundedAsk } from './bounded-ask.ts'
 import { Removals } from './claims/removals.ts'
 import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './copies/copy-check.ts'
+import type { Census } from './copies/census.ts'
 import { CopyGuard } from './copies/guard.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
@@ -37,6 +38,7 @@ import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 
 const recovered = z.object({ recovered: z.int().min(0) })
+const withCounts = z.object({ pins: z.object({ pinned: z.int(), underWay: z.int(), failed: z.int() }) })
 
 export interface PinsInit {
   libp2p: Libp2p
@@ -68,6 +70,8 @@ export interface PinService extends Service {
   summary(): Promise<PinSummary>
   /** For `doctor`. */
   health(): Promise<PinHealth>
+  /** On a full node, asks the holders which copies they have. */
+  census?(): Promise<Census>
   /** The peer ids of the members that are likely to get a copy of new content. */
   placement(options: PinOptions): readonly string[]
   /** On a full node, aborts when its own copy is complete. @returns undefined if no copy is under way */
@@ -128,6 +132,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
       movesPerMinute: config.pins.repair_moves_per_minute,
     },
     measure: () => content.space(),
+    findWriteFault: async () => content.health?.findWriteFault(),
     log,
     onEvent: init.onEvent,
   })
@@ -174,6 +179,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, remova
     },
     summary: () => pins.summary(),
     health: () => pins.health(),
+    census: () => pins.census(),
     placement: (options) => pins.placement(options),
     drain: (how, signal) => pins.drain(how, signal),
     async *gc(signal) {
@@ -273,6 +279,12 @@ function meshOf(init: PinsInit): PinMesh & Recovering {
     ask: boundedAsk((peer, params, signal) => query(libp2p, peer, { what: 'pins', params }, { signal })),
     askCopies: (peerId, cids, signal) =>
       askPins(libp2p, peerIdFromString(peerId), { op: 'status', args: [cids] }, signal),
+    async askCounts(peerId, signal) {
+      let status: unknown
+      const request = { what: 'status', params: {} }
+      for await (const row of query(libp2p, peerIdFromString(peerId), request, { signal })) status = row
+      return withCounts.parse(status).pins
+    },
     async recoverAt(peerId, cid, signal) {
       const request = { op: 'recover' as const, args: [cid ?? null, { local: true }] }
       const document = await askPins(libp2p, peerIdFromString(peerId), request, signal)

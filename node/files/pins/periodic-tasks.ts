@@ -1,9 +1,23 @@
-import { pinOf, isSpaceNews, spaceOf } from '../../../consensus/cell-state/index.ts'
+import {
+  fullMembersSkip,
+  pinOf,
+  isSpaceNews,
+  requestOf,
+  seats,
+  skipsFullMembers,
+  spaceOf,
+} from '../../../consensus/cell-state/index.ts'
+import { Task, type Scheduled } from '../../base/host/task.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinCell } from './ports.ts'
+import type { Tracker } from './tracker/index.ts'
 
 /** Pins that one command expires. */
 const EXPIRED_AT_ONCE = 64
+/** The space is measured this often, and sooner while the node cannot store. */
+const [SPACE_MS, FAILING_MS] = [30_000, 5000]
+/** Failed pins are tried again at once when the free space has doubled, and grown by this much. */
+const GAINED_BYTES = 1_048_576
 
 /** Has the cell remove expired pins; the time in the command decides which are. @returns how many were sent */
 export async function expirePins(cell: PinCell, pinsetIndex: PinsetIndex, now: number): Promise<number> {
@@ -17,14 +31,49 @@ export async function expirePins(cell: PinCell, pinsetIndex: PinsetIndex, now: n
   return cids.length
 }
 
-/** Tells the cell the free space of this node when that has changed by a tenth. @returns whether it did */
-export async function reportSpace(
-  cell: Pick<PinCell, 'tree' | 'submit'>,
-  self: string,
-  measure: () => Promise<{ freeBytes: number; totalBytes: number }>,
-): Promise<boolean> {
-  const now = await measure()
-  if (!isSpaceNews(spaceOf(cell.tree, self), now)) return false
-  await cell.submit({ type: 'space-set', peerId: self, ...now })
-  return true
+interface SpaceInit extends Scheduled {
+  cell: Pick<PinCell, 'tree' | 'submit'>
+  self: string
+  policy: { graceMs: number }
+  tracker: Pick<Tracker, 'hasRefusals' | 'recover'>
+  measure: () => Promise<{ freeBytes: number; totalBytes: number }>
+  findWriteFault?: () => Promise<string | undefined>
+}
+
+/** Tells the cell the free space of this node when that has changed by a tenth. A node that cannot store reports none. */
+export class SpaceReporter {
+  readonly task: Task
+  readonly #init: SpaceInit
+  #isFailing = false
+  #usableBytes = 0
+  #workedAtMs = performance.now()
+
+  constructor(init: SpaceInit) {
+    this.#init = init
+    this.task = new Task({ name: 'space', everyMs: SPACE_MS, run: () => this.#report() }, init.scheduler)
+  }
+
+  noteRefusal(): void {
+    if (!this.#isFailing) this.task.wake()
+  }
+
+  async #report(): Promise<void> {
+    const { cell, self, tracker, measure, findWriteFault } = this.#init
+    const fault = await findWriteFault?.()
+    const { freeBytes, totalBytes } = await measure()
+    const usableBytes = fault === undefined ? freeBytes : 0
+    if (this.#isFailing && usableBytes >= 2 * this.#usableBytes + GAINED_BYTES) tracker.recover()
+    this.#usableBytes = usableBytes
+    if (!this.#isFailing) this.#workedAtMs = performance.now()
+    this.#isFailing = usableBytes === 0 || tracker.hasRefusals
+    const space = { freeBytes: this.#isFailing ? 0 : freeBytes, totalBytes }
+    if (isSpaceNews(spaceOf(cell.tree, self), space)) await cell.submit({ type: 'space-set', peerId: self, ...space })
+    if (!this.#isFailing) return
+    this.task.wake(FAILING_MS)
+    // A failure that passes must not end the way back to an earlier release.
+    if (performance.now() - this.#workedAtMs < this.#init.policy.graceMs) return
+    // The command is refused while a member runs an earlier release. Repair then moves the pins that fail here.
+    if (!skipsFullMembers(cell.tree) && seats(cell.tree).length > 1)
+      await cell.submit(requestOf(fullMembersSkip, {})).catch(() => undefined)
+  }
 }

@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { GetBlock, FetchProblem } from '../content/index.ts'
+import type { HeldCounts } from './copies/count.ts'
 
 /** What pins need of the cell. */
 export type PinCell = CellState
@@ -34,6 +35,8 @@ export interface PinMesh {
   isConnected(peerId: string): boolean
   /** Rows of the topic `pins` of a peer. @throws {CodedError} as the query */
   ask(peer: PeerId, params: Record<string, string | number>, signal: AbortSignal): AsyncIterable<unknown>
+  /** Asks a peer how many of its pins are in each state. */
+  askCounts?(peerId: string, signal: AbortSignal): Promise<HeldCounts>
   /** Asks a peer about its own copies of many pins at once. @throws {CodedError} as `askPins` */
   askCopies?(peerId: string, cids: string[], signal: AbortSignal): Promise<unknown>
 }

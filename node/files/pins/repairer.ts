@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import {
+  hasNoRoom,
   isDraining,
   pinCount,
   pinHolders,
@@ -14,8 +15,11 @@ import {
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
-import type { RepairPlanDocument } from './schemas.ts'
+import type { PinStatusDocument, RepairPlanDocument } from './schemas.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import { Refusals } from './copies/refusals.ts'
+import { pinnedCopies } from './copies/release.ts'
+import { isRefusal } from './tracker/index.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { Observer } from './status.ts'
 import type { PinCell, PinMesh, Proofs } from './ports.ts'
@@ -27,7 +31,7 @@ const ASKED_PER_MOVE = 2
 /** The limit on questions to members that are being drained. */
 const DRAINED_AT_ONCE = 16
 /** Moves that a plan shows. */
-const MAX_SHOWN = 1_000
+export const MAX_SHOWN = 1_000
 /** The walk through all pins. */
 const ALL = ''
 
@@ -35,7 +39,7 @@ export interface RepairPolicy {
   /** false: only people move pins */
   readonly enabled: boolean
   readonly rebalance: boolean
-  /** a member counts as lost when it was away for so long */
+  /** a member counts as lost when it was away, or could not store, for so long */
   readonly graceMs: number
   /** at most so many moves in a minute */
   readonly movesPerMinute: number
@@ -61,13 +65,16 @@ export interface RepairerInit {
  * The leader replaces lost copies, moves those of members that leave, and rebalances. It goes through the pinset a page
  * at a time, again and again, so that nothing is missed; the policy limits the pace, so that the loss of a member does
  * not flood the network. That walk takes hours in a large pinset, so the pins of each member that is lost, removed or
- * being drained get a walk of their own.
+ * being drained get a walk of their own. So do those of a member without room, which is asked what it has stored.
  */
 export class Repairer {
   readonly #init: RepairerInit
   readonly #now: () => number
   /** since when members are away, Unix milliseconds */
   readonly #away = new Map<string, number>()
+  /** Since when members report no room, and when their pins are gone through next. */
+  readonly #full = new Map<string, { since: number; walkAt: number }>()
+  readonly #refusals = new Refusals()
   /** Where each walk continues. A walk is `ALL`, or the peer id of the member whose pins it goes through. */
   readonly #after = new Map<string, string | undefined>()
   #steps = 0
@@ -79,10 +86,13 @@ export class Repairer {
     this.#now = init.now ?? machineTime
   }
 
-  /** Notes who is away. Every node calls it often, so that a new leader knows it, too. */
+  /** Notes who is away or has no room. Every node calls it often, so that a new leader knows it, too. */
   watch(): void {
-    const { cell, mesh } = this.#init
+    const { cell, mesh, policy } = this.#init
     for (const { peerId } of seats(cell.tree)) {
+      if (!hasNoRoom(cell.tree, peerId)) this.#full.delete(peerId)
+      else if (!this.#full.has(peerId))
+        this.#full.set(peerId, { since: this.#now(), walkAt: this.#now() + policy.graceMs })
       if (peerId === mesh.self || mesh.isConnected(peerId)) this.#away.delete(peerId)
       else if (!this.#away.has(peerId)) this.#away.set(peerId, this.#now())
     }
@@ -90,7 +100,7 @@ export class Repairer {
 
   /** Repairs one page of each walk. @returns how many moves were agreed on */
   async step(signal: AbortSignal): Promise<number> {
-    const { cell, policy } = this.#init
+    const { cell, policy, pinsetIndex } = this.#init
     const now = this.#now()
     this.#allowance = Math.min(
       policy.movesPerMinute,
@@ -98,7 +108,8 @@ export class Repairer {
     )
     this.#lookedAt = now
     if (!cell.isLeader || !policy.enabled || this.#allowance < 1) return 0
-    const walks = [ALL, ...this.#holdersToReplace()]
+    const full = [...this.#full].flatMap(([peerId, { walkAt }]) => (walkAt <= now && pinsetIndex.isReady ? peerId : []))
+    const walks = [...new Set([ALL, ...this.#holdersToReplace(), ...full])]
     for (const walk of this.#after.keys()) if (!walks.includes(walk)) this.#after.delete(walk)
     // Each walk gets the allowance first in its turn.
     const first = this.#steps++ % walks.length
@@ -124,7 +135,9 @@ export class Repairer {
     const start = this.#after.get(walk)
     const found = await this.#read(walk, start)
     const page = this.#affordable(found.slice(0, PAGE).map(({ pin }) => pin))
-    const moves = await this.#withoutEarlyDrops((await this.#plan(page, signal)).moves, signal)
+    const full = this.#full.get(walk)
+    const planned = await this.#plan(page, signal, { asksFull: full !== undefined })
+    const moves = await this.#withoutEarlyDrops(planned.moves, signal)
     let [tried, made] = [0, 0]
     for (const { cid, revision, add, drop, reason } of moves) {
       if (this.#allowance < 1 || signal.aborted || !cell.isLeader) break
@@ -138,6 +151,7 @@ export class Repairer {
     // Moves that the pace did not allow come first next time.
     const lastTried = found.find(({ pin }) => pin.cid === moves[tried - 1]?.cid)
     this.#after.set(walk, tried < moves.length ? (lastTried?.cursor ?? start) : end)
+    if (full && end === undefined && tried === moves.length) full.walkAt = this.#now() + this.#init.policy.graceMs / 2
     return made
   }
 
@@ -176,7 +190,7 @@ export class Repairer {
     this.watch()
     for (let after: string | undefined; ;) {
       const page = take(pins(cell.tree, after), PAGE)
-      const { moves, short } = await this.#plan(page, signal, after !== undefined)
+      const { moves, short } = await this.#plan(page, signal, { asksFull: true, isContinued: after !== undefined })
       for (const { cid, name, add, drop, reason } of moves) {
         if (document.moves.length < limit) document.moves.push({ cid, name, add: [...add], drop: [...drop], reason })
         else document.more += 1
@@ -194,7 +208,7 @@ export class Repairer {
 
   /** Cuts a page so that it has no more pins to move than one step may ask the holders about. */
   #affordable(page: readonly AgreedPin[]): readonly AgreedPin[] {
-    const { moves } = this.#planned(page, (pin) => pin.allocations)
+    const { moves } = this.#planned(page)
     const beyond = moves[Math.ceil(this.#allowance) * ASKED_PER_MOVE]
     return beyond === undefined
       ? page
@@ -204,31 +218,46 @@ export class Repairer {
         )
   }
 
-  /** Asks which copies are pinned, but only of pins that would be moved. */
-  async #plan(page: readonly AgreedPin[], signal: AbortSignal, isContinued = false): Promise<RepairPlan> {
-    const { observer } = this.#init
-    const first = this.#planned(page, (pin) => pin.allocations)
+  /** Asks about the copies of pins that would be moved, and with `asksFull` of those that have a holder without room. */
+  async #plan(
+    page: readonly AgreedPin[],
+    signal: AbortSignal,
+    { asksFull = false, isContinued = false },
+  ): Promise<RepairPlan> {
+    const first = this.#planned(page)
     const named = new Set(first.moves.map(({ cid }) => cid))
+    for (const { cid, allocations } of asksFull ? page : [])
+      if (allocations.some((peerId) => this.#isFullTooLong(peerId))) named.add(cid)
     const affected = page.filter(({ cid }) => named.has(cid))
     if (affected.length === 0) return first
-    const statuses = await observer.statuses(affected, { local: false, isContinued }, signal)
-    const pinned = new Map(
-      statuses.map(({ cid, copies }) => [
-        cid,
-        copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId),
-      ]),
-    )
-    const { moves } = this.#planned(affected, ({ cid }) => pinned.get(cid) ?? [])
-    return { moves, short: first.short }
+    const statuses = await this.#init.observer.statuses(affected, { local: false, isContinued }, signal)
+    for (const status of statuses)
+      for (const peerId of this.#findFailed(status)) this.#refusals.note(status, peerId, this.#now())
+    const { moves, short } = this.#planned(affected, new Map(statuses.map((status) => [status.cid, status])))
+    return { moves, short: [...first.short.filter(({ cid }) => !named.has(cid)), ...short] }
   }
 
-  #planned(page: readonly AgreedPin[], pinnedCopies: (pin: AgreedPin) => readonly string[]): RepairPlan {
+  #findFailed(status: PinStatusDocument | undefined): string[] {
+    const refused = status?.copies.filter(({ attempts, reason }) => attempts > 0 && isRefusal(reason)) ?? []
+    return refused.map(({ peerId }) => peerId).filter((peerId) => this.#isFullTooLong(peerId))
+  }
+
+  #isFullTooLong(peerId: string): boolean {
+    return this.#now() - (this.#full.get(peerId)?.since ?? Infinity) >= this.#init.policy.graceMs
+  }
+
+  /** @param seen - without it, every holder is taken to have its copy */
+  #planned(page: readonly AgreedPin[], seen?: ReadonlyMap<string, PinStatusDocument>): RepairPlan {
     const { cell, proofs, policy } = this.#init
-    const byCid = new Map(page.map((pin) => [pin.cid, pin]))
+    const [byCid, now] = [new Map(page.map((pin) => [pin.cid, pin])), this.#now()]
     const facts = {
       isDown: (peerId: string) => this.#downSince(peerId),
       badCopies: (cid: string) => proofs.badCopies(cid),
-      pinnedCopies: (cid: string) => pinnedCopies(byCid.get(cid)!),
+      pinnedCopies: (cid: string) =>
+        seen ? pinnedCopies(seen.get(cid)!).map(({ peerId }) => peerId) : byCid.get(cid)!.allocations,
+      failedCopies: (cid: string) => this.#findFailed(seen?.get(cid)),
+      lacksRoom: (peerId: string, cid: string) =>
+        this.#full.has(peerId) || this.#refusals.wouldRepeat(cell.tree, peerId, cid, now),
     }
     return planRepair(cell.tree, page, facts, { rebalance: policy.rebalance })
   }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
 import { cellName, hostedCopy } from './hosted-copies.ts'
+import { PIN_STATUSES } from './queries.ts'
 
 /** The bounds of what a caller may send. The cell decides what its state accepts. */
 export const pinName = lineOfText(255)
@@ -207,19 +208,7 @@ export const pinSummary = z
 export type PinSummary = z.output<typeof pinSummary>
 
 /** The status names of IPFS Cluster. */
-export const pinStatus = z.enum([
-  'pinned',
-  'pinning',
-  'pin_queued',
-  'pin_error',
-  'unpinning',
-  'unpin_queued',
-  'unpin_error',
-  'unpinned',
-  'unexpectedly_unpinned',
-  'remote',
-  'cluster_error',
-])
+export const pinStatus = z.enum(PIN_STATUSES)
 export type PinStatus = z.output<typeof pinStatus>
 
 const pinReason = z
@@ -314,6 +303,10 @@ const repairPlan = z.object({
   short: z
     .array(z.object({ cid: z.string(), name: z.string(), wants: count, has: count }))
     .describe('Pins that are below their minimum number of copies and have no member to take more'),
+  lacking: z
+    .array(z.object({ cid: z.string(), name: z.string(), wants: count, has: count }))
+    .exactOptional()
+    .describe('Further pins whose holders have confirmed fewer copies than the minimum, if there are any'),
   more: count.describe('Moves beyond those shown'),
   moreShort: count.exactOptional().describe('Short pins beyond those shown, if there are any'),
 })

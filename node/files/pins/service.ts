@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import {
+  hasNoRoom,
   isDraining,
   isQuarantined,
   pinCount,
@@ -31,24 +32,24 @@ import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { expireClaims } from './claims/agreed-claims.ts'
 import type { Removals } from './claims/removals.ts'
+import { takeCensus, type Census } from './copies/census.ts'
 import type { CopyGuard } from './copies/guard.ts'
 import { isHeldWithout, pinnedCopies } from './copies/release.ts'
 import { AgreedPins } from './pinset.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import { namesOf } from './documents.ts'
 import { drainAndLeave, type Drain, type DrainInit } from './drain.ts'
-import { expirePins, reportSpace } from './periodic-tasks.ts'
+import { expirePins, SpaceReporter } from './periodic-tasks.ts'
 import { cellHealth, summaryOf, trackedHealth, type PinHealth } from './health.ts'
 import { Reconciler, Recovery, type Recovering } from './reconciler.ts'
 import { StatusPages, Observer, type StatusFilter } from './status.ts'
 import type { PinCell, PinContent, PinMesh, Proofs } from './ports.ts'
-import { Repairer, type RepairPolicy } from './repairer.ts'
-import { Tracker, type Tracked } from './tracker/index.ts'
+import { MAX_SHOWN, Repairer, type RepairPolicy } from './repairer.ts'
+import { isRefusal, Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { restartClaims } from './claims/timed-claims.ts'
 
-const SPACE_MS = 30_000
 const EXPIRY_MS = 5_000
 const REPAIR_MS = 2_000
 const RELEASE_MS = 2_000
@@ -72,6 +73,8 @@ export interface NodePinsInit {
   policy: RepairPolicy
   /** Bytes for blocks on this node. */
   measure: () => Promise<{ freeBytes: number; totalBytes: number }>
+  /** Returns why the block store cannot be written. */
+  findWriteFault?: () => Promise<string | undefined>
   /** It defaults to the machine's clock. */
   clock?: WallClock
   log: Log
@@ -101,6 +104,8 @@ export class NodePins implements PinOperations, Service {
   readonly #recovery: Recovery
   readonly #repairer: Repairer
   readonly #reconciler: Reconciler
+  readonly #space: SpaceReporter
+  #counting: Promise<Census> | undefined
   readonly #tasks: readonly PeriodicTask[]
   #scheduled: ScheduledTasks | undefined
   readonly #stopped = new AbortController()
@@ -111,7 +116,7 @@ export class NodePins implements PinOperations, Service {
   #waiting = { queued: 0, failed: 0 }
 
   constructor(init: NodePinsInit) {
-    const { cell, mesh, content, local, pinsetIndex, proofs, log, measure, clock = steadyClock() } = init
+    const { cell, mesh, content, local, pinsetIndex, proofs, log, clock = steadyClock() } = init
     this.#init = init
     this.#tracker = new Tracker({
       now: clock.now,
@@ -144,8 +149,8 @@ export class NodePins implements PinOperations, Service {
     const isDrained = async (peerId: string, cid: string, signal: AbortSignal): Promise<boolean> =>
       peerId === mesh.self ? this.isDrained(cid, signal) : (init.askDrained?.(peerId, cid, signal) ?? true)
     this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, isDrained, now: clock.now })
+    this.#space = new SpaceReporter({ ...init, self: mesh.self, tracker })
     this.#tasks = [
-      { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
       { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
       { name: 'repair', everyMs: REPAIR_MS, run: (signal) => this.#repair(signal) },
       { name: 'release', everyMs: RELEASE_MS, run: (signal) => this.#release(signal) },
@@ -162,6 +167,7 @@ export class NodePins implements PinOperations, Service {
     local.listExpected(() => this.#reconciler.waiting())
     pinsetIndex.onRebuild(() => this.#resume())
     this.#resume()
+    this.#space.task.start()
     this.#scheduled = (this.#init.scheduler ?? new Scheduler(this.#init.log)).schedule(this.#tasks)
   }
 
@@ -169,7 +175,7 @@ export class NodePins implements PinOperations, Service {
     this.#stopped.abort()
     this.#unsubscribe()
     this.#init.pinsetIndex.stopComparing()
-    await this.#scheduled?.stop()
+    await Promise.all([this.#scheduled?.stop(), this.#space.task.stop()])
     await this.#init.guard?.settled()
     await this.#reconciler.settled()
     await this.#tracker.stop()
@@ -196,6 +202,7 @@ export class NodePins implements PinOperations, Service {
 
   /** For `doctor`. */
   async health(): Promise<PinHealth> {
+    const census = await this.census()
     const cell = await cellHealth({ ...this.#init, isRepairing: this.#init.policy.enabled })
     const { failed, underWay } = trackedHealth(this.#tracker, this.#init.clock?.now())
     failed.count += this.#waiting.failed
@@ -203,7 +210,16 @@ export class NodePins implements PinOperations, Service {
     const leaving = new Set(this.#reconciler.leaving)
     const isDrained = isDraining(this.#init.cell.tree, this.#init.mesh.self)
     const withheld = this.#init.guard?.withheld.filter(({ cid }) => isDrained || leaving.has(cid)) ?? []
-    return { failed, underWay, cell, withheld }
+    return { failed, underWay, cell, census, withheld }
+  }
+
+  /** Callers that come together, as the checks of `doctor` do, share one count. */
+  census(): Promise<Census> {
+    const parts = { ...this.#init, observer: this.#observer, leaving: new Set(this.#reconciler.leaving) }
+    this.#counting ??= this.summary()
+      .then((own) => takeCensus({ ...parts, own }, this.#stopped.signal))
+      .finally(() => (this.#counting = undefined))
+    return this.#counting
   }
 
   /** The peer ids of the members that are likely to get a copy of new content. The cell decides. */
@@ -327,8 +343,12 @@ export class NodePins implements PinOperations, Service {
     return this.#plan(limit)
   }
 
-  async #plan(limit?: number) {
-    const plan = await this.#repairer.plan(this.#stopped.signal, limit)
+  async #plan(limit = MAX_SHOWN) {
+    const [plan, census] = await Promise.all([this.#repairer.plan(this.#stopped.signal, limit), this.census()])
+    const lacking = new Map(census.lacking.map(({ cid, name, wants, has }) => [cid, { cid, name, wants, has }]))
+    plan.short = plan.short.map((pin) => ({ ...pin, has: lacking.get(pin.cid)?.has ?? pin.has }))
+    for (const { cid } of plan.short) lacking.delete(cid)
+    if (lacking.size > 0 && plan.moreShort === undefined) plan.lacking = lacking.values().take(limit).toArray()
     const peers = plan.moves.flatMap(({ add, drop }) => [...add, ...drop])
     return { ...plan, names: namesOf(new Set(peers), (peerId) => this.#init.mesh.nameOf(peerId)) }
   }
@@ -365,6 +385,7 @@ export class NodePins implements PinOperations, Service {
     if (tracked?.status === 'pin_error') {
       this.#init.onEvent?.({ change: 'failed', cid, reason: tracked.reason?.message ?? '' })
       this.#reconciler.failed(cid)
+      if (isRefusal(tracked.reason)) this.#space.noteRefusal()
     }
     // If this fails, the periodic task tries again.
     if (this.#reconciler.isStarving) this.#reconciler.fill(this.#stopped.signal).catch(() => undefined)
@@ -423,8 +444,8 @@ export class NodePins implements PinOperations, Service {
 
 /**
  * Returns the members that would get a copy of new content now, by the cell's rules. This node comes first: it has the
- * bytes. Unless the user names holders, members that are away or in quarantine are left out if the others can hold the
- * minimum.
+ * bytes. Unless the user names holders, members that are away, in quarantine or without room are left out if the others
+ * can hold the minimum.
  */
 function placementOf(
   tree: Tree,
@@ -438,7 +459,8 @@ function placementOf(
   const preferred = wanted.flatMap(seatOf)
   const rules = { ...replicationOf(asked, defaultReplication(able)), cid: '', preferred, kept: [] }
   const present = able.filter(
-    ({ peerId }) => (peerId === mesh.self || mesh.isConnected(peerId)) && !isQuarantined(tree, peerId),
+    ({ peerId }) =>
+      (peerId === mesh.self || mesh.isConnected(peerId)) && !isQuarantined(tree, peerId) && !hasNoRoom(tree, peerId),
   )
   const chosen = allocate(options.allocations === undefined ? present : able, rules) ?? allocate(able, rules) ?? []
   return able.filter(({ seat }) => chosen.includes(seat)).map(({ peerId }) => peerId)

@@ -213,7 +213,10 @@ export function waitingText({ copies, pinned, outside, hosts = [] }: PinStatusDo
 
 const MOVE_HEADER = ['CID', 'NAME', 'WHY', 'ADD', 'DROP']
 
-export function planText({ moves, short, more, names }: RepairPlanDocument & Named, width?: number): string {
+export function planText(
+  { moves, short, lacking = [], more, names }: RepairPlanDocument & Named,
+  width?: number,
+): string {
   const named = (peers: string[]) => peers.map((peerId) => names[peerId] ?? peerId).join(', ') || '-'
   const rows = moves.map(({ cid, name, reason, add, drop }) => [
     cid,
@@ -227,6 +230,9 @@ export function planText({ moves, short, more, names }: RepairPlanDocument & Nam
     more === 0 ? '' : `and ${more} more\n`,
     ...short.flatMap(({ cid, name, wants, has }) =>
       lines(`short: ${cid} ${name} has ${has} of ${wants} copies, and nobody can take another`, width),
+    ),
+    ...lacking.flatMap(({ cid, name, wants, has }) =>
+      lines(`short: ${cid} ${name} has ${has} of ${wants} copies for now`, width),
     ),
   ].join('')
 }

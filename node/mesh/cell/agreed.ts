@@ -2,6 +2,7 @@ import { z } from 'zod'
 import {
   defineCommand,
   defineFeatureMap,
+  fullMembersSkip,
   limitRaise,
   MAX_MEMBERS,
   memberExpelled,
@@ -119,6 +120,7 @@ export const COMMANDS = [
   memberExpelled,
   memberSleeps,
   secretShare,
+  fullMembersSkip,
   limitRaise,
   secretReplace,
   voterLimitSet,

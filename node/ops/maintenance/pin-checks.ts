@@ -1,4 +1,4 @@
-import { EVERYWHERE } from '../../../consensus/cell-state/index.ts'
+import { countCopies, holdsAll } from '../../files/pins/index.ts'
 import type { Source } from './source.ts'
 import { cellFault, type Survey } from './survey.ts'
 
@@ -10,8 +10,8 @@ interface Copies {
   cid: string
   min: number
   allocated: number
-  /** The further copies on members that sleep. */
-  spare: number
+  /** The peer ids of all members that are to hold it, including those that sleep. */
+  allocations: readonly string[]
   /** The peer ids of the members that hold the whole pin. */
   holders: string[]
   /** The members that did not say whether they hold it. */
@@ -26,9 +26,16 @@ export interface Tally {
 /** Counts the pins that have fewer copies than their minimum. */
 export async function shortPins(source: Source, found: Survey): Promise<number> {
   let count = 0
-  for await (const { min, allocated, spare, holders } of copiesOf(source, found, {}))
-    if (holders.length < (min === EVERYWHERE ? allocated : Math.min(min, spare > 0 ? Math.max(1, allocated) : min)))
-      count += 1
+  const members = new Map(found.members.map((member) => [member.peerId, member]))
+  for await (const { min, allocations, holders } of copiesOf(source, found, {})) {
+    const copies = allocations.map((peerId) => ({
+      isWhole: holders.includes(peerId),
+      domain: members.get(peerId)?.labels['domain'] ?? peerId,
+      sleeps: members.get(peerId)?.sleeps,
+    }))
+    const { wants, has } = countCopies(min, copies)
+    if (has < wants) count += 1
+  }
   return count
 }
 
@@ -73,7 +80,7 @@ function settledMembers(found: Survey): Set<string> | undefined {
   const areSettled = running.every((node) => {
     const { pins } = node.status!
     const copies = found.members.find(({ peerId }) => peerId === node.peerId)?.copies ?? Infinity
-    const isDone = pins !== null && pins.underWay + pins.failed === 0 && pins.pinned >= copies
+    const isDone = pins !== null && holdsAll(pins, copies)
     return isDone && (pins.agreed ?? 0) > ALWAYS_ASKED && cellFault(found, node) === undefined
   })
   return areSettled ? new Set(running.map(({ peerId }) => peerId)) : undefined
@@ -88,12 +95,12 @@ async function askedPage(source: Source, page: Page, counts: Counts): Answer {
   const { statuses, next } = await source.pinStatuses(page)
   const counted = statuses.map((status) => {
     const copies = status.copies.filter(({ peerId }) => counts(peerId))
-    return { ...status, copies, spare: status.copies.length - copies.length }
+    return { ...status, copies, allocations: status.copies.map(({ peerId }) => peerId) }
   })
-  const copies = counted.map(({ cid, replicationMin: min, copies, spare }) => ({
+  const copies = counted.map(({ cid, replicationMin: min, copies, allocations }) => ({
     cid,
     min,
-    spare,
+    allocations,
     allocated: copies.length,
     holders: copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId),
     silent: copies.filter(({ reason }) => reason?.code === 'unreachable').map(({ peerId }) => peerId),
@@ -107,7 +114,7 @@ async function listedPage(source: Source, page: Page, settled: ReadonlySet<strin
     cid,
     min,
     allocated: allocations.filter(counts).length,
-    spare: allocations.filter((peerId) => !counts(peerId)).length,
+    allocations,
     holders: allocations.filter((peerId) => settled.has(peerId)),
     silent: allocations.filter((peerId) => !settled.has(peerId)),
   }))

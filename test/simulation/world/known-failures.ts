@@ -4,7 +4,7 @@
  */
 
 interface KnownFailure {
-  area: 'membership' | 'disks' | 'readings'
+  area: 'membership' | 'readings'
   check: RegExp
   detail?: RegExp
   /** What the transcript must show, so that the entry hides as few other faults as it can. */
@@ -39,14 +39,6 @@ export const KNOWN_FAILURES: Record<string, KnownFailure> = {
     detail: /and the sleeper/,
     after: /member (replace|rm)|kairos leave/,
   },
-  'failing-holder-stays': {
-    area: 'disks',
-    check: /^a pin lacks copies beside sound members/,
-    recently: /finds its [\w ]+ (full|read-only|unreadable)/,
-  },
-  'doctor-counts-allocations': { area: 'disks', check: /^doctor overlooks an only copy/, detail: /also allocated/ },
-  'unreadable-block': { area: 'disks', check: /^a file cannot be read beside a whole copy/, detail: /EIO/ },
-  'query-lists-missing-block': { area: 'disks', check: /^query lists a block whose file is gone/ },
   'erasure-takes-later-reading': {
     area: 'readings',
     check: /^an erasure takes a later reading/,

@@ -20,6 +20,10 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [['node/mesh/cell/checks.ts', '?? leadership(parts, cell, nameOf)', "?? good('cell', 'fine')"]],
     check: /doctor looks healthier/,
   },
+  'allocation-counts-as-copy': {
+    changes: [['node/files/pins/status.ts', 'return said.copy', "return { ...said.copy, status: 'pinned' }"]],
+    check: /pin status counts a copy that does not exist/,
+  },
   'writes-not-synced': {
     changes: [['node/base/storage/database.ts', 'batch(operations, { sync })', 'batch(operations, { sync: false })']],
     check: /an acknowledged write is lost|a store breaks on a sound disk/,

@@ -15,6 +15,7 @@ const LONGEST_STOP_MS = 90_000
 const REPLICATION_MS = 300
 /** The default of ten minutes would fill most runs with waiting. */
 export const REPAIR_GRACE_S = 20
+export const SCRUB_PERIOD_S = 180
 
 export const isFull = ({ kind }: Node): boolean => kind === 'voter' || kind === 'sleeper'
 export const isRunning = (node: Node): boolean => node.process !== undefined && !node.isPaused
@@ -40,7 +41,10 @@ export class World {
   readonly nodes: Node[] = []
   readonly features: Feature[] = []
   /** The environment of every command and node. */
-  readonly env: Record<string, string> = { KAIROS_PINS_REPAIR_GRACE_S: String(REPAIR_GRACE_S) }
+  readonly env: Record<string, string> = {
+    KAIROS_PINS_REPAIR_GRACE_S: String(REPAIR_GRACE_S),
+    KAIROS_CONTENT_SCRUB_PERIOD_S: String(SCRUB_PERIOD_S),
+  }
   /** The kinds of the steps since the last checks. */
   readonly happened = new Set<string>()
   /** The steps that have begun since the last checks. The first one, while it is alone, meets a healthy mesh. */

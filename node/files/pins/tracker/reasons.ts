@@ -22,3 +22,8 @@ export function reasonOf(error: unknown, missing?: string): PinReason {
 export function isForGood({ code }: PinReason): boolean {
   return code === 'too_large' || code === 'invalid'
 }
+
+/** The content came, but the holder could not store it. Another member may do better. */
+export function isRefusal(reason: PinReason | null | undefined): boolean {
+  return reason?.code === 'storage' || reason?.code === 'quota'
+}

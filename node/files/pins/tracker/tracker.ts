@@ -3,7 +3,7 @@ import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { RetryTimes, TaskQueue } from './queue.ts'
-import { isForGood, reasonOf } from './reasons.ts'
+import { isForGood, isRefusal, reasonOf } from './reasons.ts'
 import { newTask, trackedOf, type PinOperation, type Running, type Task } from './task.ts'
 import { TRACKER_LIMITS, type Tracked, type TrackerInit, type TrackerLimits, type Wanted } from './types.ts'
 
@@ -89,6 +89,11 @@ export class Tracker {
       counts[status] = (counts[status] ?? 0) + 1
     }
     return counts
+  }
+
+  /** Whether the last attempt at some pin failed because this node could not store it. */
+  get hasRefusals(): boolean {
+    return this.#tasks.values().some(({ aim, failure }) => aim === 'pin' && isRefusal(failure))
   }
 
   /** Tries again at once what has failed: one, or all. @returns how many */

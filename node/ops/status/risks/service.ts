@@ -1,5 +1,4 @@
-import { setImmediate } from 'node:timers/promises'
-import { pins, rosterEntry, seats, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { rosterEntry, seats, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Right } from '../../../../protocols/admission/index.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -7,10 +6,6 @@ import { asRisk, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isAway, namesOf, originOf } from '../../../mesh/cell/index.ts'
 import * as loss from './losses.ts'
-
-/** One check reads at most this many pins, and lets other work run after each batch. */
-const MAX_PINS = 20_000
-const BATCH = 512
 
 export function create(node: NodeContext): RunningFeature {
   return { checks: async () => (await findings(node)).map(asRisk) }
@@ -27,14 +22,17 @@ async function findings(node: NodeContext): Promise<Finding[]> {
   const { voters, sleepers } = cell.status
   // Other checks report a node that has not joined its cell or has no chain yet.
   if (voters.length === 0) return []
-  const validators = await chain.validators().catch(() => undefined)
+  const [single, validators] = await Promise.all([
+    singleCopies(node, cellState.tree),
+    chain.validators().catch(() => undefined),
+  ])
   const away = voters.filter((peerId) => isAway(node, peerId)).map(namesOf(node))
   return [
     invitations(node, cellState.tree),
     founding(node, cellState.tree),
     loss.quorum(voters.length, voters.includes(self), sleepers !== undefined, away),
     ...(validators === undefined ? [] : [loss.chain(validators, membership.self.cell)]),
-    loss.content(await singleCopies(cellState.tree, self)),
+    loss.content(single),
   ]
 }
 
@@ -70,22 +68,11 @@ function invitations(node: NodeContext, tree: Tree): Finding {
   )
 }
 
-async function singleCopies(tree: Tree, self: string): Promise<loss.SingleCopies> {
-  const standing = new Set(seats(tree).map(({ peerId }) => peerId))
+async function singleCopies({ pins }: NodeContext, tree: Tree): Promise<loss.SingleCopies> {
+  const { onlyHere, isPartial } = await pins!.census!()
   const remedy =
-    standing.size > 1
-      ? 'Ask for more copies with `kairos pin add CID --rmin 2`, or keep a backup with `--content`.'
+    seats(tree).length > 1
+      ? '`kairos pin status CID` shows the other holders. Ask for more copies with `kairos pin add CID --rmin 2`, or keep a backup with `--content`.'
       : 'Add a full node, or keep a backup with the content: `kairos backup --secrets --content -o FILE`.'
-  const found: loss.SingleCopies = { count: 0, example: undefined, isPartial: false, remedy }
-  let looked = 0
-  for (const { cid, name, allocations, metadata } of pins(tree)) {
-    if (++looked > MAX_PINS) return { ...found, isPartial: true }
-    if (looked % BATCH === 0) await setImmediate()
-    const holders = allocations.filter((peerId) => standing.has(peerId))
-    // The cell pins epochs by itself; they are no content that a user would miss.
-    if (holders.length !== 1 || holders[0] !== self || metadata['kind'] === 'epochs') continue
-    found.count += 1
-    found.example ??= name || cid
-  }
-  return found
+  return { count: onlyHere.length, example: onlyHere[0], isPartial, remedy }
 }

@@ -1,10 +1,10 @@
 /** Files are pinned and unpinned, and their copies rot. The model counts the whole copies on the disks themselves. */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readFileSync, rmSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { DAMAGES, damageFile, listFiles } from '../files.ts'
 import { addMember } from '../joining.ts'
 import type { Complaint, Feature, Node, Receipt } from '../types.ts'
-import { canWrite, explain, isFull, isRunning, REPAIR_GRACE_S, type World } from '../world.ts'
+import { canWrite, explain, isFull, isRunning, REPAIR_GRACE_S, SCRUB_PERIOD_S, type World } from '../world.ts'
 
 /** A large file is one block in a file of its own. A small one lies in a database, where the model cannot see it. */
 const SIZES = { small: 100, large: 150_000 }
@@ -17,7 +17,7 @@ interface Pin {
   isRemoved?: boolean
   /** An accident may have taken the last copy. */
   mayBeLost?: boolean
-  /** The nodes whose copy was damaged, and how. They need not notice that before a read or an audit. */
+  /** The nodes whose copy was damaged, and how. They need not notice that before a read, an audit or the scrub. */
   rotten: Map<Node, string>
 }
 
@@ -38,6 +38,15 @@ export function createFeature(world: World): Feature {
   }
 
   const findHolders = (pin: Pin): Node[] => world.fullNodes(pin.receipt.cell).filter((node) => findCopy(node, pin))
+
+  const countReadable = (pin: Pin): number =>
+    findHolders(pin).filter((node) => !node.machine.disk.unreadable?.test(findCopy(node, pin)!)).length
+  const findHeld = (node: Node): Pin | undefined => pinsAt(node).find((pin) => findCopy(node, pin))
+
+  function noteRot(node: Node, pin: Pin, damage: string): void {
+    pin.rotten.set(node, damage)
+    pin.mayBeLost ||= !findHolders(pin).some(({ mayBeOut }) => !mayBeOut)
+  }
 
   function onLoss(node: Node): void {
     losses++
@@ -74,6 +83,7 @@ export function createFeature(world: World): Feature {
       holders.length === 1 &&
       holders[0] === node &&
       pin.rotten.size === 0 &&
+      !node.machine.disk.unreadable &&
       json.copies.some((one) => one.peerId === node.peerId)
     ) {
       const findings = (await world.get(node, 'doctor'))?.findings ?? []
@@ -86,13 +96,22 @@ export function createFeature(world: World): Feature {
     if (world.happened.has('network') || world.happened.has('clock') || node.cell.isRecovered) return
     const sound = world.fullNodes(node.cell).filter((one) => isRunning(one) && hasSoundDisk(one) && !one.mayBeOut)
     if (!sound.some((one) => holders.includes(one))) return
-    const { json: held } = await world.ask(node, `query block ${pin.cid} --peer ${node.peerId}`)
-    if (held.data && pin.rotten.get(node) === 'deleted' && !findCopy(node, pin))
-      world.report('query lists a block whose file is gone', `${node.id} claims ${pin.name}`)
-    if (pin.rotten.size === 0 && sound.filter(({ kind }) => kind === 'voter').length >= json.replicationMin)
-      if (!(await world.within(5 * REPAIR_GRACE_S, () => findHolders(pin).length >= json.replicationMin)))
+    // The query reads the block. Other damage is left for the scrub to find.
+    if (pin.rotten.get(node) === 'deleted') {
+      const { json: held } = await world.ask(node, `query block ${pin.cid} --peer ${node.peerId}`)
+      if (held.data && !findCopy(node, pin))
+        world.report('query lists a block whose file is gone', `${node.id} claims ${pin.name}`)
+    }
+    if (sound.filter(({ kind }) => kind === 'voter').length >= json.replicationMin) {
+      const isRegained = await world.within(
+        SCRUB_PERIOD_S + 5 * REPAIR_GRACE_S,
+        () => countReadable(pin) >= json.replicationMin,
+      )
+      // A broken disk may have stopped a voter meanwhile, and nothing moves without a quorum.
+      if (!isRegained && (await world.ask(node, 'pin ls --timeout 15s')).ok)
         world.report('a pin lacks copies beside sound members', `${pin.name} is only at ${holders.map(({ id }) => id)}`)
-    if (node.machine.disk.faultyPaths || !(holders.includes(node) || pin.rotten.has(node))) return
+    }
+    if (!(holders.includes(node) || pin.rotten.has(node))) return
     const read = await world.ask(node, `cat ${pin.cid} --timeout 60s`)
     if (read.stdout !== pin.content && isRunning(node))
       world.report('a file cannot be read beside a whole copy', `${node.id} reads ${pin.name}: ${explain(read)}`)
@@ -147,12 +166,28 @@ export function createFeature(world: World): Feature {
       [`a block file of {node} is ${DAMAGES}`]: {
         kind: 'pins',
         weight: 2,
-        allows: (node) => pinsAt(node).some((pin) => findCopy(node, pin)),
+        allows: findHeld,
         run(node, damage) {
-          const pin = pinsAt(node).find((one) => findCopy(node, one))!
+          const pin = findHeld(node)!
           damageFile(findCopy(node, pin)!, damage)
-          pin.rotten.set(node, damage)
-          pin.mayBeLost ||= !findHolders(pin).some(({ mayBeOut }) => !mayBeOut)
+          noteRot(node, pin, damage)
+        },
+      },
+      'a directory of block files of {node} is gone': {
+        kind: 'pins',
+        // The other features would not know of their loss.
+        allows: (node) => findHeld(node) && listFiles(dirname(findCopy(node, findHeld(node)!)!)).length === 1,
+        run(node) {
+          const pin = findHeld(node)!
+          rmSync(dirname(findCopy(node, pin)!), { recursive: true })
+          noteRot(node, pin, 'gone')
+        },
+      },
+      'a block file of {node} lies on a bad sector': {
+        kind: 'pins',
+        allows: (node) => hasSoundDisk(node) && findHeld(node),
+        run(node) {
+          node.machine.disk.unreadable = new RegExp(basename(findCopy(node, findHeld(node)!)!))
         },
       },
     },

@@ -5,7 +5,7 @@ import { PinsetIndex } from '../../../../node/files/pins/pinset-index.ts'
 import { Repairer } from '../../../../node/files/pins/repairer.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { peer, type Body } from '../../consensus/cell-state/cell.ts'
-import { cellOf, cidOf, holders, pin } from '../../consensus/cell-state/pins.ts'
+import { cellOf, cidOf, holders, pin, space } from '../../consensus/cell-state/pins.ts'
 
 const { signal } = new AbortController()
 const SEEN = { name: '', reason: null, attempts: 0, since: '', progress: null, proven: null }
@@ -85,5 +85,55 @@ describe('pins: repair', () => {
     expect(pinCount(replica.tree)).to.equal(2600)
     for (let steps = 0; steps < 3; steps++) await step()
     expect(lost()).to.equal(0)
+  })
+})
+
+describe('pins: repair of a holder that cannot store', () => {
+  /** Only A has the pin, which is also allocated to B. @returns its holders after each change */
+  async function follow(atOthers: object, { min = 2, minutes = 20 } = {}): Promise<string[]> {
+    const replica = cellOf('ABC')
+    pin(replica, 0, { min, max: 2, allocations: [peer('A'), peer('B')] })
+    const copyAt = (peerId: string) => ({
+      ...SEEN,
+      peerId,
+      ...(peerId === peer('A') ? { status: 'pinned', bytes: 900 } : atOthers),
+    })
+    let now = 0
+    const repairer = new Repairer({
+      cell: {
+        get tree() {
+          return replica.tree
+        },
+        isLeader: true,
+        submit: async (request: Body) => replica.command(request),
+      },
+      mesh: { self: peer('A'), isConnected: () => true },
+      observer: {
+        statuses: async (found: AgreedPin[]) =>
+          found.map(({ cid, allocations }) => ({ cid, copies: allocations.map(copyAt) })),
+      },
+      pinsetIndex: { isReady: true, find: () => [{ cid: cidOf(0), cursor: '' }] },
+      proofs: { badCopies: () => [] },
+      policy: { enabled: true, rebalance: false, graceMs: 120_000, movesPerMinute: 60 },
+      now: () => now,
+    } as never)
+    const seen = ['AB']
+    for (; now < minutes * 60_000; now += 60_000) {
+      // A member has some room again once the pin has left it.
+      for (const name of 'BC') replica.run(space(name, seen.at(-1)!.includes(name) ? 0 : 500))
+      repairer.watch()
+      if ((await repairer.step(signal)) > 0) seen.push(holders(replica, 0)!)
+    }
+    return seen
+  }
+  const failure = (code: string) => ({ status: 'pin_error', attempts: 1, reason: { code } })
+
+  it('waits for the grace time, and tries each member once with a pin that fits nowhere', async () => {
+    expect(await follow(failure('quota'), { minutes: 2 })).to.eql(['AB'])
+    for (const min of [1, 2]) expect(await follow(failure('quota'), { min })).to.eql(['AB', 'AC'])
+  })
+
+  it('moves neither a whole copy nor content that nobody sends', async () => {
+    for (const copy of [{ status: 'pinned' }, failure('no_providers')]) expect(await follow(copy)).to.eql(['AB'])
   })
 })

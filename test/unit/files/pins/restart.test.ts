@@ -81,7 +81,7 @@ class Member {
       mesh: { self: peer('A'), nameOf: String, peerIdOf: String, isConnected: () => false },
       proofs: { provenAt: () => undefined, badCopies: () => [] },
       policy: {},
-      scheduler: { schedule: () => undefined },
+      scheduler: { schedule: () => undefined, options: {}, tasks: new Set(), at: () => () => {} },
       log: { error() {}, debug() {} },
     } as never)
     local.guardGc(() => this.pins.caughtUp())

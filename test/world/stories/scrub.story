@@ -1,0 +1,8 @@
+# Nobody reads the damaged copies. The scrub finds them, and the copy that cannot be repaired moves.
+ash founds a mesh
+bay joins ash as a voter
+cob joins ash as a voter
+ash pins a large file with 2 copies and waits
+ash pins a large file with 2 copies and waits
+a directory of block files of ash is gone
+a block file of ash lies on a bad sector
