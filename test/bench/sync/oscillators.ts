@@ -56,7 +56,7 @@ const add = (stage: Stage, node: string, line: string) =>
   stage.json<Pushed>(node, ['signal', 'add', ...line.split(' ')])
 
 /** Collects the rows of a watch, each with the time of its arrival. */
-async function watch(stage: Stage, node: string, path: string, signal: AbortSignal) {
+export async function watch(stage: Stage, node: string, path: string, signal: AbortSignal) {
   const [api, token] = await Promise.all(['api', 'api.token'].map((name) => readFile(stage.path(node, name), 'utf8')))
   const headers = { authorization: `Bearer ${token!.trim()}` }
   const { body } = await fetch(`${api!.trim()}/api/v1/signals/${path}`, { headers, signal })

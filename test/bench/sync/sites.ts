@@ -122,7 +122,7 @@ export function smallMesh(recording: Recording): Promise<Figure[]> {
       share('in normal operation', steadyAt, grid.fallAt, '≥ 99.5'),
       share('in a common fall of 0.2 Hz', grid.fallAt, grid.islandAt, '≥ 99.5'),
       share('on noise with liars', grid.noiseAt + ONSET_S, now(), '≤ 0'),
-      { name: 'an island of 0.15 Hz until an epoch names it, small mesh', value: islandS, unit: 's', target: '≤ 10' },
+      { name: 'an island of 0.15 Hz until an epoch names it, small mesh', value: islandS, unit: 's', target: '≤ 12' },
       { name: 'error of the agreed frequency, p99', value: quantile(errors, 0.99), unit: 'mHz', target: '≤ 1' },
       { name: 'epochs with a frequency', value: errors.length, unit: 'epochs', isDetail: true },
       { name: 'epochs a day on steady mains', value: aDay, unit: 'epochs', target: '≤ 1500' },

@@ -1,4 +1,5 @@
 import type { Report } from '../figure.ts'
+import { measureSites, replayEvents } from './events.ts'
 import { benchOscillators } from './oscillators.ts'
 import { readRecording, syntheticRecording } from './recording.ts'
 import { largeMesh, smallMesh } from './sites.ts'
@@ -17,8 +18,9 @@ export async function benchSync(): Promise<Report> {
     path === undefined
       ? 'The mains were synthesised, because BENCH_MAINS names no recording.'
       : 'Four sites of two operators hear one recording of real mains, with lags of up to 120°. Events stretch its time.',
+    'Britain, the false islands and the vector errors are replayed in virtual time; Britain’s waves are made from its recorded frequency. The split, the Emissary and the CPU time come from meshes of two real sites.',
     'In the row with noise, three of the four sites send the same noise, as if two of them echoed the third.',
     'The rules of a large mesh ran on four real nodes, with their limit lowered from 32 nodes to 3. The traffic among 10,000 is derived: it adds the phases, the heartbeats and the signatures of 62 more cells to that of such a site.',
   ]
-  return { figures: [...figures, ...(await benchOscillators())], remarks }
+  return { figures: [...figures, ...(await measureSites()), ...replayEvents(), ...(await benchOscillators())], remarks }
 }

@@ -1,0 +1,128 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { makeWavePhase, readBritainHz } from '../../../bootstrap/recording/britain.ts'
+import { Checkout } from '../../helpers/checkout.ts'
+import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { PushedWaves, wanderingMains } from '../../helpers/sensing/pushed-waves.ts'
+import {
+  calmTurns,
+  FAULTS,
+  makeVolts,
+  measureVectorError,
+  replayGrid,
+  type Curve,
+} from '../../helpers/sensing/replayed-grid.ts'
+import { usageOf } from '../chain/scale-fed.ts'
+import type { Figure } from '../figure.ts'
+import { watch } from './oscillators.ts'
+
+const WARM_UP_MS = 20_000
+const MEASURED_MS = 40_000
+const RATE_HZ = 1000
+const BATCH = 20
+
+/** Replays events through the code of the sites and the chain, in virtual time. */
+export function replayEvents(): Figure[] {
+  const hz = readBritainHz()
+  const phase = makeWavePhase(hz)
+  const britain = replayGrid(
+    [1, 2, 3, 4].map((seed) => makeVolts((t) => phase(t) / (2 * Math.PI), seed)),
+    hz.length,
+  )
+  const locked = (100 * britain.filter(({ collapsed }) => collapsed).length) / britain.length
+  const nadirError = Math.abs(Math.min(...britain.map(({ event }) => event?.lowestHz ?? Infinity)) - Math.min(...hz))
+  const accused = [...Object.values(FAULTS), (t: number) => calmTurns(1.00005 * t)].filter((turns) => {
+    const waves = [calmTurns, calmTurns, turns].map((one, seed) => makeVolts(one, seed))
+    return replayGrid(waves, 180, { settings: { times: 'host' } }).some(
+      ({ dissent, split }) => dissent?.islands || split,
+    )
+  })
+  const vectorError = (what: string, ...all: Curve[]): Figure => {
+    const value = 100 * Math.max(...all.map((turns) => measureVectorError(turns, 6)))
+    return { name: `vector error ${what}`, value, unit: '%', target: '≤ 1' }
+  }
+  return [
+    { name: 'Britain 2019: time locked', value: locked, unit: '%', target: '≥ 99' },
+    { name: 'Britain 2019: error of the lowest frequency', value: 1000 * nadirError, unit: 'mHz', target: '≤ 10' },
+    { name: 'false islands', value: accused.length, unit: 'islands', target: '≤ 0' },
+    vectorError(
+      '2 Hz off',
+      (t) => 48 * t,
+      (t) => 52 * t,
+    ),
+    vectorError('on a ramp of 1 Hz/s', (t) => 47 * t + (t * t) / 2),
+  ]
+}
+
+/** Runs two sites of this release beside two of 0.6.0, and then disturbs those of this release. */
+export async function measureSites(): Promise<Figure[]> {
+  const [stage, released] = [await Stage.open(), await Checkout.of('0ff44b8')]
+  if (released === undefined) throw new Error('the history of this checkout does not reach back to 0.6.0')
+  const [sensors, origin] = [new PushedWaves(stage, RATE_HZ), Math.floor(Date.now() / 1000)]
+  const waitFor = (node: string, field: string) =>
+    eventually(
+      `an epoch has a ${field}`,
+      async () => (await document<Record<string, unknown>>(stage.path(node), 'epochs/show'))?.[field],
+      LONGEST_START_MS,
+    )
+  async function start(full: string, light: string): Promise<void> {
+    await stage.did(full, ['init', '--name', full, '--profile', 'test'])
+    await stage.runApart(full)
+    const ticket = await stage.did(full, ['invite', '--role', 'light', '-q'])
+    await stage.did(light, ['join', ticket.trim(), '--name', light, '--profile', 'test'])
+    await stage.runApart(light)
+    await sensors.start({ [full]: wanderingMains(origin, 0), [light]: wanderingMains(origin, 120) })
+    await waitFor(full, 'frequency')
+  }
+  const readCpuMs = () => Promise.all(['site', 'old-site'].map(async (name) => (await usageOf(stage.path(name))).cpuMs))
+  try {
+    for (const name of ['old', 'old-site']) stage.programs.set(name, { bin: released.bin })
+    await Promise.all([start('new', 'site'), start('old', 'old-site')])
+    await delay(WARM_UP_MS)
+    const before = await readCpuMs()
+    await delay(MEASURED_MS)
+    const [ours, theirs] = (await readCpuMs()).map((ms, at) => ms - before[at]!)
+    const islandAt = Date.now() / 1000
+    sensors.waves.set('site', wanderingMains(origin, 120, { islandAt }))
+    await waitFor('new', 'split')
+    const splitS = Date.now() / 1000 - islandAt
+    await sensors.stop()
+    return [
+      { name: 'a split of 0.15 Hz until an epoch names it', value: splitS, unit: 's', target: '≤ 12' },
+      await measureEmissary(stage, 'site'),
+      { name: 'CPU time of a site, divided by that of 0.6.0', value: ours! / theirs!, unit: '×', target: '≤ 1.25' },
+    ]
+  } finally {
+    await sensors.stop()
+    await stage.close()
+    await released.remove()
+  }
+}
+
+/** A sensor pushes each cycle when it ends. Its phase jumps at the second 4, its frequency at 8, and its voltage at 12. */
+async function measureEmissary(stage: Stage, node: string): Promise<Figure> {
+  const add = 'signal add quick --push --rhythm 50Hz --times utc'.split(' ')
+  const [{ url, token }, ended] = [await stage.json<{ url: string; token: string }>(node, add), new AbortController()]
+  const rows = await watch(stage, node, 'quick/watch?disturbances=true', ended.signal)
+  const volts: Curve = (t) =>
+    (t < 12 ? 325 : 100) * Math.cos(2 * Math.PI * (50 * t + (t < 4 ? 0 : 0.1) + 0.3 * Math.max(0, t - 8)))
+  const [startMs, sentAt] = [Date.now(), new Map<number, number>()]
+  for (let ms = 0; ms < 13_000; ms += BATCH) {
+    await delay(Math.max(0, startMs + ms + BATCH - Date.now()))
+    const lines = Array.from(
+      { length: BATCH },
+      (_, k) => `w v=${volts((ms + k) / 1000).toFixed(1)} ${startMs + ms + k}000000`,
+    )
+    sentAt.set(ms, performance.now())
+    await fetch(url, { method: 'POST', headers: { authorization: `Token ${token}` }, body: lines.join('\n') })
+  }
+  ended.abort()
+  const delays = Object.entries({ jump: 4000, frequency: 8000, voltage: 12_000 }).map(
+    ([kind, ms]) => rows.find(({ disturbance }) => disturbance?.kind === kind)!.arrived - sentAt.get(ms)!,
+  )
+  return {
+    name: 'from a disturbed sample to the Emissary’s event, slowest',
+    value: Math.max(...delays),
+    unit: 'ms',
+    target: '≤ 250',
+  }
+}

@@ -1,0 +1,74 @@
+import { expect } from 'chai'
+import { chooseNominalHz } from '../../../../node/sensing/coherence/index.ts'
+import { SignedEvents } from '../../../../node/sensing/coherence/signed-events.ts'
+import { DeepMaster } from '../../../../node/sensing/signals/reference/deep-master.ts'
+import { changedSettings, checkSettings } from '../../../../node/sensing/signals/settings.ts'
+
+describe('the list of signed events', () => {
+  async function follow(events: object[]): Promise<{ heights: number[]; stored: number }> {
+    const stored = new Map()
+    const store = {
+      entries: ({ limit }) => [...stored].toReversed().slice(0, limit),
+      batch: async (writes) => writes.map(({ key, value }) => (value ? stored.set(key, value) : stored.delete(key))),
+    }
+    let listener
+    const list = new SignedEvents(
+      { store: () => store, chain: { onFinal: (one) => (listener = one) } } as never,
+      () => 'mains',
+    )
+    for (const [height, event] of events.entries())
+      listener({ block: { header: { height, time: 1000 * height + 500, event: { nominalHz: 50, ...event } } } })
+    return { heights: await Array.fromAsync(list.list(), ({ height }) => height), stored: stored.size }
+  }
+
+  it('names one epoch for each event, and never a later one that says less', async () => {
+    const { heights } = await follow([
+      { startMs: 100, lowestHz: 49.9 },
+      { startMs: 0, lowestHz: 49.4 },
+      { startMs: 0, lowestHz: 49.4, endMs: 1500 },
+      { startMs: 900, lowestHz: 49.8, endMs: 3000 },
+      { startMs: 4000, lowestHz: 49.9 },
+    ])
+    expect(heights).to.eql([4, 2])
+  })
+
+  it('keeps the newest 10,000', async () => {
+    const { heights, stored } = await follow(Array.from({ length: 10_003 }, (_, at) => ({ startMs: 1000 * at })))
+    expect([heights[0], heights.at(-1), stored]).to.eql([10_002, 3, 10_000])
+  })
+})
+
+describe('the deep Master', () => {
+  it('remembers an hour of one signal, and no more', () => {
+    const [master, resumed] = [new DeepMaster(), new DeepMaster()]
+    for (let second = 0; second < 7200; second += 10)
+      master.add('mains', 1000 * second, Number(second >= 4500), second >= 5400)
+    resumed.resume(master.save())
+    expect(resumed.describe('mains', 7_199_000, 10)).to.include({ value: 0.75, lockedShare: 0.5, spanS: 3600 })
+    expect([resumed.describe('other', 7_199_000, 10), resumed.describe('mains', 11e6, 10)]).to.eql([
+      undefined,
+      undefined,
+    ])
+  })
+})
+
+describe('the band of a rhythm', () => {
+  const settings = (low: number, high: number, more = {}) => {
+    const bandHz: [number, number] = [low, high]
+    return { name: 'x', push: true, bandHz, rhythmHz: chooseNominalHz(bandHz), ...more }
+  }
+
+  it('is refused if it cannot be tracked, and ends with a new rhythm', () => {
+    for (const [low, high] of [
+      [0.7, 3],
+      [0.1, 0.6],
+      [8, 13],
+      [45, 55],
+    ])
+      checkSettings(settings(low!, high!))
+    expect(() => checkSettings(settings(0.1, 3))).to.throw('too wide')
+    expect(() => checkSettings(settings(40, 70))).to.throw('only 10 %')
+    expect(() => checkSettings(settings(0.7, 3, { rateHz: 5 }))).to.throw('cannot show')
+    expect(changedSettings(settings(0.7, 3), { name: 'x', rhythmHz: 50 })).to.not.have.property('bandHz')
+  })
+})
