@@ -21,6 +21,7 @@ export const EVENT_ORDER = {
   startMs: 1,
   endMs: 1,
   voltageLostMs: 1,
+  untrackedMs: 1,
   lowestPpb: 1,
   highestPpb: -1,
   ratePpb: -1,
@@ -44,30 +45,26 @@ export function judgeEvents(
   if (!state.policy.events || usedReference(state) !== 'mesh' || !(nominalHz > 0 && nominalHz <= MAX_OMEGA / 8))
     return {}
   const event = agreeOnEvent(counted, totalWeight, nominalHz)
-  const split = collapsed ? [] : findGroups(counted, nominalHz)
+  const split = collapsed ? [] : findGroups(counted, totalWeight, nominalHz)
   return { ...(event && { event }), ...(split.length > 1 && { split }) }
 }
 
 /**
- * An event needs over half of the reporting weight, and each value is the weighted median of its witnesses. Over a third
- * of the whole weight must also claim at least that value, so an honest site does.
+ * Each value needs witnesses with over half of the weight, and is their weighted median. Over a third of the weight must
+ * claim at least that value, so an honest site does. An end waits until liars are a minority of its witnesses.
  */
-function agreeOnEvent(
-  counted: readonly WeighedSite[],
-  totalWeight: number,
-  nominalHz: number,
-): AgreedEvent | undefined {
-  const witnesses = counted.filter(({ event }) => event !== undefined)
-  const witnessed = weightOf(witnesses)
-  if (2 * witnessed <= weightOf(counted)) return undefined
+function agreeOnEvent(counted: readonly WeighedSite[], totalWeight: number, nominalHz: number): AgreedEvent | undefined {
+  const all = counted.filter(({ event }) => event !== undefined)
   const agreed: { -readonly [Field in keyof SiteEvent]?: number } = {}
   for (const field of EVENT_FIELDS) {
+    const witnesses = all.flatMap(({ event, weight }) => (event![field] === undefined ? [] : { value: event![field], weight }))
+    const witnessed = weightOf(witnesses)
+    const isEarly = field === 'endMs' && witnesses.length < all.length && 3 * witnessed < 2 * totalWeight
+    if (2 * witnessed <= totalWeight || isEarly) continue
     let taken = 0
-    const middle = witnesses
-      .flatMap(({ event, weight }) => (event![field] === undefined ? [] : { value: event![field], weight }))
+    agreed[field] = witnesses
       .sort((a, b) => EVENT_ORDER[field] * (a.value - b.value))
-      .find(({ weight }) => 2 * (taken += weight) > witnessed && 3 * taken > totalWeight)
-    if (middle !== undefined) agreed[field] = middle.value
+      .find(({ weight }) => 2 * (taken += weight) > witnessed && 3 * taken > totalWeight)!.value
   }
   const { startMs } = agreed
   return startMs === undefined ? undefined : convertToHertz({ ...agreed, startMs }, nominalHz)
@@ -86,12 +83,12 @@ export function convertToHertz(
   }
 }
 
-/** Groups the sites by their slip and their frequency, once over two thirds of the measuring weight have taken a side. */
-function findGroups(counted: readonly WeighedSite[], nominalHz: number): SplitGroup[] {
+/** Groups the sites by their slip and their frequency, once over half of all weight, and two thirds of the measuring one, take a side. */
+function findGroups(counted: readonly WeighedSite[], totalWeight: number, nominalHz: number): SplitGroup[] {
   const measured = counted.filter(({ frequency }) => frequency !== undefined)
   const offset = ({ frequency }: WeighedSite): number => frequency!.offsetPpb
   const sided = measured.filter(({ slip }) => slip !== undefined).sort((a, b) => offset(a) - offset(b))
-  if (3 * weightOf(sided) <= 2 * weightOf(measured)) return []
+  if (3 * weightOf(sided) <= 2 * weightOf(measured) || 2 * weightOf(sided) <= totalWeight) return []
   const groups: WeighedSite[][] = []
   for (const side of Map.groupBy(sided, ({ slip }) => slip).values())
     for (const [at, site] of side.entries()) {

@@ -20,6 +20,7 @@ const MIN_LEAP = 0.5 * ONE
 const MIN_SLIP = 0.05 * ONE
 /** Outside its band or without a lock, the frequency has changed when it has moved by this share of the band. */
 const MIN_DRIFT = 0.1
+const LATER_TIMES = ['endMs', 'voltageLostMs', 'untrackedMs'] as const
 
 type Pace = Pick<Policy, 'epochMs' | 'idleEpochMs'>
 
@@ -140,7 +141,7 @@ function hasNews(from: SiteValue, to: SiteValue, policy: Policy): boolean {
   if (from.slip !== to.slip) return true
   const [before, now] = [from.event, to.event]
   if (now === undefined) return before !== undefined && before.endMs === undefined
-  if (before?.startMs !== now.startMs || before.endMs !== now.endMs || before.voltageLostMs !== now.voltageLostMs)
+  if (before?.startMs !== now.startMs || LATER_TIMES.some((field) => before[field] !== now[field]))
     return true
   const change = (field: keyof SiteEvent): number => Math.abs((now[field] ?? 0) - (before[field] ?? 0))
   return Math.max(change('lowestPpb'), change('highestPpb'), change('ratePpb')) >= MIN_DRIFT * 1000 * bandPpm(policy)

@@ -96,6 +96,8 @@ export interface EventTimes {
   readonly endMs?: number
   /** When the voltage fell below a tenth. */
   readonly voltageLostMs?: number
+  /** When the frequency left the band in which it is tracked. It then went beyond the extremes, by an unknown amount. */
+  readonly untrackedMs?: number
 }
 
 /** An event at one site since its start. The frequencies are offsets from the rhythm, and the rate is per second. */
@@ -105,7 +107,7 @@ export interface SiteEvent extends EventTimes {
   readonly ratePpb?: number
 }
 
-/** An event that most of the reporting weight has measured, with its extremes since its start. */
+/** An event that most of the weight has measured, with its extremes since its start. */
 export interface AgreedEvent extends EventTimes {
   readonly nominalHz: number
   readonly lowestHz?: number

@@ -37,7 +37,7 @@ const MAX_POWER = 2 ** 33 - 1
 const HEADER: Limits = { maxBytes: 2560, maxItems: 224 }
 const MAX_DISSENTERS = 12
 const MAX_GROUPS = 4
-const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'lowestHz', 'highestHz', 'greatestRateHzPerS']
+const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'untrackedMs', 'lowestHz', 'highestHz', 'greatestRateHzPerS']
 const SET: Limits = { maxBytes: 4096, maxItems: 3 * MAX_VALIDATORS + 1 }
 const CERTIFICATE: Limits = { maxBytes: 8192, maxItems: 3 * MAX_VALIDATORS + 5 }
 

@@ -45,7 +45,7 @@ export interface PhaseReport {
   event?: { [Field in (typeof EVENT_OPTIONS)[number]]?: number } & { startMs: number }
 }
 
-const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'lowestPpb', 'highestPpb', 'ratePpb'] as const
+const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'untrackedMs', 'lowestPpb', 'highestPpb', 'ratePpb'] as const
 export const MAX_OFFSET_PPB = 2 ** 31 - 1
 const MAX_TIME_MS = 8e15
 const Q30_ONE = 2 ** 30
@@ -81,7 +81,7 @@ const fields = z.strictObject({
   u: z.literal(true).exactOptional(),
   v: z.literal([1, 2, 3, 4]),
   w: z.number().min(0).exactOptional(),
-  x: z.tuple([time, time.nullable(), time.nullable(), offset, offset, counter.max(1e9).nullable()]).exactOptional(),
+  x: z.tuple([time, time.nullable(), time.nullable(), time.nullable(), offset, offset, counter.max(1e9).nullable()]).exactOptional(),
 })
 const body = fields
   .refine(({ v, w }) => (v === 1) === (w === undefined), 'has ω exactly from version 2 on')

@@ -20,7 +20,7 @@ const steps = (min: number, max: number): Read<Step[]> =>
 const [times, offsets] = [steps(0, 8e15), steps(-1e9, 1e9)]
 export const readEventSteps = tuple<EventSteps>(
   whole(0, MAX_RHYTHMS - 1),
-  tuple<Step[][]>(times, times, times, offsets, offsets, steps(0, 1e9)),
+  tuple<Step[][]>(times, times, times, times, offsets, offsets, steps(0, 1e9)),
 )
 
 /** Takes the events of the policy's rhythm, or else of the group that has the most. */

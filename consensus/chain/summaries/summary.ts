@@ -46,7 +46,7 @@ import type { Policy, Reference, Reporter, SiteValue } from '../types.ts'
 /** A summary of at most this many reports names their authors. */
 const MAX_NAMED_SITES = 32
 /** A summary of more reports than this names fewer dissenters, to make room for its slips and its event. */
-const CROWDED = { reports: 1024, dissenters: 16 }
+const CROWDED = { reports: 1024, dissenters: 12 }
 /** The order of the reports of one ω. */
 const REFERENCES = [undefined, 'oscillator', 'mesh']
 /** A time that is still a date when a report's shift is added. */

@@ -26,6 +26,7 @@ export const signedEvent = z.object({
     .exactOptional()
     .describe('The greatest rate of change over 500 ms, in either direction'),
   voltageLost: isoTime.exactOptional().describe('When the voltage fell below a tenth'),
+  untracked: isoTime.exactOptional().describe('When the frequency left the band of `--rhythm`; its true extreme is then unknown'),
 })
 export type SignedEvent = z.output<typeof signedEvent>
 
@@ -43,7 +44,7 @@ const verdict = z.object({
     ),
   event: signedEvent
     .exactOptional()
-    .describe('The event that most of the reporting weight has measured, since its start'),
+    .describe('The event that most of the weight has measured, since its start'),
   split: z
     .array(
       z.object({

@@ -55,12 +55,13 @@ export function formatSplit(groups: NonNullable<Verdict['split']>): string {
   return groups.map(({ sites, named, hz }) => `${dissentersText(sites, named)} at ${hertzText(hz)}`).join('; ')
 }
 
-export function formatEvent({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost }: SignedEvent): string {
+export function formatEvent({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, untracked }: SignedEvent): string {
   const parts = [
     end === undefined ? `since ${start}` : `from ${start} to ${end}`,
     lowestHz !== undefined && `lowest ${hertzText(lowestHz)}`,
     highestHz !== undefined && `highest ${hertzText(highestHz)}`,
     greatestRateHzPerS !== undefined && `changing by up to ${greatestRateHzPerS.toFixed(3)} Hz/s`,
+    untracked !== undefined && `true extreme unknown, because the frequency left the band of --rhythm at ${untracked}`,
     voltageLost !== undefined && `voltage lost at ${voltageLost}`,
   ]
   return parts.filter(Boolean).join(', ')

@@ -6,6 +6,7 @@ const MAX_EVENTS = 10_000
 const RANGE = { gt: 'event/', lt: 'event0', reverse: true }
 /** The medians move by up to this share of the rhythm when another set of sites reports. */
 const TOLERANCE = 1e-4
+const SAME_TIME_MS = 2000
 
 /** An event, and the epoch that says most about it. */
 export interface ListedEvent {
@@ -78,14 +79,16 @@ function makeKey(number: number): string {
   return `event/${String(number).padStart(12, '0')}`
 }
 
-function continues({ nominalHz, startMs }: AgreedEvent, { event, timeMs }: ListedEvent): boolean {
-  return nominalHz === event.nominalHz && startMs <= (event.endMs ?? timeMs)
+/** Sites that have lost their memory begin anew. If each part then has an extreme, each keeps its epoch. */
+function continues(now: AgreedEvent, { event, timeMs }: ListedEvent): boolean {
+  if (now.startMs > event.startMs + SAME_TIME_MS && exceeds(now, event) && exceeds(event, now)) return false
+  return now.nominalHz === event.nominalHz && now.startMs <= Math.min(event.endMs ?? Infinity, timeMs + SAME_TIME_MS)
 }
 
 /** A site that has restarted, or no longer repeats an event, makes the medians milder. Such an epoch is no better proof. */
 function saysMore(now: AgreedEvent, before: AgreedEvent): boolean {
   if (exceeds(now, before)) return true
-  return !exceeds(before, now) && (before.endMs === undefined || (now.endMs ?? 0) > before.endMs + 1000)
+  return !exceeds(before, now) && (before.endMs === undefined || (now.endMs ?? 0) > before.endMs + SAME_TIME_MS)
 }
 
 function exceeds(one: AgreedEvent, other: AgreedEvent): boolean {
@@ -93,6 +96,7 @@ function exceeds(one: AgreedEvent, other: AgreedEvent): boolean {
   return (
     (one.lowestHz ?? Infinity) < (other.lowestHz ?? Infinity) - toleranceHz ||
     (one.highestHz ?? 0) > (other.highestHz ?? 0) + toleranceHz ||
+    (one.untrackedMs !== undefined && other.untrackedMs === undefined) ||
     (one.voltageLostMs !== undefined && other.voltageLostMs === undefined)
   )
 }

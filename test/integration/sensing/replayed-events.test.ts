@@ -256,6 +256,19 @@ describe('a site', () => {
     expect(site.hearUntil(175).excursions.event).to.equal(undefined)
   })
 
+  it('notes a step out of the tracked band', () => {
+    const { event } = new ReplayedSite(makeVolts(leaveGrid(30.6, -6), SEED)).hearUntil(60).excursions
+    expect(toSeconds(event!.untrackedMs)).to.be.within(30, 32)
+    expect(event).to.not.have.property('endMs')
+  })
+
+  it('ends no event while it measures nothing', () => {
+    const [wave, noise] = [makeVolts(dip, SEED), makeNoise(SEED)]
+    const site = new ReplayedSite((t) => (t > 50 && t < 80 ? 300 * noise() : wave(t)))
+    expect(site.hearUntil(80).excursions.event).to.not.have.property('endMs')
+    expect(toSeconds(site.hearUntil(95).excursions.event!.endMs)).to.be.within(80, 82)
+  })
+
   const steady = makeVolts(calmTurns, SEED)
   for (const [title, kind, wave] of [
     ['a dip to 40 %', 'voltage', (t) => (t < 5.31 ? 1 : 0.4) * steady(t)],

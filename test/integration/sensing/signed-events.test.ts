@@ -71,7 +71,7 @@ describe('the events of a new mesh that began with a site of release 0.6.0', fun
     const { events } = await waitFor('the event has ended', 'signals/mains/events', (one) => one.events[0]?.end)
     expect(events).to.have.length(1)
     expect(Date.parse(events[0].start) / 1000).to.be.closeTo(at.dip, 0.3)
-    expect(await did('north', 'signal events mains')).to.match(/ 49\.400 Hz +50\.000 Hz +0\.[56]\d\d Hz\/s +- +\d+\n/)
+    expect(await did('north', 'signal events mains')).to.match(/ 49\.40\d Hz +50\.000 Hz +0\.[56]\d\d Hz\/s +- +\d+\n/)
     await did('north', `epoch export ${events[0].height} -o ${stage.path('proof')}`)
     const { meshId } = await json('north', 'id')
     const { epoch } = await json('stranger', `epoch verify ${stage.path('proof')} --genesis ${meshId}`)

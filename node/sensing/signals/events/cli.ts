@@ -31,14 +31,15 @@ function formatEvents(
   }
   const format = (value: number | undefined, unit: string): string =>
     value === undefined ? '-' : `${value.toFixed(3)} ${unit}`
-  const rows = events.map(({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, height }) => [
+  const rows = events.map(({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, untracked, height }) => [
     start,
     end === undefined ? 'no end signed' : humanDuration(Math.max(0.1, (Date.parse(end) - Date.parse(start)) / 1000)),
-    format(lowestHz, 'Hz'),
-    format(highestHz, 'Hz'),
+    untracked ? 'unknown' : format(lowestHz, 'Hz'),
+    untracked ? 'unknown' : format(highestHz, 'Hz'),
     format(greatestRateHzPerS, 'Hz/s'),
     voltageLost === undefined ? '-' : 'lost',
     String(height),
   ])
-  return narrowTable(HEADER, rows, width, { drop: ['LASTED', 'GREATEST RATE'] })
+  const why = events.some(({ untracked }) => untracked) ? 'unknown: the frequency left the band of --rhythm\n' : ''
+  return narrowTable(HEADER, rows, width, { drop: ['LASTED', 'GREATEST RATE'] }) + why
 }

@@ -4,7 +4,7 @@ import { describeEvent } from '../../../mesh/chain/index.ts'
 import type { Site } from '../compare.ts'
 import type { listSignalEvents } from '../routes.ts'
 
-/** The chain knows a rhythm and no name, so an event belongs to the signal that fed the chain then, or feeds it now. */
+/** The chain knows a rhythm and no name, so an event belongs to the signal that fed the chain then, if that is known. */
 export async function listEvents(
   node: NodeContext,
   { name, limit }: { name: string; limit: number },
@@ -17,7 +17,7 @@ export async function listEvents(
     feeding.some(({ omega }) => Math.abs((omega ?? 0) / (2 * Math.PI * hz) - 1) < 1e-6)
   const events = []
   for await (const { signal, event, height } of node.signedEvents.list()) {
-    if (signal === name || hasRhythm(event.nominalHz)) events.push({ height, ...describeEvent(event) })
+    if (signal === undefined ? hasRhythm(event.nominalHz) : signal === name) events.push({ height, ...describeEvent(event) })
     if (events.length > limit) break
   }
   const isSigning = node.chain.state.policy.events === true && node.reference() === 'mesh'

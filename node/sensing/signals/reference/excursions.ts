@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { BILLION } from '../../../../consensus/chain/reference.ts'
 import type { SiteEvent } from '../../../../consensus/chain/types.ts'
 import type { Finding, Shape } from '../../coherence/index.ts'
@@ -10,7 +11,7 @@ const CALM_MS = 10_000
 const EPOCHS_TO_COUNT = 3
 /** A counted event is repeated for this long, so that it meets the reports of late sites in one epoch. */
 const OVERLAP_MS = 20_000
-/** An event that no epoch has counted is given up after this long. */
+/** An event that no epoch has counted, or whose readings have stopped, is given up after this long. */
 const MAX_WAIT_MS = 3_600_000
 /** New extremes are noted at most this often while an event lasts. */
 const NOTE_MS = 10_000
@@ -23,11 +24,25 @@ export interface ExcursionsInit {
   note(event: SiteEvent): void
 }
 
+interface OpenEvent {
+  event: SiteEvent
+  /** The last time at which the signal was not known to be normal. */
+  abnormalMs: number
+  isCalm: boolean
+  noted: SiteEvent
+  notedMs: number
+}
+
+/** What a restart must keep. */
+export interface ExcursionsState {
+  open?: OpenEvent | undefined
+  ended?: { event: SiteEvent; height: number; countedMs?: number } | undefined
+}
+
 /** Gathers the events of one site from its slots, and holds each until the chain has had the chance to sign it. */
 export class Excursions {
+  state: ExcursionsState = {}
   readonly #init: ExcursionsInit
-  #open: { event: SiteEvent; abnormalMs: number; noted: SiteEvent; notedMs: number } | undefined
-  #ended: { event: SiteEvent; height: number; countedMs?: number } | undefined
 
   constructor(init: ExcursionsInit) {
     this.#init = init
@@ -35,56 +50,54 @@ export class Excursions {
 
   /** What the site reports. Events that have waited for the same epoch are reported as one. */
   get event(): SiteEvent | undefined {
-    const event = this.#open === undefined ? this.#ended?.event : merge(this.#ended?.event, this.#open.event)
+    const { open, ended } = this.state
+    const event = open === undefined ? ended?.event : merge(ended?.event, open.event)
     return event && order(event)
   }
 
   /** Takes what was found in the newest slot. Noise begins no event. */
-  take(series: Series & Shape, { track, moments = [], dark }: Finding): void {
-    const [timeMs, hasRhythm] = [(series.newest!.number * series.slotUs) / 1000, track.isLevel || isRhythm(series)]
-    const { nominalHz, chain, note } = this.#init
-    const { bandPpm, height } = chain()
-    const outside = moments.filter(
-      ({ hz, noiseHz }) => Math.abs(hz - nominalHz) - noiseHz > (nominalHz * bandPpm) / 1e6,
-    )
-    const times = [...(hasRhythm ? outside.map(({ timeS }) => timeS) : []), ...(dark ?? [])].map(toMs)
-    const isAbnormal = times.length > 0 || track.state === 'outside-band'
+  take(series: Series & Shape, { track, moments: all = [], dark }: Finding): void {
+    const [{ state }, { nominalHz, chain, note }, slotMs] = [this, this.#init, series.slotUs / 1000]
+    const [timeMs, hasRhythm] = [Math.round(series.newest!.number * slotMs), track.isLevel || isRhythm(series)]
+    const [{ bandPpm, height }, moments, isUntracked] = [chain(), hasRhythm ? all : [], track.state === 'outside-band']
+    const outside = moments.filter(({ hz, noiseHz }) => Math.abs(hz - nominalHz) - noiseHz > (nominalHz * bandPpm) / 1e6)
+    const times = [...outside.map(({ timeS }) => timeS), ...(dark ?? []), ...(isUntracked ? [timeMs / 1000] : [])].map(toMs)
     this.#expire(timeMs, height)
-    // A long slot is measured long after its beginning, so its first abnormal moment counts.
-    if (this.#open && Math.abs((times[0] ?? timeMs) - this.#open.abnormalMs) > CALM_MS && dark === undefined)
-      this.#close(height)
-    if (this.#open === undefined && (times.length === 0 || !hasRhythm)) return
-    const measured = {
+    const isNew = state.open === undefined
+    if (isNew && (times.length === 0 || !hasRhythm)) return
+    if (isNew && state.ended?.countedMs !== undefined) state.ended = undefined
+    const event = merge(state.open?.event, {
       startMs: times[0] ?? Infinity,
       ...(dark && { voltageLostMs: toMs(dark[0]) }),
-      ...findExtremes(hasRhythm ? moments : [], nominalHz),
+      ...(isUntracked && { untrackedMs: timeMs }),
+      ...findExtremes(moments, nominalHz),
+    })
+    const open = (state.open = { abnormalMs: timeMs, isCalm: false, noted: event, notedMs: timeMs, ...state.open, event })
+    if (times.length > 0) Object.assign(open, { abnormalMs: Math.max(...times), isCalm: false })
+    else if (moments.length > 0) {
+      // Nobody has measured when an event ended during a gap, so it lasts until the first normal slot.
+      if (!open.isCalm && timeMs - open.abnormalMs > 3 * slotMs) open.abnormalMs = timeMs
+      open.isCalm = true
+      if (timeMs - open.abnormalMs > CALM_MS) return this.#close(open, height)
     }
-    const event = merge(this.#open?.event, measured)
-    if (this.#open === undefined) {
-      if (this.#ended?.countedMs !== undefined) this.#ended = undefined
-      this.#open = { event, abnormalMs: -Infinity, noted: event, notedMs: timeMs }
-      note(order(event))
-    }
-    const open = Object.assign(this.#open, { event })
-    if (isAbnormal) open.abnormalMs = times.length > 0 ? Math.max(...times) : Math.round(timeMs)
-    if (timeMs - open.notedMs < NOTE_MS || JSON.stringify(event) === JSON.stringify(open.noted)) return
+    if (!isNew && (timeMs - open.notedMs < NOTE_MS || isDeepStrictEqual(event, open.noted))) return
     Object.assign(open, { noted: event, notedMs: timeMs })
     note(order(event))
   }
 
-  #close(height = 0): void {
-    const { event, abnormalMs: endMs } = this.#open!
+  #close({ event, abnormalMs: endMs }: OpenEvent, height = 0): void {
+    this.state = { ended: { event: { ...merge(this.state.ended?.event, event), endMs }, height } }
     this.#init.note({ ...order(event), endMs })
-    this.#ended = { event: { ...merge(this.#ended?.event, event), endMs }, height }
-    this.#open = undefined
   }
 
   #expire(timeMs: number, height: number | undefined): void {
-    const ended = this.#ended
-    if (ended === undefined || this.#open !== undefined) return
+    const { state } = this
+    if (state.open && Math.abs(timeMs - state.open.abnormalMs) > MAX_WAIT_MS) state.open = undefined
+    const { open, ended } = state
+    if (ended === undefined || open !== undefined) return
     if (height === undefined || height >= ended.height + EPOCHS_TO_COUNT) ended.countedMs ??= timeMs
     const isOld = Math.abs(timeMs - ended.event.endMs!) > MAX_WAIT_MS
-    if (isOld || timeMs - (ended.countedMs ?? Infinity) > OVERLAP_MS) this.#ended = undefined
+    if (isOld || timeMs - (ended.countedMs ?? Infinity) > OVERLAP_MS) state.ended = undefined
   }
 }
 
@@ -113,6 +126,7 @@ function merge(earlier: SiteEvent | undefined, later: SiteEvent): SiteEvent {
   return {
     startMs: Math.min(earlier?.startMs ?? Infinity, later.startMs, later.voltageLostMs ?? Infinity),
     ...pick('voltageLostMs', Math.min),
+    ...pick('untrackedMs', Math.min),
     ...pick('lowestPpb', Math.min),
     ...pick('highestPpb', Math.max),
     ...pick('ratePpb', Math.max),

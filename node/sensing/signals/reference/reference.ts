@@ -1,10 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import { convertToHertz } from '../../../../consensus/chain/events.ts'
 import { bandPpm } from '../../../../consensus/chain/reference.ts'
 import { PHASES, type SteadySite } from '../../../../protocols/signals/index.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { describeEvent } from '../../../mesh/chain/index.ts'
-import { mayBeSite, SavedState, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
+import { mayBeSite, SavedState, type Finding, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
 import { isSameShape } from '../compare.ts'
 import { NamedSignal, type OwnSignal } from '../own-signal.ts'
 import type { SignalComparison } from '../routes.ts'
@@ -12,7 +13,7 @@ import { staleAfterMs, type Feed, type PeerSites } from '../sites.ts'
 import type { SlotEvent } from '../types.ts'
 import { answerSites, askCell } from './asking.ts'
 import { DeepMaster } from './deep-master.ts'
-import { Excursions } from './excursions.ts'
+import { Excursions, type ExcursionsState } from './excursions.ts'
 import { comparingOnce, readingOf, type OtherSites } from './rules.ts'
 import { resumeSlots, saveSlots } from './saved.ts'
 import { findSlip } from './slip.ts'
@@ -28,7 +29,7 @@ const ASKING_SPAN_MS = 3000
 
 /** The slots from before a pause say nothing about the present, until a new one has joined them. */
 function waiting(reading: MeshReading, { series }: NamedSignal): MeshReading {
-  return { ...reading, frequency: null, present: null, warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6) }
+  return { ...reading, frequency: null, present: null, event: undefined, warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6) }
 }
 
 /** Applies the rules to what this node hears. Its windows are made anew from the slots. */
@@ -40,6 +41,7 @@ export class MeshReference implements MeshComparison {
   readonly #saved: SavedState
   readonly #hour = new DeepMaster()
   readonly #savedHour: SavedState
+  readonly #savedEvent: SavedState
   readonly #excursions = new WeakMap<NamedSignal, Excursions>()
   readonly #compare = comparingOnce()
   readonly #stopping = new AbortController()
@@ -59,8 +61,10 @@ export class MeshReference implements MeshComparison {
     this.#node = node
     this.#own = own
     this.#peers = peers
-    this.#saved = new SavedState(node.store('transducers'), 'slots', node.log.forComponent('kairos:signals'))
-    this.#savedHour = new SavedState(node.store('transducers'), 'hour', node.log.forComponent('kairos:signals'))
+    const keep = (key: string): SavedState => new SavedState(node.store('transducers'), key, node.log.forComponent('kairos:signals'))
+    this.#saved = keep('slots')
+    this.#savedHour = keep('hour')
+    this.#savedEvent = keep('event')
     this.view = new MeshView({
       self: node.membership.self,
       cells: () => weights.cells(),
@@ -92,6 +96,7 @@ export class MeshReference implements MeshComparison {
     this.#stopping.abort()
     await this.#saved.flush()
     await this.#savedHour.flush()
+    await this.#savedEvent.flush()
     await this.#node.network.libp2p.unhandle(PHASES.id)
   }
 
@@ -166,7 +171,7 @@ export class MeshReference implements MeshComparison {
     const { signal } = this
     if (signal === undefined || (isOwn ? name !== signal.settings.name : !isSameShape(shape, signal.series))) return
     if (finding !== undefined && signal.emissary !== undefined)
-      this.#findExcursions(signal).take(signal.series, finding)
+      this.#noteFinding(signal, finding)
     if (isOwn) this.changed()
     this.#saved.changed(() => this.#encoded())
   }
@@ -184,6 +189,24 @@ export class MeshReference implements MeshComparison {
     if (warmUpS > 0 || (inStep === undefined && !this.isUsed)) return
     this.#hour.add(signal.settings.name, this.#node.meshTime.now(), inStep ?? 0, this.#node.history.isLocked())
     this.#savedHour.changed(() => this.#hour.save())
+  }
+
+  /** An outage may halt the chain and restart the sites too, so each change of an event is saved at once. */
+  #noteFinding(signal: NamedSignal, finding: Finding): void {
+    const excursions = this.#findExcursions(signal)
+    const before = excursions.event
+    excursions.take(signal.series, finding)
+    if ((before ?? excursions.event) === undefined) return
+    const { name, rhythmHz } = signal.settings
+    this.#savedEvent.changed(() => excursions.event && Buffer.from(JSON.stringify([name, rhythmHz, excursions.state])))
+    if (!isDeepStrictEqual(before, excursions.event)) void this.#savedEvent.flush()
+  }
+
+  async #resumeEvent(signal: NamedSignal): Promise<void> {
+    const bytes = await this.#savedEvent.read()
+    if (bytes === undefined) return
+    const [name, rhythmHz, state] = JSON.parse(Buffer.from(bytes).toString()) as [string, number, ExcursionsState]
+    if (name === signal.settings.name && rhythmHz === signal.settings.rhythmHz) this.#findExcursions(signal).state = state
   }
 
   #findExcursions(signal: NamedSignal): Excursions {
@@ -215,6 +238,7 @@ export class MeshReference implements MeshComparison {
 
   async #resume(): Promise<void> {
     const { signal } = this
+    if (signal !== undefined) await this.#resumeEvent(signal)
     const hour = signal && (await this.#savedHour.read())
     if (hour !== undefined) this.#hour.resume(hour)
     const bytes = signal && (await this.#saved.read())

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { valueJudge } from '../../../../consensus/chain/pace.ts'
+import { ReportPool } from '../../../../consensus/chain/report-pool.ts'
 import { packEvents, unpackEvent } from '../../../../consensus/chain/summaries/summary-events.ts'
 import type { SiteEvent, Slip } from '../../../../consensus/chain/types.ts'
 import { buildExport } from '../../../../consensus/light/build-export.ts'
@@ -29,15 +30,17 @@ for (const version of [2, 3])
 
     it('are refused before the motion, and a later motion does not lower the version', () => {
       const early = new ComparedMesh({ a: 1 }, version).setPolicy({ reference: 'mesh' })
-      const envelopes = early.envelopes([fall(600)])
-      early.advance({ holds: () => envelopes })
-      expect(early.check(early.build().block)).to.equal('E_EPOCH_REPORT')
+      for (const said of [fall(600), slipping('faster', 200)])
+        expect(new ReportPool(early.state, early.ports.openReport).put(early.envelopes([said])[0]!)).to.equal('E_REPORT_EPOCH')
       expect(mesh.setPolicy({ frequencyBandPpm: 1000 }).state.version).to.equal(6)
     })
 
     it('can be neither invented nor hidden by one of four, and need no lock', () => {
       expect(mesh.hearing(CALM, CALM, CALM, LIE)).to.not.have.property('event')
-      expect(mesh.hearing(undefined, undefined, undefined, LIE)).to.not.have.property('event')
+      expect(mesh.hearing(CALM, undefined, fall(600), LIE)).to.not.have.property('event')
+      const [ended, never] = [CREATED + 5, 8e15].map((endMs) => fall(600, { endMs }))
+      expect(mesh.hearing(ended, ended, fall(600), never).event!.endMs).to.equal(CREATED + 5)
+      expect(mesh.hearing(compared(0), compared(0), slipping('faster', 9), slipping('slower', 0))).to.not.have.property('split')
       for (const lie of [CALM, undefined, LIE, fall(0, { startMs: 8e15, ratePpb: 0 })]) {
         const { lowestHz, ...rest } = mesh.hearing(fall(600), fall(601), fall(602), lie).event!
         expect(lowestHz).to.be.within(49.398, 49.4)
@@ -51,7 +54,7 @@ for (const version of [2, 3])
     })
 
     it('are proved to a stranger with the groups of a split, raise alerts, and cannot be altered', async () => {
-      const { event } = fall(600, { voltageLostMs: CREATED, endMs: CREATED + 1 })
+      const { event } = fall(600, { voltageLostMs: CREATED, untrackedMs: CREATED, endMs: CREATED + 1 })
       const said = [...repeat(2, slipping('slower', -600)), ...repeat(2, slipping('faster', 200))]
       const envelopes = mesh.envelopes(said.map((one) => ({ ...one, event })))
       mesh.advance({ holds: () => envelopes })
@@ -88,7 +91,7 @@ describe('the events of large cells', () => {
   it('take 16 steps, none of which claims more than its sites', () => {
     const sites = repeat(2047, 0).map((_, at) => ({ ...fall(3000 - at), omega: 1 }))
     const steps = packEvents([sites], undefined)!
-    expect(steps[1].map(({ length }) => length)).to.eql([16, 0, 0, 16, 16, 16])
+    expect(steps[1].map(({ length }) => length)).to.eql([16, 0, 0, 0, 16, 16, 16])
     expect(sites.filter(({ event }, rank) => unpackEvent(steps, rank)!.lowestPpb! < event!.lowestPpb!)).to.eql([])
     expect(unpackEvent(steps, 2047)).to.equal(undefined)
   })

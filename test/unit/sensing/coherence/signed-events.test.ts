@@ -17,7 +17,7 @@ describe('the list of signed events', () => {
       () => 'mains',
     )
     for (const [height, event] of events.entries())
-      listener({ block: { header: { height, time: 1000 * height + 500, event: { nominalHz: 50, ...event } } } })
+      listener({ block: { header: { height, time: 10_000 * (height + 0.5), event: { nominalHz: 50, ...event } } } })
     return { heights: await Array.fromAsync(list.list(), ({ height }) => height), stored: stored.size }
   }
 
@@ -32,8 +32,17 @@ describe('the list of signed events', () => {
     expect(heights).to.eql([4, 2])
   })
 
+  it('loses no nadir to a later overshoot, and no event to an end in the future', async () => {
+    const { heights } = await follow([
+      { startMs: 0, lowestHz: 49, highestHz: 50 },
+      { startMs: 4000, lowestHz: 49.5, highestHz: 50.3, endMs: 8e15 },
+      { startMs: 20_000, lowestHz: 49.9, highestHz: 50 },
+    ])
+    expect(heights).to.eql([2, 1, 0])
+  })
+
   it('keeps the newest 10,000', async () => {
-    const { heights, stored } = await follow(Array.from({ length: 10_003 }, (_, at) => ({ startMs: 1000 * at })))
+    const { heights, stored } = await follow(Array.from({ length: 10_003 }, (_, at) => ({ startMs: 10_000 * at })))
     expect([heights[0], heights.at(-1), stored]).to.eql([10_002, 3, 10_000])
   })
 })
