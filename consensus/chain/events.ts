@@ -53,11 +53,17 @@ export function judgeEvents(
  * Each value needs witnesses with over half of the weight, and is their weighted median. Over a third of the weight must
  * claim at least that value, so an honest site does. An end waits until liars are a minority of its witnesses.
  */
-function agreeOnEvent(counted: readonly WeighedSite[], totalWeight: number, nominalHz: number): AgreedEvent | undefined {
+function agreeOnEvent(
+  counted: readonly WeighedSite[],
+  totalWeight: number,
+  nominalHz: number,
+): AgreedEvent | undefined {
   const all = counted.filter(({ event }) => event !== undefined)
   const agreed: { -readonly [Field in keyof SiteEvent]?: number } = {}
   for (const field of EVENT_FIELDS) {
-    const witnesses = all.flatMap(({ event, weight }) => (event![field] === undefined ? [] : { value: event![field], weight }))
+    const witnesses = all.flatMap(({ event, weight }) =>
+      event![field] === undefined ? [] : { value: event![field], weight },
+    )
     const witnessed = weightOf(witnesses)
     const isEarly = field === 'endMs' && witnesses.length < all.length && 3 * witnessed < 2 * totalWeight
     if (2 * witnessed <= totalWeight || isEarly) continue

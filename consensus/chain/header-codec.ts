@@ -56,7 +56,14 @@ const group = record<SplitGroup>({
   named: listOf(record({ key, cell: cellName }), MAX_HEADER_DISSENTERS),
 })
 const event = withOptionals(
-  { endMs: whole(), voltageLostMs: whole(), untrackedMs: whole(), lowestHz: hertz, highestHz: hertz, greatestRateHzPerS: hertz },
+  {
+    endMs: whole(),
+    voltageLostMs: whole(),
+    untrackedMs: whole(),
+    lowestHz: hertz,
+    highestHz: hertz,
+    greatestRateHzPerS: hertz,
+  },
   record({ startMs: whole(), nominalHz: hertz }),
 )
 

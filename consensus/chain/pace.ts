@@ -141,8 +141,7 @@ function hasNews(from: SiteValue, to: SiteValue, policy: Policy): boolean {
   if (from.slip !== to.slip) return true
   const [before, now] = [from.event, to.event]
   if (now === undefined) return before !== undefined && before.endMs === undefined
-  if (before?.startMs !== now.startMs || LATER_TIMES.some((field) => before[field] !== now[field]))
-    return true
+  if (before?.startMs !== now.startMs || LATER_TIMES.some((field) => before[field] !== now[field])) return true
   const change = (field: keyof SiteEvent): number => Math.abs((now[field] ?? 0) - (before[field] ?? 0))
   return Math.max(change('lowestPpb'), change('highestPpb'), change('ratePpb')) >= MIN_DRIFT * 1000 * bandPpm(policy)
 }

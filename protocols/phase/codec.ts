@@ -81,7 +81,9 @@ const fields = z.strictObject({
   u: z.literal(true).exactOptional(),
   v: z.literal([1, 2, 3, 4]),
   w: z.number().min(0).exactOptional(),
-  x: z.tuple([time, time.nullable(), time.nullable(), time.nullable(), offset, offset, counter.max(1e9).nullable()]).exactOptional(),
+  x: z
+    .tuple([time, time.nullable(), time.nullable(), time.nullable(), offset, offset, counter.max(1e9).nullable()])
+    .exactOptional(),
 })
 const body = fields
   .refine(({ v, w }) => (v === 1) === (w === undefined), 'has ω exactly from version 2 on')

@@ -26,7 +26,9 @@ export const signedEvent = z.object({
     .exactOptional()
     .describe('The greatest rate of change over 500 ms, in either direction'),
   voltageLost: isoTime.exactOptional().describe('When the voltage fell below a tenth'),
-  untracked: isoTime.exactOptional().describe('When the frequency left the band of `--rhythm`; its true extreme is then unknown'),
+  untracked: isoTime
+    .exactOptional()
+    .describe('When the frequency left the band of `--rhythm`; its true extreme is then unknown'),
 })
 export type SignedEvent = z.output<typeof signedEvent>
 
@@ -42,9 +44,7 @@ const verdict = z.object({
     .describe(
       'The sites outside the lock of the mesh. A whole epoch names up to 64 of each cell, and a header 12 in all',
     ),
-  event: signedEvent
-    .exactOptional()
-    .describe('The event that most of the weight has measured, since its start'),
+  event: signedEvent.exactOptional().describe('The event that most of the weight has measured, since its start'),
   split: z
     .array(
       z.object({

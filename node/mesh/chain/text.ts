@@ -55,7 +55,15 @@ export function formatSplit(groups: NonNullable<Verdict['split']>): string {
   return groups.map(({ sites, named, hz }) => `${dissentersText(sites, named)} at ${hertzText(hz)}`).join('; ')
 }
 
-export function formatEvent({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, untracked }: SignedEvent): string {
+export function formatEvent({
+  start,
+  end,
+  lowestHz,
+  highestHz,
+  greatestRateHzPerS,
+  voltageLost,
+  untracked,
+}: SignedEvent): string {
   const parts = [
     end === undefined ? `since ${start}` : `from ${start} to ${end}`,
     lowestHz !== undefined && `lowest ${hertzText(lowestHz)}`,

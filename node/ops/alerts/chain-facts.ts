@@ -40,7 +40,9 @@ export function chainFacts(
   const isOutside = (hz = nominalHz): boolean => Math.abs(hz - nominalHz) > bandHz
   const band = `the band of ${hertzText(nominalHz - bandHz)} to ${hertzText(nominalHz + bandHz)}`
   const extremes =
-    recent && (recent.untracked || isOutside(recent.lowestHz) || isOutside(recent.highestHz)) ? ` (${formatEvent(recent)})` : ''
+    recent && (recent.untracked || isOutside(recent.lowestHz) || isOutside(recent.highestHz))
+      ? ` (${formatEvent(recent)})`
+      : ''
   if (isOutside(frequency?.hz))
     add('frequency', `the sites have moved together to ${hertzText(frequency!.hz)}, outside ${band}${extremes}`)
   else if (extremes !== '') add('frequency', `the frequency left ${band}${extremes}`)

@@ -7,7 +7,13 @@ type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
 
 const iso = (ms: number): string => new Date(ms).toISOString()
 
-export function describeEvent({ startMs, endMs, voltageLostMs, untrackedMs, ...frequencies }: AgreedEvent): SignedEvent {
+export function describeEvent({
+  startMs,
+  endMs,
+  voltageLostMs,
+  untrackedMs,
+  ...frequencies
+}: AgreedEvent): SignedEvent {
   return {
     start: iso(startMs),
     ...(endMs !== undefined && { end: iso(endMs) }),

@@ -17,7 +17,8 @@ export async function listEvents(
     feeding.some(({ omega }) => Math.abs((omega ?? 0) / (2 * Math.PI * hz) - 1) < 1e-6)
   const events = []
   for await (const { signal, event, height } of node.signedEvents.list()) {
-    if (signal === undefined ? hasRhythm(event.nominalHz) : signal === name) events.push({ height, ...describeEvent(event) })
+    if (signal === undefined ? hasRhythm(event.nominalHz) : signal === name)
+      events.push({ height, ...describeEvent(event) })
     if (events.length > limit) break
   }
   const isSigning = node.chain.state.policy.events === true && node.reference() === 'mesh'

@@ -60,8 +60,12 @@ export class Excursions {
     const [{ state }, { nominalHz, chain, note }, slotMs] = [this, this.#init, series.slotUs / 1000]
     const [timeMs, hasRhythm] = [Math.round(series.newest!.number * slotMs), track.isLevel || isRhythm(series)]
     const [{ bandPpm, height }, moments, isUntracked] = [chain(), hasRhythm ? all : [], track.state === 'outside-band']
-    const outside = moments.filter(({ hz, noiseHz }) => Math.abs(hz - nominalHz) - noiseHz > (nominalHz * bandPpm) / 1e6)
-    const times = [...outside.map(({ timeS }) => timeS), ...(dark ?? []), ...(isUntracked ? [timeMs / 1000] : [])].map(toMs)
+    const outside = moments.filter(
+      ({ hz, noiseHz }) => Math.abs(hz - nominalHz) - noiseHz > (nominalHz * bandPpm) / 1e6,
+    )
+    const times = [...outside.map(({ timeS }) => timeS), ...(dark ?? []), ...(isUntracked ? [timeMs / 1000] : [])].map(
+      toMs,
+    )
     this.#expire(timeMs, height)
     const isNew = state.open === undefined
     if (isNew && (times.length === 0 || !hasRhythm)) return
@@ -72,7 +76,14 @@ export class Excursions {
       ...(isUntracked && { untrackedMs: timeMs }),
       ...findExtremes(moments, nominalHz),
     })
-    const open = (state.open = { abnormalMs: timeMs, isCalm: false, noted: event, notedMs: timeMs, ...state.open, event })
+    const open = (state.open = {
+      abnormalMs: timeMs,
+      isCalm: false,
+      noted: event,
+      notedMs: timeMs,
+      ...state.open,
+      event,
+    })
     if (times.length > 0) Object.assign(open, { abnormalMs: Math.max(...times), isCalm: false })
     else if (moments.length > 0) {
       // Nobody has measured when an event ended during a gap, so it lasts until the first normal slot.

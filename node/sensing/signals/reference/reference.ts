@@ -29,7 +29,13 @@ const ASKING_SPAN_MS = 3000
 
 /** The slots from before a pause say nothing about the present, until a new one has joined them. */
 function waiting(reading: MeshReading, { series }: NamedSignal): MeshReading {
-  return { ...reading, frequency: null, present: null, event: undefined, warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6) }
+  return {
+    ...reading,
+    frequency: null,
+    present: null,
+    event: undefined,
+    warmUpS: Math.max(reading.warmUpS, series.slotUs / 1e6),
+  }
 }
 
 /** Applies the rules to what this node hears. Its windows are made anew from the slots. */
@@ -61,7 +67,8 @@ export class MeshReference implements MeshComparison {
     this.#node = node
     this.#own = own
     this.#peers = peers
-    const keep = (key: string): SavedState => new SavedState(node.store('transducers'), key, node.log.forComponent('kairos:signals'))
+    const keep = (key: string): SavedState =>
+      new SavedState(node.store('transducers'), key, node.log.forComponent('kairos:signals'))
     this.#saved = keep('slots')
     this.#savedHour = keep('hour')
     this.#savedEvent = keep('event')
@@ -170,8 +177,7 @@ export class MeshReference implements MeshComparison {
   noteSlot({ isOwn, signal: name, finding, ...shape }: SlotEvent): void {
     const { signal } = this
     if (signal === undefined || (isOwn ? name !== signal.settings.name : !isSameShape(shape, signal.series))) return
-    if (finding !== undefined && signal.emissary !== undefined)
-      this.#noteFinding(signal, finding)
+    if (finding !== undefined && signal.emissary !== undefined) this.#noteFinding(signal, finding)
     if (isOwn) this.changed()
     this.#saved.changed(() => this.#encoded())
   }
@@ -206,7 +212,8 @@ export class MeshReference implements MeshComparison {
     const bytes = await this.#savedEvent.read()
     if (bytes === undefined) return
     const [name, rhythmHz, state] = JSON.parse(Buffer.from(bytes).toString()) as [string, number, ExcursionsState]
-    if (name === signal.settings.name && rhythmHz === signal.settings.rhythmHz) this.#findExcursions(signal).state = state
+    if (name === signal.settings.name && rhythmHz === signal.settings.rhythmHz)
+      this.#findExcursions(signal).state = state
   }
 
   #findExcursions(signal: NamedSignal): Excursions {

@@ -31,7 +31,9 @@ for (const version of [2, 3])
     it('are refused before the motion, and a later motion does not lower the version', () => {
       const early = new ComparedMesh({ a: 1 }, version).setPolicy({ reference: 'mesh' })
       for (const said of [fall(600), slipping('faster', 200)])
-        expect(new ReportPool(early.state, early.ports.openReport).put(early.envelopes([said])[0]!)).to.equal('E_REPORT_EPOCH')
+        expect(new ReportPool(early.state, early.ports.openReport).put(early.envelopes([said])[0]!)).to.equal(
+          'E_REPORT_EPOCH',
+        )
       expect(mesh.setPolicy({ frequencyBandPpm: 1000 }).state.version).to.equal(6)
     })
 
@@ -40,7 +42,9 @@ for (const version of [2, 3])
       expect(mesh.hearing(CALM, undefined, fall(600), LIE)).to.not.have.property('event')
       const [ended, never] = [CREATED + 5, 8e15].map((endMs) => fall(600, { endMs }))
       expect(mesh.hearing(ended, ended, fall(600), never).event!.endMs).to.equal(CREATED + 5)
-      expect(mesh.hearing(compared(0), compared(0), slipping('faster', 9), slipping('slower', 0))).to.not.have.property('split')
+      expect(mesh.hearing(compared(0), compared(0), slipping('faster', 9), slipping('slower', 0))).to.not.have.property(
+        'split',
+      )
       for (const lie of [CALM, undefined, LIE, fall(0, { startMs: 8e15, ratePpb: 0 })]) {
         const { lowestHz, ...rest } = mesh.hearing(fall(600), fall(601), fall(602), lie).event!
         expect(lowestHz).to.be.within(49.398, 49.4)

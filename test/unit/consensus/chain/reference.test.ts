@@ -175,7 +175,16 @@ describe('an epoch of cells that are too large to name their sites', () => {
       recovery: { height: most, after: most },
       reference: { used: 'oscillator', next: 'oscillator' } as const,
       frequency: { hz: 0.1, nominalHz: 0.1, fromMs: most, toMs: most },
-      event: { startMs: most, endMs: most, voltageLostMs: most, untrackedMs: most, nominalHz: 0.1, lowestHz: 0.1, highestHz: 0.1, greatestRateHzPerS: 0.1 },
+      event: {
+        startMs: most,
+        endMs: most,
+        voltageLostMs: most,
+        untrackedMs: most,
+        nominalHz: 0.1,
+        lowestHz: 0.1,
+        highestHz: 0.1,
+        greatestRateHzPerS: 0.1,
+      },
       dissent: {
         sites: 32_768,
         islands: 32_768,
