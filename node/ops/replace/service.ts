@@ -68,7 +68,7 @@ export function create(node: NodeContext): RunningFeature {
 function check(node: NodeContext, old: string, record: Replacement): Finding {
   const row = rowOf(node, old, record)
   const advise = (remedy: string): Finding => warning('replacement', progressText(row), remedy)
-  if (isRetired(node, old, record)) return advise('the other findings about this node need no action')
+  if (isRetired(node, old, record)) return advise('the other findings about this node need no action, unless the successor is lost')
   if (isRemoved(node, old, record) || !node.cell!.status.hasQuorum)
     return advise('keep both machines running; if one is lost for good, run `kairos recover`')
   return advise(

@@ -1,6 +1,6 @@
 /** Machines are replaced, whether they still run or not. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { hasHeir, isStandingBy, MAX_MEMBERS, redeem, typeOnAny } from '../joining.ts'
+import { isStandingBy, MAX_MEMBERS, redeem, typeOnAny } from '../joining.ts'
 import type { Complaint, Feature, Node } from '../types.ts'
 import { isFull, isRunning, type World } from '../world.ts'
 
@@ -110,11 +110,7 @@ export function createFeature(world: World): Feature {
         lastsMs: 5000,
         kind: 'replace',
         weight: 4,
-        // A cell whose only voter is lost needs a backup.
-        allows: (old, _, fate, step) =>
-          isReplaceable(old) &&
-          isRunning(old) &&
-          (fate !== 'is lost' || !step.includes('is out') || hasHeir(world, old)),
+        allows: (old) => isReplaceable(old) && isRunning(old),
         run: replace,
       },
       '{node} dies and is replaced by {new}': {
@@ -137,6 +133,23 @@ export function createFeature(world: World): Feature {
       },
     },
     remedies: [
+      {
+        advice: /removal of \S+ is unfinished.*`kairos recover` on a voter/,
+        heedsWarning: true,
+        applies: ({ node }) => node.kind === 'voter' && !node.mayBeOut,
+        follow: ({ node }) => world.type(node, 'recover --yes'),
+      },
+      {
+        advice: /To keep \S+, stop it and run `kairos cell rejoin` there/,
+        async follow({ node, text }) {
+          const old = world.nodes.findLast(({ peerId }) => peerId && text.includes(`member rm ${peerId}`))!
+          if (old.state === 'lost') return world.type(node, `member rm ${old.peerId}`)
+          await world.stop(old)
+          // The removal has dropped its labels.
+          Object.assign(old, { state: 'member', mayBeOut: false, isOff: false, label: undefined })
+          return world.type(old, 'cell rejoin --yes')
+        },
+      },
       {
         advice: /the successor does not answer.*kairos member replace \S+ --cancel/,
         heedsWarning: true,
