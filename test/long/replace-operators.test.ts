@@ -73,7 +73,7 @@ describe('the replacement of a member beside other nodes', function () {
     await mesh.join('two', 'released', '--rights', 'issue')
     await mesh.signers('two', ['released', 'two'])
     const { stdout, stderr } = await mesh.kairos('two', 'member', 'replace', 'released')
-    expect(stderr).to.include('the risk is').and.include('the signals of released are lost')
+    expect(stderr).to.include('The risk is').and.include('the signals of released are lost')
     await mesh.did('released', 'member', 'replace', 'released', '--agree')
     await enter('new', stdout)
     await eventually('the replacement has ended', async () => (await underWay('two')).length === 0, 200_000)

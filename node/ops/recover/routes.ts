@@ -72,9 +72,20 @@ export type ChainFacts = z.output<typeof chain>
 
 const unfinished = named.extend({
   kind: z
-    .enum(['hand-over', 'absence', 'revocation', 'orphaned', 'removal', 'theft', 'departure', 'drain'])
+    .enum([
+      'hand-over',
+      'absence',
+      'revocation',
+      'orphaned',
+      'removal',
+      'theft',
+      'departure',
+      'drain',
+      'ticket',
+      'exit',
+    ])
     .describe(
-      'The first three are what a replacement is at. A member is `orphaned` if its successor removed it and has gone',
+      'The first three are stages of a replacement. A member is `orphaned` if its successor removed it and has gone',
     ),
   successor: named.extend({ isConnected: z.boolean(), awaitsVote: z.boolean() }).nullable(),
 })

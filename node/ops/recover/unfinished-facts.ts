@@ -8,12 +8,13 @@ import {
   successorIn,
 } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { isAway, listHalfRemoved, namesOf } from '../../mesh/cell/index.ts'
+import { findRemoval, isAway, listHalfRemoved, namesOf } from '../../mesh/cell/index.ts'
 import type { Unfinished } from './routes.ts'
 
 export function listUnfinished(node: NodeContext): Unfinished[] {
   if (node.cellState === undefined || node.cell?.status.problem) return []
   const [{ tree }, nameOf] = [node.cellState, namesOf(node)]
+  const { self } = node.membership
   const halfRemoved = listHalfRemoved(tree)
   return [...members(tree)].flatMap(({ id, peerId, status, draining }) => {
     const report = (kind: Unfinished['kind'], successor: Unfinished['successor'] = null): Unfinished[] => [
@@ -27,6 +28,8 @@ export function listUnfinished(node: NodeContext): Unfinished[] {
       if (reason === 'replaced') return report('revocation', successor)
       return report(isAway(node, peerId) && !record!.acceptsLoss ? 'absence' : 'hand-over', successor)
     }
+    if (record && !isOver(tree, peerId, record, node.clock.earliest())) return report('ticket')
+    if (peerId === self.peerId && findRemoval(node.chain.state, self.cell)) return report('exit')
     if (halfRemoved.includes(peerId))
       return report(reason === 'replaced' ? 'orphaned' : reason === 'stolen' ? 'theft' : 'removal')
     if (reason === 'left' && configurationOf(tree).voters.includes(id)) return report('departure')

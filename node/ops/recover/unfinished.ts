@@ -3,6 +3,7 @@ import { shellWord } from '../../base/cli/text.ts'
 import { isAmong, namesNobody, planOf, stuck, type Plan, type Request } from './plan.ts'
 import type { RunningFacts, Unfinished } from './routes.ts'
 
+const EXITS = '`kairos leave --operator` finishes that, and votes with --no withdraw it.'
 const AGAIN = 'Run `kairos recover` again for that.'
 
 /** Every exit needs a working cell, so the steps of any other plan come first. */
@@ -42,6 +43,11 @@ function withPromotions(plan: Plan, unfinished: Unfinished[]): Plan {
 function planExit(one: Unfinished, isSelf: boolean): Plan {
   const { kind, peerId, name } = one
   if (one.successor !== null) return planReplacement(one, one.successor)
+  if (kind === 'ticket') {
+    const cancel = `kairos member replace ${shellWord(name)} --cancel`
+    return planOf({ advice: [`No successor of ${name} has joined with the ticket yet. \`${cancel}\` voids it.`] })
+  }
+  if (kind === 'exit') return planOf({ advice: [`The operators are voting on the removal of this cell. ${EXITS}`] })
   if (kind === 'drain') {
     const exits = `To finish its departure, run \`kairos leave\` there. To keep it, run \`kairos member undrain ${shellWord(name)}\`.`
     return planOf({ advice: [{ elsewhere: `${name} is being drained. ${exits}` }] })
@@ -77,6 +83,7 @@ function planReplacement({ kind, peerId, name }: Unfinished, successor: NonNulla
     return planOf({
       problems: [absence],
       steps: [{ kind: 'cancel-replacement', peerId, text: `Cancel the replacement, and keep ${name}.` }],
+      losses: [`The replacement would need a new ticket. To finish it instead, start ${successor.name}.`],
       advice: [`If ${successor.name} is lost for good, run \`${lost}\`.`],
     })
   if (kind === 'absence')

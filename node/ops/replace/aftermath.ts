@@ -1,28 +1,28 @@
 // What is left to do on a successor when its replacement has ended. The cell forgets a replacement, so the node keeps a note.
-import { requestOf, revocationOf, rosterRename, sleeps } from '../../../consensus/cell-state/index.ts'
+import { memberOf, requestOf, revocationOf, rosterRename, sleeps } from '../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { printable, shellWord } from '../../base/cli/text.ts'
+import { printable, shellWord, someOf } from '../../base/cli/text.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { folders } from '../../files/folders/index.ts'
 import { certifiedName, formatInterimName, namesOf } from '../../mesh/cell/index.ts'
 import { folded } from '../../mesh/membership/index.ts'
+import { signals } from '../../sensing/signals/index.ts'
 import { backup } from '../backup/index.ts'
 import { underWay } from './begin.ts'
+import type { Belongings } from './belongings.ts'
 import { NOTE_KEY } from './feature.ts'
 import { BACKUP_COMMAND } from './text.ts'
 
 /** After this time the operator is taken to want things as they are. */
 const REMIND_MS = 7 * 86_400_000
 
-interface Note {
+interface Note extends Partial<Belongings> {
   old: string
   /** The time of the last change, in Unix milliseconds. */
   time: number
   /** The old member did not sleep, and has not been removed yet. */
   awaitsVote?: boolean
-  /** Where the old member had its folders, by their ids. */
-  directories?: Record<string, string>
   folders?: { id: string; name: string }[]
 }
 
@@ -39,7 +39,7 @@ export class Aftermath {
     const store = this.#node.store('replace')
     const bytes = await store.get(NOTE_KEY)
     this.#note = bytes && JSON.parse(Buffer.from(bytes).toString())
-    if (this.#note === undefined || underWay(this.#node).has(this.#note.old) || this.lacksName) return
+    if (this.#note === undefined || underWay(this.#node).has(this.#note.old) || this.hasWork) return
     // The stored state may lack the last entries, so only its age ends a note.
     if (this.#ended !== undefined) return
     await store.del(NOTE_KEY)
@@ -51,15 +51,32 @@ export class Aftermath {
     await this.#node.store('replace').put(NOTE_KEY, Buffer.from(JSON.stringify(this.#note)))
   }
 
+  get hasWork(): boolean {
+    return this.#lacksName || Boolean(this.#note?.adopted?.length)
+  }
+
+  /** After a cancellation the old member goes on with its signals, so one sensor would count twice. */
+  async returnSignals(): Promise<void> {
+    const [node, { old = '', adopted = [] }] = [this.#node, this.#note ?? {}]
+    if (adopted.length === 0 || underWay(node).has(old)) return
+    await node.cellState!.read()
+    if (underWay(node).has(old)) return
+    for (const name of memberOf(node.cellState!.tree, old)?.status === 'removed' ? [] : adopted)
+      await (await node.load(signals)).remove(name).catch((error: unknown) => {
+        if (codeOf(error) !== 'E_NO_SIGNAL') throw error
+      })
+    await this.note(old, { adopted: [] })
+  }
+
   /** Whether this node still has its interim name, although the member whose name it asked for is revoked. */
-  get lacksName(): boolean {
+  get #lacksName(): boolean {
     const [{ tree }, { self, certificate }] = [this.#node.cellState!, this.#node.membership]
     if (this.#note === undefined || this.#isNameTaken || !revocationOf(tree, this.#note.old)) return false
     return certifiedName(tree, self.peerId) === formatInterimName(certificate?.name ?? '', self.peerId)
   }
 
   async takeName(): Promise<void> {
-    if (!this.lacksName) return
+    if (!this.#lacksName) return
     const { name, subject: peerId } = this.#node.membership.certificate!
     try {
       await this.#node.cellState!.submit(requestOf(rosterRename, { peerId, name, folded: folded(name) }))
@@ -114,7 +131,12 @@ export class Aftermath {
       return [remind(`this node has not taken over from ${nameOf(note.old)}, so it has no vote`, remedy)]
     }
     if (!revocationOf(tree, note.old) || node.ifRunning(backup)?.hasSecretsSince(note.time) !== false) return []
-    return [remind('the backups of the old machine hold a revoked key', `make a new one with \`${BACKUP_COMMAND}\``)]
+    const { withheld = [] } = note
+    const lost = remind(`these signals have not moved here: ${someOf(withheld)}`, 'add them with `kairos signal add`')
+    return [
+      ...(withheld.length > 0 ? [lost] : []),
+      remind('the backups of the old machine hold a revoked key', `make a new one with \`${BACKUP_COMMAND}\``),
+    ]
   }
 }
 

@@ -193,13 +193,10 @@ async function survey(
   node: NodeContext,
   { peerId: old, successor }: ReplacementRow,
   signal: AbortSignal,
-): Promise<Pick<ReplaceDocument, 'losses' | 'unshared' | 'rights' | 'needsConsent' | 'signals'>> {
+): Promise<Pick<ReplaceDocument, 'losses' | 'unshared' | 'rights' | 'needsConsent' | 'isAgreed' | 'signals'>> {
   if (isAway(node, old))
     await node.network.connect(old, anySignal([signal, AbortSignal.timeout(DIAL_MS)])).catch(() => undefined)
-  // The connection to a member that has just died can still look open.
-  const signals = isAway(node, old)
-    ? null
-    : await listSignals(node, old, signal).catch((error: unknown) => (isAway(node, old) ? null : Promise.reject(error)))
+  const signals = isAway(node, old) ? null : await listSignals(node, old, signal)
   const [{ tree }, isRunning] = [node.cellState!, !isAway(node, old)]
   const isMember = (peerId: string): boolean =>
     (rosterEntry(tree, originOf(node.membership), peerId)?.status ?? 'active') === 'active'
@@ -208,10 +205,10 @@ async function survey(
   const { peerId: self } = node.membership.self
   const rights = rightsBeyond(tree, old, self)
   const isAgreed = old === self || (successor !== null && replacements.get(tree, old)?.isAgreed === true)
-  const hasSecrets = Boolean(signals?.length) || folders.some(({ owners }) => owners.includes(old))
-  const needsConsent = isRunning && !isAgreed && (rights.length > 0 || hasSecrets)
+  const ownsFolder = folders.some(({ owners }) => owners.includes(old))
+  const needsConsent = isRunning && !isAgreed && (rights.length > 0 || ownsFolder)
   const losses = isRunning ? null : { ...(await lostPins(node, old, signal)), folders: lost }
-  return { losses, unshared, rights, needsConsent, signals }
+  return { losses, unshared, rights, needsConsent, isAgreed, signals }
 }
 
 /** Looks at all pins, because repair may have moved the allocation of one whose blocks only the old member has. */

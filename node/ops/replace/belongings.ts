@@ -2,9 +2,10 @@
 import { z } from 'zod'
 import { query } from '../../../protocols/query/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { replacements } from '../../../consensus/cell-state/index.ts'
+import { shellWord } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
 import { folders } from '../../files/folders/index.ts'
@@ -47,24 +48,38 @@ async function askForBelongings(node: NodeContext, old: string, ended: AbortSign
   return rows
 }
 
-/** @returns null if the running member cannot hand its signals over */
+/** @returns null if the member cannot be asked. The connection to one that has just died can still look open. */
 export async function listSignals(node: NodeContext, old: string, signal: AbortSignal): Promise<string[] | null> {
   if (old === node.membership.self.peerId) return [...(await exportSignals(node)).keys()]
-  return (await askForBelongings(node, old, signal))?.flatMap(({ kind, id }) => (kind === 'signal' ? id : [])) ?? null
+  const rows = await askForBelongings(node, old, signal).catch(() => void signal.throwIfAborted())
+  return rows?.flatMap(({ kind, id }) => (kind === 'signal' ? id : [])) ?? null
 }
 
-/** Starts the old member's signals on this node. @returns the directories of its folders, by their ids */
-export async function takeBelongings(
-  node: NodeContext,
-  old: string,
-  signal: AbortSignal,
-): Promise<Record<string, string>> {
-  const directories = new Map<string, string>()
+export interface Belongings {
+  /** Where the old member has its folders, by their ids. */
+  directories: Record<string, string>
+  /** The signals that now run on both nodes. */
+  adopted: string[]
+  /** The signals for which the old member gave no consent, or whose names this node already uses. */
+  withheld: string[]
+}
+
+/** Starts the old member's signals on this node. */
+export async function takeBelongings(node: NodeContext, old: string, signal: AbortSignal): Promise<Belongings> {
+  const taken: Belongings = { directories: {}, adopted: [], withheld: [] }
   for (const { kind, id, box } of (await askForBelongings(node, old, signal)) ?? []) {
-    if (box === undefined) continue
-    const content = unseal(Buffer.from(box, 'base64'), node.privateKey)
-    if (kind === 'signal') await (await node.load(signals)).adopt(content)
-    if (kind === 'folder') directories.set(id, Buffer.from(content).toString())
+    const content = box === undefined ? undefined : unseal(Buffer.from(box, 'base64'), node.privateKey)
+    if (kind === 'signal') taken[content && (await adopt(node, id, content)) ? 'adopted' : 'withheld'].push(id)
+    if (kind === 'folder' && content) taken.directories[id] = Buffer.from(content).toString()
   }
-  return Object.fromEntries(directories)
+  return taken
+}
+
+async function adopt(node: NodeContext, name: string, content: Uint8Array): Promise<boolean> {
+  try {
+    return await (await node.load(signals)).adopt(content)
+  } catch (cause) {
+    const exit = `\`kairos signal rm ${shellWord(name)}\` on the old node gives it up`
+    throw new CodedError(codeOf(cause), `the signal ${name} cannot move, and ${exit}: ${messageOf(cause)}`, { cause })
+  }
 }

@@ -70,6 +70,5 @@ async function handOverKeys(node: NodeContext, successor: string, nonce: Uint8Ar
     if (!isAgreed) throw new CodedError('E_FORBIDDEN', agreementAdvice(namesOf(node)(peerId)))
   }
   if (rightsBeyond(node.cellState!.tree, peerId, successor).length > 0) requireConsent()
-  if ((await exportSignals(node)).size > 0) requireConsent()
   await (await node.load(folders)).handOver(successor, requireConsent, signal)
 }

@@ -30,11 +30,11 @@ export function create(node: NodeContext): RunningFeature {
   node.metrics.beforeScrape(() => gauge.set(underWay(node).size))
   const aftermath = new Aftermath(node)
   const drive = driverOf(node, aftermath)
-  const run = (signal: AbortSignal): Promise<void> => drive(signal).then(() => void (signal.aborted || schedule()))
+  const run = (signal: AbortSignal): Promise<void> => drive(signal).finally(() => unsubscribe && schedule())
   let tasks: ScheduledTasks | undefined
   let unsubscribe: (() => void) | undefined
   const schedule = (): void => {
-    if (replacements.use(cell.tree).keys > 0 || aftermath.lacksName)
+    if (replacements.use(cell.tree).keys > 0 || aftermath.hasWork)
       tasks ??= node.scheduler.schedule([{ name: 'replace members', everyMs: LOOK_EVERY_MS, run }])
     else {
       void tasks?.stop()
@@ -50,6 +50,7 @@ export function create(node: NodeContext): RunningFeature {
     },
     async stop() {
       unsubscribe?.()
+      unsubscribe = undefined
       await tasks?.stop()
     },
     handlers: [
@@ -68,7 +69,8 @@ export function create(node: NodeContext): RunningFeature {
 function check(node: NodeContext, old: string, record: Replacement): Finding {
   const row = rowOf(node, old, record)
   const advise = (remedy: string): Finding => warning('replacement', progressText(row), remedy)
-  if (isRetired(node, old, record)) return advise('the other findings about this node need no action, unless the successor is lost')
+  if (isRetired(node, old, record))
+    return advise('the other findings about this node need no action, unless the successor is lost')
   if (isRemoved(node, old, record) || !node.cell!.status.hasQuorum)
     return advise('keep both machines running; if one is lost for good, run `kairos recover`')
   return advise(
@@ -93,6 +95,7 @@ function driverOf(node: NodeContext, aftermath: Aftermath): (signal: AbortSignal
     // The old member's features must all run, or it would overlook what they have.
     if (!hasStarted) return
     await aftermath.takeName()
+    await aftermath.returnSignals()
     const open = underWay(node)
     for (const [old, { nonce }] of cell.isLeader ? replacements.entries(cell.tree).toArray() : [])
       if (!open.has(old)) await cell.submit(requestOf(successorEnd, { old, nonce }))

@@ -84,17 +84,17 @@ export class Succession {
     // Repair would spread the copies of a draining member over the whole cell, so most are taken before the drain.
     await takeCopies(node, old, this.#taking, signal)
     if (!this.#isStandby) await this.#drain()
+    const findObstacle = () => (this.#isStandby ? findPromotionObstacle : obstacleOf)(this.#situation)
     for (let isFresh = false; !isFresh;) {
-      const findObstacle = this.#isStandby ? findPromotionObstacle : obstacleOf
       await takeCopies(node, old, this.#taking, signal)
       await this.#checkCopies(signal)
-      await this.#wait(() => findObstacle(this.#situation), signal)
+      await this.#wait(findObstacle, signal)
       // The signals run here before the second request closes them there, so that no message of a broker is missed.
       await this.#receive(this.#record.asked, signal)
       await this.#receive(await execute(cell, successorInherit, this.#named), signal)
       const since = performance.now()
       await this.#checkCopies(signal)
-      if (performance.now() - since >= FRESH_MS || findObstacle(this.#situation) !== undefined) continue
+      if (performance.now() - since >= FRESH_MS || findObstacle() !== undefined) continue
       if (this.#isStandby) await this.#promote()
       await this.#wait(() => obstacleOf(this.#situation), signal)
       isFresh = performance.now() - since < FRESH_MS
@@ -121,17 +121,26 @@ export class Succession {
     this.#isStandby = false
   }
 
+  /** A hand-over is repeated after a crash or a slow promotion. If it then waits for people, the cell must not depend on this node. */
+  async #demote(): Promise<void> {
+    const { cell, membership } = this.#node
+    if (!this.#record.wasDraining) await cell!.drain(this.#named.old, false)
+    await cell!.setSleeps(membership.self.peerId, true)
+    this.#isStandby = true
+  }
+
   /** Waits until the old member has served this request, and takes what it has released. */
   async #receive(asked: number, signal: AbortSignal): Promise<void> {
     const [node, { old }] = [this.#node, this.#named]
-    await this.#wait(() => {
+    await this.#wait(async () => {
       const [{ served, obstacle }, situation] = [this.#record, this.#situation]
       if (!situation.isRunning) return absenceOf(situation)
       if (served >= asked) return undefined
+      if (obstacle !== '' && !this.#isStandby && (await canStandBy(node))) await this.#demote()
       return `${situation.name} has not handed over yet${obstacle && `: ${obstacle}`}`
     }, signal)
     if (this.#record.acceptsLoss && isAway(node, old)) return
-    await this.#aftermath.note(old, { directories: await takeBelongings(node, old, signal) })
+    await this.#aftermath.note(old, await takeBelongings(node, old, signal))
   }
 
   async #checkCopies(signal: AbortSignal): Promise<void> {
@@ -171,7 +180,7 @@ export class Succession {
         const { old } = this.#named
         const offered = await (await this.#node.load(folders)).takeOver(old, signal)
         await takeCopies(this.#node, old, 'drop', signal)
-        await this.#aftermath.note(old, { folders: offered, awaitsVote: false })
+        await this.#aftermath.note(old, { folders: offered, awaitsVote: false, adopted: [] })
       },
     })
     await this.#aftermath.takeName()

@@ -36,13 +36,17 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
 }
 
 export function describeRisk(name: string): string {
-  return `a member may run 0.6.0 or a release on trial, so the successor takes the vote and the copies of ${name} before the hand-over; the risk is that its failure stops the cell or loses an only copy, so upgrade all members or make a backup first`
+  return `A member may run 0.6.0 or a release on trial, so the successor takes the vote and the copies of ${name} first. The risk is that its failure stops the cell or loses an only copy. Upgrade all members, or make a backup.`
 }
 
 /** A node of 0.6.0 answers without `signals` and `risk`. */
-export function describeSignals({ name, signals, losses }: ReplaceDocument): string[] {
+export function describeSignals({ name, signals, losses, isAgreed }: ReplaceDocument): string[] {
   if (losses !== null || signals?.length === 0) return []
-  if (!signals) return [`the signals of ${name} are lost, because its release cannot hand them over`]
+  if (!signals) return [`the signals of ${name} are lost if it runs 0.6.0; it has not listed them`]
+  if (!isAgreed)
+    return [
+      `these signals are lost unless you run \`kairos member replace ${shellWord(name)} --agree\` on ${name} before you start the new node: ${someOf(signals)}`,
+    ]
   return [
     `these signals move with their secrets: ${someOf(signals)}; connect sensors that push or have a cable to the new machine, which must run this release`,
   ]
@@ -80,6 +84,6 @@ export function cancelText({ name, successor, successorVotes }: CancelDocument):
       ? `, but without a vote; \`kairos member always-on ${shellWord(successor.name)}\` gives it one, and`
       : ';'
   return printable(
-    `${name} stays a member, and so does ${successor.name} with all that it has received${vote} ${removal}`,
+    `${name} stays a member, and so does ${successor.name} with its copies and folders${vote} ${removal}`,
   )
 }

@@ -140,22 +140,20 @@ export class Registry {
   }
 
   /** @see SignalTransfer.adopt */
-  adopt(exported: Uint8Array): Promise<void> {
+  adopt(exported: Uint8Array): Promise<boolean> {
     return this.#changes.run(async () => {
       const stored: Stored = exportedSignal.parse(JSON.parse(Buffer.from(exported).toString()))
       const { settings, secretHash, nonce } = stored
       // A host may have left the mesh since the signal was added.
       this.#check({ ...settings, ...(settings.with && { with: [] }) })
-      const own = await this.#store.get(settings.name)
+      const own = this.#inputs.has(settings.name) ? await this.#store.get(settings.name) : undefined
       const before = own && (JSON.parse(Buffer.from(own).toString()) as Stored)
       if (before === undefined) this.#requireRoom()
-      else if (
-        before.nonce !== nonce ||
-        isDeepStrictEqual([before.settings, before.secretHash], [settings, secretHash])
-      )
-        return
+      else if (before.nonce !== nonce) return false
+      else if (isDeepStrictEqual([before.settings, before.secretHash], [settings, secretHash])) return true
       await this.#store.put(settings.name, Buffer.from(JSON.stringify(stored)))
       await (before === undefined ? this.#run(stored, true) : this.#rerun(stored, before.settings, false))
+      return true
     })
   }
 

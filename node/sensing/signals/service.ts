@@ -75,7 +75,7 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
     together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
   })
   return {
-    provides: { ...signals, exportAll: () => registry.exportAll(), adopt: (bytes) => registry.adopt(bytes) },
+    provides: { ...signals, ...createTransfer(registry) },
     async start() {
       await node.meshTime.keep()
       await authors.start()
@@ -112,6 +112,14 @@ function listStalled({ own }: Registry): string[] {
   return [...own].flatMap(([name, { isStalled }]) =>
     isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],
   )
+}
+
+function createTransfer(registry: Registry): SignalTransfer {
+  return {
+    exportAll: () => registry.exportAll(),
+    adopt: (exported) => registry.adopt(exported),
+    remove: (name) => registry.remove(name),
+  }
 }
 
 function announcer(node: NodeContext, listeners: ReadonlySet<Listener>): Listener {

@@ -24,8 +24,10 @@ export interface SlotEvent extends Shape {
 export interface SignalTransfer {
   /** The signals that were added to this node, by name. The bytes hold their secrets. */
   exportAll(): Promise<Map<string, Uint8Array>>
-  /** Runs an exported signal here, unless this node has added a signal of that name itself. It can be repeated. */
-  adopt(exported: Uint8Array): Promise<void>
+  /** Runs an exported signal here. It can be repeated. @returns false if this node has another signal of that name */
+  adopt(exported: Uint8Array): Promise<boolean>
+  /** @throws {CodedError} E_NO_SIGNAL */
+  remove(name: string): Promise<void>
 }
 
 /** What other features get from `await node.load(signals)`. */

@@ -15,7 +15,8 @@ const LOOK_MS = 500
 const formatId = ({ id }: Motion): string => Buffer.from(id).toString('hex')
 const findOperator = ({ operators }: MeshState, name: string) => operators.find(({ cell }) => cell === name)
 
-function findRemoval({ motions, height }: MeshState, cell: string): Motion | undefined {
+/** @returns the pending motion that removes an operator */
+export function findRemoval({ motions, height }: MeshState, cell: string): Motion | undefined {
   return motions.find(
     (one) => one.change.type === 'operator-remove' && one.change.cell === cell && isPending(one, height),
   )
@@ -30,12 +31,12 @@ function mayVote({ chain: { state }, membership }: NodeContext, motion: Motion):
 /** A cell starts only when its operator has a seat, so a cell that has worked and is not on the chain has lost it. */
 function hasLostSeat({ chain, cellState, membership }: NodeContext): boolean {
   const { self, genesis, certificate } = membership
-  if (findOperator(chain.state, self.cell) !== undefined) return false
+  if (findOperator(chain.state, self.cell) !== undefined || !chain.isCurrent) return false
   if (genesis.operators.some(({ cell }) => cell === self.cell)) return true
   const attested = cellState && attestedOf(cellState.tree)
   if (attested !== undefined) return attested.epoch <= chain.state.height
   const isAdmittedByCell = certificate !== undefined && membership.recall(certificate.issuer)?.cell === self.cell
-  return isAdmittedByCell && chain.isCurrent && chain.state.time > certificate.issued
+  return isAdmittedByCell && chain.state.time > certificate.issued
 }
 
 /** Stops this node once an epoch is final without the cell. A repeated call goes on with the same motion. */
@@ -98,7 +99,12 @@ export function checkSeats(node: NodeContext): Finding[] {
     const motion = findRemoval(state, cell)
     if (motion === undefined || !members.map(peerIdOf).includes(peerIdOf(motion.by))) return []
     const [vote, message] = [`kairos validator vote ${formatId(motion).slice(0, 12)}`, `${cell} asks to leave the mesh`]
-    if (mayVote(node, motion)) return warning('record seat', message, `run \`${vote}\` to agree, or add --no`)
+    if (mayVote(node, motion))
+      return warning(
+        'record seat',
+        message,
+        `run \`${vote}\` to agree, or add --no; first move what ${cell} hosts for you`,
+      )
     if (cell !== self.cell) return []
     return warning('record seat', message, `keep this node running until the other operators have run "${vote}"`)
   })

@@ -63,7 +63,10 @@ export function createCellSearch({ network, membership, scheduler }: NodeContext
     },
     scheduler,
   )
-  const resume = (): void => void (isNeeded() && task.resume())
+  const resume = (): void => {
+    if (isNeeded()) task.resume()
+    else rounds = 0
+  }
   return {
     async start() {
       libp2p.addEventListener('peer:connect', resume)

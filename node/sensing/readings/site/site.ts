@@ -137,7 +137,7 @@ export class Site {
     const { cellState, membership } = this.#ports.node
     if (cellState === undefined || !hasHandedOver(cellState.tree, membership.self.peerId)) return
     throw new CodedError('E_OUTCOME_UNKNOWN', 'this node has been replaced, so the readings may not reach its cell', {
-      hint: 'send them to its successor, which `kairos status` names',
+      hint: 'send them to its successor, which `kairos status` names; if that has failed, run `kairos recover`',
     })
   }
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { planOf } from '../../../node/ops/recover/plan.ts'
-import { withUnfinished } from '../../../node/ops/recover/unfinished.ts'
+import { planOf } from '../../../../node/ops/recover/plan.ts'
+import { withUnfinished } from '../../../../node/ops/recover/unfinished.ts'
 
 const [self, desk, tower] = ['self', 'desk', 'tower'].map((name) => ({ peerId: `id-${name}`, name }))
 const [PRESENT, AWAY] = [true, false].map((isConnected) => ({ ...tower, isConnected, awaitsVote: true }))
