@@ -40,6 +40,7 @@ const ELSEWHERE = [
   'kairos journal prove',
   'kairos journal tail',
   'kairos journal verify',
+  'kairos leave --operator',
   'kairos mcp',
   'kairos member release',
   'kairos member rename',

@@ -154,7 +154,12 @@ describe('API authorisation: every route of the table', () => {
     })
 
     // These need real stores, so the tests in test/integration/ check their answers.
-    const answers = !['/api/v1/backup', '/api/v1/members/rename', '/api/v1/validators/remove-site'].includes(route.path)
+    const answers = ![
+      '/api/v1/backup',
+      '/api/v1/leave/operator',
+      '/api/v1/members/rename',
+      '/api/v1/validators/remove-site',
+    ].includes(route.path)
 
     if (answers)
       check(`answers the right token`, async () => {
