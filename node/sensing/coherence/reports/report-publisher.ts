@@ -42,7 +42,7 @@ export interface ReportPublisherInit {
   privateKey: Ed25519PrivateKey
   meshId: string
   config: { phase: Pick<Config['phase'], 'rate_s'> }
-  coherence: Pick<CoherenceService, 'engine' | 'isLive'>
+  coherence: { readonly engine: Pick<CoherenceService['engine'], 'own' | 'document'>; readonly isLive: boolean }
   /** False on a node that starts without a signal. It reports once `resume` is called. */
   hasSignal?: boolean
   pool: ReportPool
