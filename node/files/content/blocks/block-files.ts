@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
-import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ensureDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
@@ -182,7 +182,7 @@ export class BlockFiles {
     } catch (cause) {
       if (!isMissing(cause) || (await isGone(join(this.#path, INDEX_DIRECTORY)))) throw cause
       this.#directories.delete(directory)
-      await mkdir(join(this.#path, UNFINISHED), { recursive: true, mode: DIRECTORY_MODE })
+      await makeDirectory(join(this.#path, UNFINISHED))
       await this.#directory(directory)
       await this.#writeFile(file, bytes)
     }
@@ -209,14 +209,22 @@ export class BlockFiles {
   #directory(directory: string): Promise<void> {
     let made = this.#directories.get(directory)
     if (made === undefined) {
-      made = mkdir(directory, { recursive: true, mode: DIRECTORY_MODE }).then(async (created) => {
-        if (created !== undefined) await this.#syncs.sync(this.#path).catch(syncFailed)
+      made = makeDirectory(directory).then(async (isNew) => {
+        if (isNew) await this.#syncs.sync(this.#path).catch(syncFailed)
       })
       made.catch(() => this.#directories.delete(directory))
       this.#directories.set(directory, made)
     }
     return made
   }
+}
+
+/** A recursive `mkdir` would report a read-only or full disk as ENOENT. @returns whether the directory is new */
+function makeDirectory(path: string): Promise<boolean> {
+  return mkdir(path, { mode: DIRECTORY_MODE }).then(
+    () => true,
+    (error: unknown) => (codeOf(error) === 'EEXIST' ? false : Promise.reject(error)),
+  )
 }
 
 function isGone(path: string): Promise<boolean> {

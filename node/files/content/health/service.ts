@@ -101,7 +101,7 @@ export class HealthService {
     const remedy =
       'start a node that has the content, or add the files again; `kairos repo verify` lists them; ' +
       'if the content is gone for good: kairos pin rm CID --all-claims'
-    return [bad('lost blocks', `damage is not repaired in ${someOf(affected)}`.slice(0, MAX_MESSAGE), remedy)]
+    return [bad('lost blocks', `blocks are damaged or missing in ${someOf(affected)}`.slice(0, MAX_MESSAGE), remedy)]
   }
 
   async #findAffected(limits: SearchLimits, signal?: AbortSignal): Promise<AffectedPin[]> {
