@@ -190,12 +190,16 @@ function amountOf(field: Field, text: string): number | undefined {
  * Reads a time, and the span that its last unit covers. A time without a zone is in UTC, as in the table, because the asked
  * nodes may be in different zones.
  */
-function parseSpan(field: Field, text: string): { at: number; from: number; to: number; isAge?: true } {
+function parseSpan(
+  field: Field,
+  text: string,
+  now = machineTime(),
+): { at: number; from: number; to: number; isAge?: true } {
   const [, age, unit] = /^(.*([smhdw])) +ago$/.exec(text) ?? []
   const spelled = [usualTime(text), usualTime(`${text}Z`), `${text}T00:00:00Z`].find((one) =>
     /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(one),
   )
-  const at = age === undefined ? Date.parse(spelled ?? '') : machineTime() - 1000 * (parseSeconds(age) ?? NaN)
+  const at = age === undefined ? Date.parse(spelled ?? '') : now - 1000 * (parseSeconds(age) ?? NaN)
   if (Number.isNaN(new Date(at).getTime()))
     throw incomparable(field, text, 'a time such as 2026-03-01, 2026-03-01T12:00Z or "2h ago"')
   if (age !== undefined)
