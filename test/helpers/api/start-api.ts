@@ -131,7 +131,6 @@ async function featuresOf(
     pool: { global: () => global, rows: () => [], freshReports: 0 },
     paths: { root: directory, data: join(directory, 'data'), memory: join(directory, 'memory') },
     privateKey: KEY,
-    content: {},
     clock: await NodeClock.open(new MemorySublevel(), Infinity),
     scheduler: new Scheduler(node.log.forComponent('test')),
     onCall: () => undefined,
