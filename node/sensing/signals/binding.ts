@@ -12,6 +12,8 @@ export interface Source {
   device?: string
   /** Another series has arrived between its readings, so a later one cannot be taken for its successor. */
   isShared?: true
+  /** The names of the first voltages of a PMU's station, none of which can be the successor of another. */
+  voltages?: string[]
   /** What a lone numeric or random `id` has turned out to number. */
   idNumbers?: 'devices' | 'messages'
 }

@@ -183,7 +183,7 @@ export class NamedSignal implements OwnSignal {
 
   /** A time of arrival is late by the latency of the sensor's link, which is unknown unless `--delay` names it. */
   get #boundMs(): number {
-    if (this.#times === 'utc' && !this.#isUntimed) return 0
+    if (this.#times === 'utc' && !this.#isUntimed) return this.#isClockFree ? ASSUMED_ERROR_MS : 0
     const isLate = this.#isUntimed && this.settings.delayMs === undefined
     return this.#init.meshTime.boundMs() + (isLate ? ASSUMED_ERROR_MS : 0)
   }
@@ -359,11 +359,13 @@ export class NamedSignal implements OwnSignal {
       const stamp = times[k] ?? NaN
       if (Number.isNaN(value)) continue
       this.#isUntimed = Number.isNaN(stamp)
+      // Kept phases have no flags, so a dead line would read as the nominal frequency, and a free clock as a lag.
+      const writer = this.#isClockFree || magnitudes?.[k] === 0 ? undefined : this.readingWriter
       if (this.#isUntimed) {
         behind += series !== undefined || this.#add(now - delay, value) ? 0 : 1
-        this.readingWriter?.addUnstamped(now - delay, value, series?.[k])
+        writer?.addUnstamped(now - delay, value, series?.[k])
       } else if (stamp + offset > now + MAX_AHEAD_S) {
-        if (this.readingWriter?.takesFuture(stamp) === true) this.readingWriter.addStamped(stamp, value, series?.[k])
+        if (writer?.takesFuture(stamp) === true) writer.addStamped(stamp, value, series?.[k])
         else ahead += 1
         this.note(this.readingWriter === undefined ? FUTURE : 'readings have times in the future')
       } else {
@@ -374,7 +376,7 @@ export class NamedSignal implements OwnSignal {
         )
           this.#lastStamp = stamp
         else behind += 1
-        this.readingWriter?.addStamped(stamp, value, series?.[k])
+        writer?.addStamped(stamp, value, series?.[k])
       }
     }
     if (this.readingWriter !== undefined) return ahead
@@ -385,7 +387,7 @@ export class NamedSignal implements OwnSignal {
   /** @returns false if the reading's slot is already complete */
   #add(time: number, value: number, magnitude?: number): boolean {
     const isInTime = this.#maker.add(time, value, magnitude)
-    if (isInTime) this.chain?.add(time, value)
+    if (isInTime) this.chain?.add(time, magnitude === 0 ? NaN : value)
     return isInTime
   }
 

@@ -35,7 +35,10 @@ describe('signals from instruments', () => {
     expect((await add('--pmu-id', '7', '--channel', 'VC')).stderr).to.include('1 IA, 2 VA, 3 VB')
     expect((await add('--pmu-id', '7', '--chain')).code).to.equal(0)
     await awaitReadings('grid')
-    const { rhythmHz, input } = await show('grid')
+    await eventually('the frequency is known', async () => (await show('grid')).sites[0].frequency ?? false)
+    const { rhythmHz, input, sites } = await show('grid')
+    expect(sites[0].frequency.hz).to.be.closeTo(49.3, 0.001)
+    expect(sites[0].value).to.be.closeTo(200 * Math.SQRT2, 2)
     expect({ rhythmHz, ...input }).to.include({
       rhythmHz: 50,
       source: pmu.url,

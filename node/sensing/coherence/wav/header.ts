@@ -100,7 +100,12 @@ function parseFormat(fields: Buffer, isBig: boolean, name: string): WavFormat {
     refuse(`${name} has a format that cannot be read: ${text}, in frames of ${frameBytes} bytes`)
   // arecord's S24_LE fills the low three of four bytes, whereas an extensible file fills the high ones.
   const width = tag === PCM && !isBig ? Math.ceil(bits / 8) : sampleBytes
-  return { text, rateHz, channels, sampleBytes, decode: chooseDecoder(codec, width, isBig) }
+  const decode = chooseDecoder(codec, width, isBig)
+  const decodePadded: typeof decode = (bytes, at) =>
+    bytes[at + width]! % 255 === 0
+      ? decode(bytes, at)
+      : refuse(`the samples of ${name} fill more than the ${bits} bits that its header declares`)
+  return { text, rateHz, channels, sampleBytes, decode: width < sampleBytes ? decodePadded : decode }
 }
 
 function chooseDecoder(codec: number, width: number, isBig: boolean): WavFormat['decode'] {

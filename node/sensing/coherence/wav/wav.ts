@@ -10,6 +10,8 @@ export class Wav {
   readonly header: WavHeader
   /** Says that samples are missing. It is known once the others have been read. */
   damage: string | undefined
+  /** A stream of unknown length has ended because it was as long as its header allows. */
+  isAtSizeLimit = false
   readonly #input: ByteReader
 
   private constructor(input: ByteReader, name: string, header: WavHeader) {
@@ -66,6 +68,7 @@ export class Wav {
       const found = yield* this.#readFrames(declared, frameBytes)
       if (header.isOpenEnded) {
         const next = (await input.peek(frameBytes + 12)).subarray(0, frameBytes + 12)
+        this.isAtSizeLimit = found > 0 && found === declared && next.length <= frameBytes
         const at = next.toString('latin1').search(/RIFF.{4}WAVE/s)
         if (at < 0) return void (yield* this.#readFrames(Infinity, frameBytes))
         await input.take(at)

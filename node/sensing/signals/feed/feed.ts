@@ -9,7 +9,7 @@ import { pushReadings } from '../routes.ts'
 import { showCommand } from '../text.ts'
 import { decimate, paceSamples } from './samples.ts'
 
-/** The node gets at least this many samples a second, and a cycle, if the source has them. */
+/** Averaging stops at this rate, and at this many samples in each cycle of the rhythm. */
 const [LEAST_RATE_HZ, LEAST_PER_CYCLE] = [1000, 16]
 /** So many samples fit into one request. If more wait for the node, the oldest are lost. */
 const MAX_WAITING = 32_768
@@ -27,10 +27,11 @@ export async function feedSignal(io: Io, name: string, file: string, { channel, 
   if (file === '-' && io.stdin.isTTY === true) throw new CodedError('E_USAGE', 'nothing is piped in', { hint })
   const input = new ByteReader(readSource(io, file))
   try {
+    const head = await input.peek(12)
+    // A raw sample can look like the two bytes with which MP3 begins.
+    if (raw === undefined || head[0] !== 0xff) refuseOtherAudio(head)
     const wav = await Wav.open(input, file, raw)
     if (wav !== undefined) return await feedWav(io, name, wav, wav.findChannel(channel))
-    const head = await input.peek(1)
-    refuseOtherAudio(head)
     if (head.length === 0) throw new CodedError('E_INPUT_EMPTY', 'the input is empty', { hint })
     throw new CodedError('E_INPUT_SYNTAX', 'the input does not begin with a WAV header', { hint })
   } finally {
@@ -48,6 +49,10 @@ async function feedWav(io: Io, name: string, wav: Wav, channel: number): Promise
   const span = (count: number): string => `${(count / rateHz).toFixed(1)} s`
   const fed = `fed ${span(readings)} to the signal ${name}`
   if (wav.damage !== undefined) throw new CodedError('E_INPUT_SYNTAX', `${wav.damage}; ${fed}`)
+  if (wav.isAtSizeLimit)
+    throw new CodedError('E_INPUT_SYNTAX', `the recorder has stopped at the size limit of WAV; ${fed}`, {
+      hint: `raw samples have no limit: \`arecord -t raw -f S16_LE -r 8000 | kairos signal feed ${name} --raw 8000\``,
+    })
   if (lost > 0) throw new CodedError('E_NODE_UNREACHABLE', `${fed}, but lost ${span(lost)} while the node was away`)
   if (readings === 0) throw new CodedError('E_INPUT_EMPTY', `${wav.name} holds no samples`)
   await io.document({ name, input: wav.header.text, readings, rateHz }, () => fed)

@@ -2,10 +2,10 @@ import type { Clock } from '../../coherence/index.ts'
 
 const BATCH_S = 0.05
 /** A source that gets this far ahead of the clock is a recording. A sound card is ahead only by what its pipe held. */
-const MAX_LEAD_S = 10
+const MAX_LEAD_S = 30
 /** No sound card runs faster than this, compared with its nominal rate. */
 const MAX_SPEED = 1.01
-/** The first samples are held this long, to see which of the two the source is. */
+/** The first samples are held until the source has been no faster than twice the clock for this long. */
 const PROBE_S = 1
 
 /** Keeps one sample of each `factor`, as a triangular mean, so that higher tones do not fold onto the rhythm. */
@@ -34,7 +34,8 @@ export async function* paceSamples(
 ): AsyncGenerator<number[]> {
   const batchLength = Math.ceil(BATCH_S * rateHz)
   const held: number[] = []
-  let count = 0
+  let [count, isLive] = [0, false]
+  let probe = { elapsedS: 0, count: 0 }
   let startMs: number | undefined
   /** When the last batch of a recording was due. */
   let dueMs: number | undefined
@@ -51,8 +52,10 @@ export async function* paceSamples(
     count += samples.length
     startMs ??= clock.now()
     const elapsedS = (clock.now() - startMs) / 1000
+    if (count - probe.count > 2 * PROBE_S * rateHz + samples.length) probe = { elapsedS, count }
+    isLive ||= elapsedS - probe.elapsedS >= PROBE_S
     if (dueMs !== undefined || count / rateHz > MAX_SPEED * elapsedS + MAX_LEAD_S) yield* play(batchLength)
-    else if (elapsedS >= PROBE_S && held.length >= batchLength) yield held.splice(0)
+    else if (isLive && held.length >= batchLength) yield held.splice(0)
   }
   yield* play(1)
   stop.throwIfAborted()

@@ -26,19 +26,30 @@ export function choosePhasor({ stations, rateHz }: Configuration, settings: Sign
   const wanted = settings.station ?? (isShared ? known?.series : undefined)
   const station = wanted === undefined ? stations[0]! : findNamed('station', stations, ids, wanted)
   const { channels, nominalHz } = station
+  const voltages = channels.filter(({ isVoltage }) => isVoltage)
   const numbers = channels.map((_, at) => at + 1)
   const channel =
     settings.channel === undefined
-      ? (channels.find(({ name }) => name === known?.field) ?? channels.find((one) => one.isVoltage) ?? channels[0])
+      ? chooseVoltage(voltages, known)
       : findNamed('channel', channels, numbers, settings.channel)
-  if (channel === undefined) refuse(`the station ${station.name} sends no phasor`, 'choose another with --station')
+  if (channel === undefined)
+    refuse(`the station ${station.name} sends no voltage`, 'give --channel or another --station')
   if ((settings.rhythmHz ?? nominalHz) !== nominalHz)
     refuse(`the PMU measures a grid of ${nominalHz} Hz`, `give --rhythm ${nominalHz}Hz`)
   if (rateHz < MIN_RATE_HZ)
     refuse(`the PMU sends fewer than ${MIN_RATE_HZ} frames a second`, 'raise its reporting rate')
   const isNamed = station.name !== '' && filterByName(stations, station.name).length === 1
   const series = isNamed ? station.name : String(station.id)
-  return { station, channel, source: { series, field: channel.name, ...(isShared && { isShared }) } }
+  const names = voltages.slice(0, MAX_LISTED).map(({ name }) => name)
+  return { station, channel, source: { series, field: channel.name, voltages: names, ...(isShared && { isShared }) } }
+}
+
+/** A channel may be renamed, but a move to another phase would be signed as a jump. */
+function chooseVoltage(voltages: Channel[], known: Source | undefined): Channel | undefined {
+  const channel = voltages.find(({ name }) => name === known?.field) ?? voltages[0]
+  if (channel !== undefined && channel.name !== known?.field && known?.voltages?.includes(channel.name))
+    refuse(`the PMU no longer sends the channel ${known.field}`, 'choose another with --channel')
+  return channel
 }
 
 function filterByName<T extends { name: string }>(all: readonly T[], wanted: string): T[] {

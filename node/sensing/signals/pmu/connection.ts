@@ -12,6 +12,8 @@ import { PmuSession, type Received } from './session.ts'
 const RETRY_MS = 1000
 /** A connection is given up after this long without a data frame. */
 const SILENCE_MS = 5000
+const OFF_UTC =
+  'the PMU’s clock is not synchronised, so its readings give no lag and are not kept; check its antenna, or give --times host'
 
 interface Link {
   stop: AbortSignal
@@ -38,6 +40,7 @@ async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void
         if (batch.values.length === 0) return
         const { source } = session.choice!
         if (!isDeepStrictEqual(source, learned.facts.source)) learned.note({ source })
+        if (batch.isClockFree) signal.note(OFF_UTC)
         signal.take(batch)
       })
     } catch (error) {
@@ -76,6 +79,7 @@ async function converse(
   let problem: string | undefined
   const explain = (otherwise: string): Error => {
     if (socket.connecting) return new Error('the host does not answer')
+    if (session.isHolding && !problem) return new Error('the PMU has not sent its changed configuration')
     const unanswered = `the PMU sends no configuration for the stream ${session.streamId}; give its ID code with --pmu-id`
     return new Error(problem ?? (session.choice === undefined ? unanswered : otherwise))
   }

@@ -171,10 +171,13 @@ export function findFlaggedFault({ body, clockCode }: Frame, { at }: Station, ne
   if (status & 0x4000) return 'the PMU reports an error of its own'
   if (status & 0x8000) return 'the PMU marks its data as invalid, or is in test mode'
   if (status & 0x1000) return 'the concentrator has replaced the PMU’s times with times of arrival'
-  const isOffUtc = (status & 0x2000) !== 0 || ((status >> 6) & 7) > 4 || clockCode > 6
-  return needsUtc && isOffUtc
-    ? 'the PMU’s clock is not synchronised to UTC within 0.1 ms; check its antenna, or give --times host'
-    : undefined
+  return needsUtc && clockCode >= 10 ? 'the PMU’s clock has failed; check its antenna, or give --times host' : undefined
+}
+
+/** Whether the station has lost its source of UTC, or admits an error of more than 0.1 ms. */
+export function isOffUtc({ body, clockCode }: Frame, { at }: Station): boolean {
+  const status = body.readUInt16BE(at)
+  return (status & 0x2000) !== 0 || ((status >> 6) & 7) > 4 || clockCode > 6
 }
 
 export function announcesChange({ body }: Frame, { stations }: Configuration): boolean {

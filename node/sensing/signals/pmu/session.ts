@@ -9,6 +9,7 @@ import {
   findFlaggedFault,
   FRAME,
   Framer,
+  isOffUtc,
   type Configuration,
   type Frame,
 } from './frames.ts'
@@ -18,7 +19,7 @@ const MAX_HELD_FRAMES = 240
 
 /** What a chunk of the stream has brought, and the commands with which to answer it. */
 export interface Received {
-  batch: { values: number[]; times: number[]; magnitudes: number[] }
+  batch: { values: number[]; times: number[]; magnitudes: number[]; isClockFree?: true }
   problems: string[]
   commands: Set<number>
   /** A data frame has matched the configuration, whatever its flags say. */
@@ -40,13 +41,17 @@ export class PmuSession {
   readonly #framer = new Framer()
   #configuration: (Configuration & { body: Buffer }) | undefined
   #held: Frame[] | undefined
-  #isFlagged = false
+  #isFlagged: boolean | undefined
   #askedSecond = 0
 
   constructor(settings: SignalSettings, known?: Source) {
     this.#settings = settings
     this.#known = known
     this.streamId = settings.pmuId ?? 1
+  }
+
+  get isHolding(): boolean {
+    return this.#held !== undefined
   }
 
   /** @throws {CodedError} E_INVALID_INPUT for a configuration that the signal cannot use */
@@ -86,14 +91,14 @@ export class PmuSession {
     }
     const fits = frame.body.length === configuration.dataBytes
     const isFlagged = fits ? announcesChange(frame, configuration) : this.#isFlagged
+    const isInDoubt = !fits || isFlagged !== (this.#isFlagged ?? isFlagged)
     // A second change can happen while the flag is still raised.
-    const isInDoubt = !fits || isFlagged !== this.#isFlagged || (isFlagged && frame.second !== this.#askedSecond)
-    if (isInDoubt && this.#held === undefined) {
-      this.#held = []
-      this.#isFlagged = isFlagged
+    if (this.#held === undefined && (isInDoubt || (isFlagged && frame.second !== this.#askedSecond))) {
       this.#askedSecond = frame.second
       received.commands.add(COMMAND.sendConfiguration)
     }
+    if (this.#held === undefined) this.#isFlagged = isFlagged
+    if (isInDoubt) this.#held ??= []
     if (this.#held === undefined) this.#read(frame, received)
     else if (this.#held.length < MAX_HELD_FRAMES) this.#held.push(frame)
   }
@@ -104,10 +109,12 @@ export class PmuSession {
     if (frame.body.length !== dataBytes || frame.fraction > timeBase)
       return void problems.push('a data frame does not match the PMU’s configuration')
     received.hasData = true
-    const fault = findFlaggedFault(frame, station, this.#settings.times !== 'host')
+    const needsUtc = this.#settings.times !== 'host'
+    const fault = findFlaggedFault(frame, station, needsUtc)
     const phasor = decodePhasor(frame.body, station, channel)
     if (fault !== undefined || phasor === undefined)
       return void problems.push(fault ?? 'the PMU marks a phasor as absent')
+    if (needsUtc && isOffUtc(frame, station)) batch.isClockFree = true
     const time = frame.second + frame.fraction / timeBase
     // The angle is measured against a cosine of the nominal frequency, which peaks at each whole second.
     const turns = phasor.angle / (2 * Math.PI) + station.nominalHz * (time - frame.second)

@@ -63,6 +63,7 @@ describe('a WAV recording', () => {
     expect((await run(makeWav({ size: 1800 }))).warnings[0]).to.include('goes on after the 900 samples')
     for (let length = 4; length < 60; length++)
       expect(await refusal(makeWav().subarray(0, length))).to.include('cut off')
+    expect(await refusal(makeWav({ bits: 32 }).fill(24, 34, 35))).to.include('more than the 24 bits')
     expect(await refusal(makeWav({ codec: 0x11 }))).to.include('compressed with IMA ADPCM')
     expect(await refusal(makeWav({ codec: 7, isExtensible: true }))).to.include('compressed with µ-law')
     expect(await refusal(Buffer.from('fLaC\0\0\0"'))).to.include('compressed with FLAC')
@@ -97,16 +98,16 @@ describe('the samples of signal feed', () => {
   })
 
   it('are played at their own speed from a file, and never held back from a fast sound card', async () => {
-    async function measureSleepMs(seconds: number, msPerSecond: number): Promise<number> {
+    async function measureSleepMs(seconds: number, msPerSecond: number, backlogS = 0): Promise<number> {
       let [now, slept] = [0, 0]
       async function* source() {
-        for (let k = 0; k < seconds; k++, now += msPerSecond) yield Array(20).fill(k)
+        for (let k = 0; k < seconds; k++, now += k < backlogS ? 0 : msPerSecond) yield Array(20).fill(k)
       }
       const clock = { now: () => now + slept, sleep: async (ms: number) => void (slept += ms) }
       expect((await Array.fromAsync(paceSamples(source(), 20, clock, signal))).flat()).to.have.length(20 * seconds)
       return slept
     }
-    expect([await measureSleepMs(3, 0), await measureSleepMs(30, 0)]).to.deep.equal([3000, 30_000])
-    expect(await measureSleepMs(3000, 995)).to.equal(0)
+    expect([await measureSleepMs(3, 0), await measureSleepMs(60, 0)]).to.deep.equal([3000, 60_000])
+    expect(await measureSleepMs(8000, 995, 20)).to.equal(0)
   })
 })

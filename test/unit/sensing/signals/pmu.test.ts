@@ -3,7 +3,9 @@ import * as fc from 'fast-check'
 import { COMMAND, encodeCommand } from '../../../../node/sensing/signals/pmu/frames.ts'
 import { PmuSession } from '../../../../node/sensing/signals/pmu/session.ts'
 import { changedSettings, checkSettings } from '../../../../node/sensing/signals/settings.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 import { makeConfiguration, makeData, makeFrame, STATION } from '../../../helpers/sensing/pmu.ts'
+import { virtualSite } from '../../../helpers/sensing/signal-sites.ts'
 
 const NOW = 1_800_000_000
 const SOUTH = { ...STATION, name: 'South', id: 12, format: 15, channels: ['VA'] }
@@ -39,7 +41,7 @@ describe('a stream of IEEE C37.118.2', () => {
       .with.property('hint')
       .include('12 South, 11 North')
     expect(() => open(both, { channel: 'VB' })).to.throw('no channel VB')
-    expect(() => open([{ ...STATION, channels: [] }])).to.throw('sends no phasor')
+    expect(() => open([{ ...STATION, channels: ['IA'] }])).to.throw('sends no voltage')
     expect(() => open(both, { rhythmHz: 60 })).to.throw('a grid of 50 Hz')
     for (const rate of [1, -20]) expect(() => open(both, {}, rate)).to.throw('fewer than 10 frames')
   })
@@ -49,21 +51,36 @@ describe('a stream of IEEE C37.118.2', () => {
       [{ status: 0x4000 }, 'error'],
       [{ status: 0x8000 }, 'test mode'],
       [{ status: 0x1000 }, 'times of arrival'],
-      [{ status: 0x2000 }, 'not synchronised'],
-      [{ status: 7 << 6 }, 'not synchronised'],
-      [{ clockCode: 15 }, 'not synchronised'],
+      [{ clockCode: 15 }, 'clock has failed'],
     ]) {
       const { batch, problems } = open().receive(makeData([STATION], NOW, flags))
       expect(batch.values).to.deep.equal([])
       expect(problems[0]).to.include(cause)
     }
     expect(readRms(open().receive(makeData([STATION], NOW, { status: 0x0881, clockCode: 4 })))).to.deep.equal([200])
-    const unlocked = makeData([STATION], NOW, { status: 0x2000 })
+    const unlocked = makeData([STATION], NOW, { clockCode: 15 })
     expect(readRms(open([STATION], { times: 'host' }).receive(unlocked))).to.deep.equal([200])
+  })
+
+  it('claims no UTC for a free clock, and keeps neither its phases nor those of a dead line', () => {
+    function hear(flags: object) {
+      const [session, kept] = [open(), []]
+      const { signal, clock } = virtualSite('north', { rhythmHz: 50, phases: true, times: 'utc' })
+      signal.readingWriter = { addStamped: (time) => kept.push(time) }
+      clock.time = 4
+      for (let k = 0; k < 200; k++) signal.take(session.receive(makeData([STATION], NOW + k / 50, flags)).batch)
+      const { boundMs, track } = signal.series.newest
+      return { kept: kept.length, boundMs, ...track }
+    }
+    expect(hear({})).to.include({ kept: 200, boundMs: 0, clock: 'utc' })
+    for (const flags of [{ status: 0x2000 }, { status: 7 << 6 }, { clockCode: 8 }])
+      expect(hear(flags)).to.include({ kept: 0, boundMs: 10, clock: 'host' })
+    expect(hear({ magnitude: 0 })).to.include({ kept: 0, state: 'no-signal' })
   })
 
   it('loses no frame to the notice of a change, and reads none with an outdated configuration', () => {
     const [session, changed] = [open(), [{ ...STATION, format: 1, channels: ['VB', 'IA', 'VA'] }]]
+    session.receive(makeData([STATION], NOW - 1))
     const notice = session.receive(makeData([STATION], NOW, { status: 0x0400 }))
     expect([...notice.commands, ...readRms(notice)]).to.deep.equal([COMMAND.sendConfiguration])
     expect(readRms(session.receive(makeConfiguration()))).to.deep.equal([200])
@@ -75,12 +92,26 @@ describe('a stream of IEEE C37.118.2', () => {
 
   it('holds a bounded number of frames for a configuration that is late', () => {
     const session = open()
+    session.receive(makeData([STATION], NOW - 1))
     session.receive(Buffer.concat(Array(1000).fill(makeData([STATION], NOW, { status: 0x0400 }))))
     expect(readRms(session.receive(makeConfiguration()))).to.have.length(240)
   })
 
   it('does not move to another station of a concentrator when its own is gone', () => {
     expect(() => open([STATION, SOUTH]).receive(makeConfiguration([SOUTH]))).to.throw('no station North')
+  })
+
+  it('reads a PMU whose notice of a change never ends', () => {
+    const frames = [0, 1, 2].map((second) => makeData([STATION], NOW + second, { status: 0x0400 }))
+    expect(readRms(open().receive(Buffer.concat(frames)))).to.have.length(3)
+  })
+
+  it('follows a renamed channel, but does not move to another phase', () => {
+    const session = open()
+    session.receive(makeConfiguration([{ ...STATION, channels: ['V1', 'V2'] }]))
+    expect(() => session.receive(makeConfiguration([{ ...STATION, channels: ['V2'] }]))).to.throw(
+      'no longer sends the channel V1',
+    )
   })
 
   it('keeps to its station when a concentrator adds another before it', () => {
@@ -130,7 +161,7 @@ describe('a stream of IEEE C37.118.2', () => {
         seen.refusals += 1
       }
     })
-    fc.assert(property, { numRuns: 1000 * Number(process.env.TEST_ROUNDS ?? 1) })
+    fc.assert(property, { numRuns: rounds(500) })
     expect(Math.min(seen.readings, seen.refusals)).to.be.above(50)
   })
 
