@@ -1,6 +1,19 @@
 /** The German texts of the Coherence room. */
 export const deCoherence = {
   'move the slider, or point at the chart': 'schieben, oder auf das Bild zeigen',
+  'Frequency by site': 'Frequenz je Standort',
+  'The lines of sites in step cover each other. Shading marks a signed event.':
+    'Die Linien von Standorten im Gleichtakt verdecken einander. Signierte Ereignisse sind schattiert.',
+  'Signed events': 'Signierte Ereignisse',
+  Beginning: 'Beginn',
+  'Proved by': 'Belegt durch',
+  'Group at {0}': 'Gruppe bei {0}',
+  'lowest {0}': 'Tiefstwert {0}',
+  'highest {0}': 'Höchstwert {0}',
+  'changing by up to {0} Hz/s': 'Änderung bis zu {0} Hz/s',
+  'voltage lost at {0}': 'Spannung um {0} ausgefallen',
+  'not over yet': 'noch nicht vorbei',
+  'over after {0}': 'vorbei nach {0}',
   Moment: 'Zeitpunkt',
   'no data': 'nichts notiert',
   '{0}, N_eff {1}, by chance: {2}': '{0}, N_eff {1}, durch Zufall: {2}',

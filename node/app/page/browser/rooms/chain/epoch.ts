@@ -3,7 +3,7 @@ import type { exportEpoch, showEpoch } from '../../../../../mesh/chain/routes.ts
 import type { EpochDocument } from '../../../../../mesh/chain/schemas.ts'
 import { bytes, get } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { count, date, decimal, list } from '../../format.ts'
+import { clock, count, date, decimal, duration, list } from '../../format.ts'
 import { Action } from '../../live.ts'
 import { missing, problem } from '../../room.ts'
 import { save } from '../../save.ts'
@@ -45,6 +45,7 @@ class EpochDialog extends Dialog {
           : `${phaseOf({ collapsed, magnitudeSquared })}, |T|² ${decimal(magnitudeSquared, 3)}`,
       ],
       ...verdictFacts(epoch),
+      ...listEventFacts(epoch),
       [
         t('Signed by'),
         t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
@@ -89,9 +90,7 @@ class EpochDialog extends Dialog {
 }
 
 function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][] {
-  const facts: [string, string][] = frequency
-    ? [[t('Agreed frequency'), `${decimal(frequency.hz, frequency.hz < 1 ? 8 : 4)} Hz`]]
-    : []
+  const facts: [string, string][] = frequency ? [[t('Agreed frequency'), formatHz(frequency.hz, 4)]] : []
   if (dissent === undefined) return facts
   const names = dissent.named.map(({ name, isIsland }) => (isIsland ? t('{0} (an island)', name) : name))
   const unnamed = dissent.sites - names.length
@@ -99,6 +98,28 @@ function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][]
     ...facts,
     [t('Outside the lock'), list(unnamed > 0 ? [...names, t('{0} without a name', count(unnamed))] : names)],
   ]
+}
+
+const formatHz = (hz: number, digits = 3): string => `${decimal(hz, hz < 1 ? 8 : digits)} Hz`
+
+function listEventFacts({ event, split = [] }: EpochDocument): [string, string][] {
+  const groups = split.map(({ hz, sites, named }): [string, string] => {
+    const unnamed = sites > named.length ? [t('{0} without a name', count(sites - named.length))] : []
+    return [t('Group at {0}', formatHz(hz)), list([...named.map(({ name }) => name), ...unnamed])]
+  })
+  return event === undefined ? groups : [...groups, [t('Event'), `${date(event.start)}: ${describeEvent(event)}`]]
+}
+
+export function describeEvent(event: NonNullable<EpochDocument['event']>): string {
+  const { start, end, lowestHz, highestHz, greatestRateHzPerS: rate, voltageLost } = event
+  const parts = [
+    lowestHz !== undefined && t('lowest {0}', formatHz(lowestHz)),
+    highestHz !== undefined && t('highest {0}', formatHz(highestHz)),
+    rate !== undefined && t('changing by up to {0} Hz/s', decimal(rate, 3)),
+    voltageLost !== undefined && t('voltage lost at {0}', clock(Date.parse(voltageLost))),
+    end === undefined ? t('not over yet') : t('over after {0}', duration((Date.parse(end) - Date.parse(start)) / 1000)),
+  ]
+  return parts.filter(Boolean).join('; ')
 }
 
 function part(title: string, lines: readonly string[]): TemplateResult {

@@ -1,10 +1,12 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import { keyed } from 'lit/directives/keyed.js'
 import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
 import { lagText } from '../../../../../sensing/signals/text.ts'
 import { decimal } from '../../format.ts'
 import { lockStatusOf } from '../../lock-status.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
+import './frequency.ts'
 
 const STATES = {
   running: t('sends readings'),
@@ -17,7 +19,8 @@ const STATES = {
 export function signalView(signal: SignalComparison): TemplateResult {
   const { name, kind, together, compared, sites, reference, frequencyHz } = signal
   const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
-  const ofChain = <T>(cell: T): T[] => (sites.some(({ chain }) => chain !== undefined) ? [cell] : [])
+  const feedsChain = sites.some(({ chain }) => chain !== undefined)
+  const ofChain = <T>(cell: T): T[] => (feedsChain ? [cell] : [])
   const ofFrequency = <T>(cell: T): T[] => (sites.some(({ frequency }) => frequency) ? [cell] : [])
   const titles = [
     t('Site'),
@@ -42,6 +45,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
       ${frequencyHz === null ? nothing : t('Measured frequency at {0}: {1} Hz.', reference, frequencyHz.toLocaleString(locale, { maximumSignificantDigits: 5 }))}
     </p>
     ${tableOf(titles, rows)}
+    ${ofRhythm(keyed(name, html`<frequency-plot .name=${name} .feedsChain=${feedsChain}></frequency-plot>`))}
   </section>`
 }
 

@@ -1,0 +1,159 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import uPlot from 'uplot'
+import type { DocumentOf } from '../../../../../base/http/route.ts'
+import type { listSignalEvents, showSignal } from '../../../../../sensing/signals/routes.ts'
+import { get } from '../../api.ts'
+import { count, date, shortTime } from '../../format.ts'
+import { Live } from '../../live.ts'
+import { problemOfPart } from '../../room.ts'
+import { tableOf } from '../../table.ts'
+import { locale, t } from '../../words.ts'
+import { describeEvent, type EpochDialog } from '../chain/epoch.ts'
+import { PlotElement } from './plot-element.ts'
+
+const COLOURS = 6
+/** The node remembers fewer slots, so the plot keeps what it has seen. */
+const MAX_SLOTS = 600
+const MAX_EVENTS = 10
+/** The axis spans at least this share of the frequency, so that rounding does not look like an event. */
+const LEAST_SPAN = 0.001
+
+type SignedEvent = DocumentOf<typeof listSignalEvents>['events'][number]
+
+interface Line {
+  peerId: string
+  name: string
+  /** Mesh time in milliseconds, and the frequency where it is known. */
+  trace: [number, number | null][]
+}
+
+const formatHz = (hz: number): string => `${hz.toLocaleString(locale, { maximumSignificantDigits: 5 })} Hz`
+
+/** Plots the frequency of each site of one signal, and marks and lists the events that epochs have signed. */
+class FrequencyPlot extends PlotElement {
+  static override properties = { name: { attribute: false }, feedsChain: { attribute: false } }
+  declare name: string
+  declare feedsChain: boolean
+  readonly #lines: Live<Line[]> = new Live(this, (signal) => this.#loadLines(signal), { everyMs: 2000, isCostly: true })
+  readonly #events = new Live(this, (signal) => this.#loadEvents(signal), { everyMs: 4000, isCostly: true })
+
+  async #loadLines(signal: AbortSignal): Promise<Line[]> {
+    const path = `/api/v1/signals/${this.name}`
+    const { sites, slotS } = await get<typeof showSignal>(path as never, { trace: true } as never, signal)
+    const seen = new Map(this.#lines.value?.map(({ peerId, trace }) => [peerId, trace]))
+    const oldestMs = Math.max(...sites.map(({ trace }) => trace?.at(-1)?.[0] ?? 0)) - 1000 * slotS * MAX_SLOTS
+    return sites.flatMap(({ peerId, name, state, trace = [] }) => {
+      if (state === 'different' || trace.length === 0) return []
+      const earlier = (seen.get(peerId) ?? []).filter(([ms]) => ms < trace[0]![0])
+      const all = [...earlier, ...trace].filter(([ms]) => ms > oldestMs)
+      return [{ peerId, name, trace: markGaps(all, 1000 * slotS) }]
+    })
+  }
+
+  async #loadEvents(signal: AbortSignal): Promise<SignedEvent[]> {
+    if (!this.feedsChain) return []
+    const path = `/api/v1/signals/${this.name}/events`
+    return (await get<typeof listSignalEvents>(path as never, { limit: MAX_EVENTS } as never, signal)).events
+  }
+
+  override render(): TemplateResult {
+    const [lines, events] = [this.#lines.value ?? [], this.#events.value ?? []]
+    const rows = events.map((event) => [
+      date(event.start),
+      describeEvent(event),
+      html`<button @click=${() => this.querySelector<EpochDialog>('epoch-dialog')!.show(event.height)}>
+        ${t('Epoch {0}', count(event.height))}
+      </button>`,
+    ])
+    const key = lines.map(
+      (line, at) =>
+        html`<li>
+          <span class="swatch series-${at % COLOURS}" aria-hidden="true">■</span> ${line.name}
+          <span class="quiet">${describeRange(line)}</span>
+        </li>`,
+    )
+    const plot = html`<h3>${t('Frequency by site')}</h3>
+      <ul class="key">
+        ${key}
+      </ul>
+      <div class="forecast-plot"></div>
+      <p class="quiet">${t('The lines of sites in step cover each other. Shading marks a signed event.')}</p>`
+    const table = html`<h3>${t('Signed events')}</h3>
+      ${tableOf([t('Beginning'), t('Event'), t('Proved by')], rows)}<epoch-dialog></epoch-dialog>`
+    return html`${lines.some(({ trace }) => trace.some(([, hz]) => hz !== null)) ? plot : nothing}
+    ${events.length > 0 ? table : nothing} ${problemOfPart(this.#lines.error ?? this.#events.error)}`
+  }
+
+  override updated(): void {
+    this.draw()
+  }
+
+  protected override fit(): void {
+    if (this.plot?.width !== this.clientWidth) this.draw()
+  }
+
+  protected draw(): void {
+    const target = this.querySelector<HTMLElement>('.forecast-plot')
+    if (target === null || this.clientWidth === 0) return
+    const { color, borderColor } = getComputedStyle(target)
+    const line = { stroke: borderColor, width: 1 }
+    const axis = { stroke: color, font: '12px system-ui, sans-serif', grid: line, ticks: line }
+    const strokes = [...this.querySelectorAll('.swatch')].map((swatch) => getComputedStyle(swatch).color)
+    const options: uPlot.Options = {
+      width: this.clientWidth,
+      height: 260,
+      scales: { y: { range: (_, least, most) => widenRange(least, most) } },
+      axes: [
+        { ...axis, space: 90, values: (_, ticks, __, ___, step) => ticks.map((at) => shortTime(at, step)) },
+        {
+          ...axis,
+          size: (_, labels) => 20 + 7 * Math.max(8, ...(labels ?? []).map(({ length }) => length)),
+          values: (_, ticks) => ticks.map(formatHz),
+        },
+      ],
+      series: [{}, ...strokes.map((stroke) => ({ stroke, width: 1.5, points: { show: false } }))],
+      legend: { show: false },
+      cursor: { show: false },
+      hooks: { draw: [(plot) => shadeEvents(plot, this.#events.value ?? [], color)] },
+    }
+    const tables = this.#lines.value!.map(({ trace }): uPlot.AlignedData => [
+      trace.map(([ms]) => ms / 1000),
+      trace.map(([, hz]) => hz),
+    ])
+    this.plot?.destroy()
+    this.plot = new uPlot(options, uPlot.join(tables), target)
+  }
+}
+
+/** A line must not bridge slots that a site has lost. */
+function markGaps(trace: Line['trace'], slotMs: number): Line['trace'] {
+  return trace.flatMap((point, at): Line['trace'] => {
+    const [ms, hz] = point
+    return hz !== null && (trace[at + 1]?.[0] ?? ms) > ms + 1.5 * slotMs ? [point, [ms + slotMs, null]] : [point]
+  })
+}
+
+function widenRange(least: number, most: number): [number, number] {
+  const margin = Math.max(0.1 * (most - least), (LEAST_SPAN * most) / 2)
+  return [least - margin, most + margin]
+}
+
+function describeRange({ trace }: Line): string {
+  const known = trace.flatMap(([, hz]) => hz ?? [])
+  return known.length === 0 ? t('no data') : `${formatHz(Math.min(...known))} – ${formatHz(Math.max(...known))}`
+}
+
+function shadeEvents(plot: uPlot, events: readonly SignedEvent[], colour: string): void {
+  const { ctx, bbox } = plot
+  const right = bbox.left + bbox.width
+  const place = (time: string): number =>
+    Math.min(Math.max(plot.valToPos(Date.parse(time) / 1000, 'x', true), bbox.left), right)
+  ctx.save()
+  ctx.fillStyle = colour
+  ctx.globalAlpha = 0.15
+  for (const [at, { start, end = events[at - 1]?.start }] of events.entries())
+    ctx.fillRect(place(start), bbox.top, (end === undefined ? right : place(end)) - place(start), bbox.height)
+  ctx.restore()
+}
+
+customElements.define('frequency-plot', FrequencyPlot)
