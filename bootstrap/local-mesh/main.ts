@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { Command, InvalidArgumentError } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { parseDuration } from '../../node/base/config/units.ts'
 import { exitCodeOf } from '../../node/base/host/errors.ts'
@@ -15,6 +15,7 @@ import { deployExampleFunction } from './example-function.ts'
 import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
+import { runGrid } from './grid.ts'
 import { LocalMesh } from './mesh.ts'
 import { startOscillators } from './oscillator.ts'
 import { NODES } from './plan.ts'
@@ -34,6 +35,7 @@ const SAME_SIGNAL_MS = 500
 const TELL_MS = 15_000
 
 interface Options {
+  grid?: true
   once: boolean
   json: boolean
   fresh: boolean
@@ -45,8 +47,14 @@ interface Options {
 
 const program = new Command('npm start --')
   .description('Run a local mesh of nine nodes and four operators on a real recording.')
+  .addOption(
+    new Option(
+      '--grid',
+      'instead, replay Britain’s outage of 2019 at four operators, and prove it; --once ends after its lowest frequency',
+    ).conflicts('speed'),
+  )
   .option('--once', 'start the mesh, wait until it is ready, print its state and stop', false)
-  .option('--json', 'with --once, print one JSON document', false)
+  .option('--json', 'with --once or --grid, print one JSON document', false)
   .option('--fresh', 'remove the directories of an earlier run first', false)
   .option('--path <dir>', 'the directory that holds the nine nodes', join('.kairos', 'local-mesh'))
   .option('--speed <days>', 'playback speed, in days of the recording per second', positive, 30)
@@ -67,7 +75,9 @@ function positive(text: string): number {
 /** @returns the exit code: 0, 5 with the reasons when the mesh was not ready in time, 130 when stopped before it was */
 async function run(options: Options, stop: AbortController): Promise<number> {
   const root = resolve(options.path)
-  const wanted = [FIRST_P2P_PORT, FIRST_API_PORT].flatMap((first) => NODES.map((_, i) => first + i))
+  const firstPorts = [FIRST_P2P_PORT, FIRST_API_PORT]
+  if (options.grid) return runGrid({ ...options, root: join(root, 'grid'), firstPorts }, stop.signal)
+  const wanted = firstPorts.flatMap((first) => NODES.map((_, i) => first + i))
   const nodes = place(root, await choosePorts([...wanted, GATEWAY_PORT]))
   await makeRoot(root, nodes)
   if (options.fresh) await removeOld(root, nodes)

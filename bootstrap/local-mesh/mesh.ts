@@ -62,7 +62,7 @@ export class LocalMesh {
   async ready(): Promise<void> {
     for (;;) {
       this.#options.signal.throwIfAborted()
-      this.#throwIfDead()
+      if (!this.#stopping) throwIfDead(this.running)
       const next = this.running.find((running) => this.#lacks(running) !== undefined)
       const asked = performance.now()
       if (next !== undefined) await refresh(next)
@@ -106,17 +106,7 @@ export class LocalMesh {
   /** Ends every process that this mesh started, and no other. Safe to call twice. */
   async stop(): Promise<void> {
     this.#stopping = true
-    await Promise.all(
-      this.running.map(async (running) => {
-        const { child } = running
-        if (endOf(running) !== undefined) return
-        const ended = once(child, 'exit')
-        askToStop(child)
-        const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
-        await ended
-        clearTimeout(timer)
-      }),
-    )
+    await stopNodes(this.running)
   }
 
   /** Reports each node that exits without having been stopped. */
@@ -127,12 +117,26 @@ export class LocalMesh {
       })
     }
   }
+}
 
-  #throwIfDead(): void {
-    const dead = this.running.find((running) => endOf(running) !== undefined)
-    if (dead === undefined || this.#stopping) return
-    throw new CodedError('E_LOCAL_MESH', `${dead.node.name} ended at its start: ${dead.stderr().trim()}`)
-  }
+export async function stopNodes(nodes: readonly RunningNode[]): Promise<void> {
+  await Promise.all(
+    nodes.map(async (running) => {
+      const { child } = running
+      if (endOf(running) !== undefined) return
+      const ended = once(child, 'exit')
+      askToStop(child)
+      const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
+      await ended
+      clearTimeout(timer)
+    }),
+  )
+}
+
+export function throwIfDead(nodes: readonly RunningNode[], when = 'at its start'): void {
+  const dead = nodes.find((running) => endOf(running) !== undefined)
+  if (dead !== undefined)
+    throw new CodedError('E_LOCAL_MESH', `${dead.node.name} ended ${when}: ${dead.stderr().trim()}`)
 }
 
 async function refresh(running: RunningNode): Promise<void> {

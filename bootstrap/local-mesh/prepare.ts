@@ -31,10 +31,12 @@ export interface PrepareOptions {
   signal: AbortSignal
 }
 
+type Founding = Pick<PrepareOptions, 'root' | 'signal'>
+
 const JOIN_ATTEMPTS = 6
 const JOIN_PAUSE_MS = 1_000
 
-const genesisFile = (root: string): string => join(root, 'genesis.json')
+export const genesisFile = (root: string): string => join(root, 'genesis.json')
 const entryFile = (root: string, node: PlannedNode): string => join(root, `${node.name}.founder.json`)
 
 /** Whether a node belongs to a mesh already. */
@@ -98,10 +100,10 @@ export async function prepare(nodes: PlacedNode[], options: PrepareOptions): Pro
  *
  * @throws {CodedError} E_LOCAL_MESH when one of them belongs to a mesh already
  */
-export async function foundMesh(founders: PlacedNode[], options: PrepareOptions): Promise<void> {
+export async function foundMesh(founders: PlacedNode[], options: Founding, omega = OMEGA): Promise<void> {
   const entries = await all(founders.map((node) => writeEntry(node, options)))
   const genesis = genesisFile(options.root)
-  const shape = ['--name', 'local', '--weight', String(OPERATOR_WEIGHT), '--omega', String(OMEGA)]
+  const shape = ['--name', 'local', '--weight', String(OPERATOR_WEIGHT), '--omega', String(omega)]
   const create = ['genesis', 'create', ...shape, ...entries]
   await writeFile(genesis, await kairos(founders[0]!.path, create, options.signal))
   await all(founders.map((node) => kairos(node.path, ['init', '--genesis', genesis], options.signal)))
@@ -140,7 +142,7 @@ async function all<T>(work: Promise<T>[]): Promise<T[]> {
   return Promise.all(work)
 }
 
-async function writeEntry(node: PlacedNode, options: PrepareOptions): Promise<string> {
+async function writeEntry(node: PlacedNode, options: Founding): Promise<string> {
   const entry = entryFile(options.root, node)
   const args = ['init', '--founder', '--name', node.name, '--role', node.role, '--cell', node.cell]
   await writeFile(entry, await kairos(node.path, args, options.signal))
@@ -149,7 +151,11 @@ async function writeEntry(node: PlacedNode, options: PrepareOptions): Promise<st
 
 /** Sets the keys that the plan decides, and leaves the rest of the configuration as the user set it. */
 export async function configure(node: PlacedNode, options: PrepareOptions): Promise<void> {
-  const values: Record<string, string | number | boolean> = {
+  await writeConfig(node, plannedConfig(node, options.recording, options.daysPerSecond))
+}
+
+export async function writeConfig(node: PlacedNode, planned: object): Promise<void> {
+  const values = {
     name: node.name,
     'node.role': node.role,
     'node.cell': node.cell,
@@ -157,7 +163,7 @@ export async function configure(node: PlacedNode, options: PrepareOptions): Prom
     'network.bootstrap': node.bootstrap.join(','),
     'api.port': node.apiPort,
     ...(node.gatewayPort !== undefined && { 'gateway.port': node.gatewayPort }),
-    ...plannedConfig(node, options.recording, options.daysPerSecond),
+    ...planned,
   }
   const document = await readConfigFile(resolvePaths({ path: node.path }).config)
   for (const [key, value] of Object.entries(values)) document.set(key, String(value))
