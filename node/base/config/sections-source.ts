@@ -41,7 +41,7 @@ function transducer(tauMax: number, witnessInterval: number, description: string
     .strictObject({
       enabled: flag(
         true,
-        'Whether this transducer runs, if the role has it. A full node has both. A light site has only the Emissary, and counts with that.',
+        'Whether this transducer runs, if the role has it. A full node needs both to count in the mesh, and a light node counts with its Emissary.',
       ),
       tau_max: positive(
         tauMax,
