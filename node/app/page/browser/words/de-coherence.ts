@@ -12,7 +12,9 @@ export const deCoherence = {
   'highest {0}': 'Höchstwert {0}',
   'changing by up to {0} Hz/s': 'Änderung bis zu {0} Hz/s',
   'voltage lost at {0}': 'Spannung um {0} ausgefallen',
-  'not over yet': 'noch nicht vorbei',
+  'no end signed': 'kein Ende signiert',
+  'extremes unknown, because the frequency left the measured band':
+    'Extremwerte unbekannt, weil die Frequenz den Messbereich verließ',
   'over after {0}': 'vorbei nach {0}',
   Moment: 'Zeitpunkt',
   'no data': 'nichts notiert',

@@ -111,13 +111,16 @@ function listEventFacts({ event, split = [] }: EpochDocument): [string, string][
 }
 
 export function describeEvent(event: NonNullable<EpochDocument['event']>): string {
-  const { start, end, lowestHz, highestHz, greatestRateHzPerS: rate, voltageLost } = event
+  const { start, end, lowestHz, highestHz, greatestRateHzPerS: rate, voltageLost, untracked } = event
   const parts = [
-    lowestHz !== undefined && t('lowest {0}', formatHz(lowestHz)),
-    highestHz !== undefined && t('highest {0}', formatHz(highestHz)),
+    untracked && t('extremes unknown, because the frequency left the measured band'),
+    !untracked && lowestHz !== undefined && t('lowest {0}', formatHz(lowestHz)),
+    !untracked && highestHz !== undefined && t('highest {0}', formatHz(highestHz)),
     rate !== undefined && t('changing by up to {0} Hz/s', decimal(rate, 3)),
     voltageLost !== undefined && t('voltage lost at {0}', clock(Date.parse(voltageLost))),
-    end === undefined ? t('not over yet') : t('over after {0}', duration((Date.parse(end) - Date.parse(start)) / 1000)),
+    end === undefined
+      ? t('no end signed')
+      : t('over after {0}', duration((Date.parse(end) - Date.parse(start)) / 1000)),
   ]
   return parts.filter(Boolean).join('; ')
 }
