@@ -87,12 +87,14 @@ function react(state: Participation, facts: Facts, event: Event): Outcome {
     case 'timeout':
       return (state.inquiry?.height ?? Infinity) < facts.chain.height ? extend(state, facts) : conclude(state, facts)
     case 'fetched':
-      return event.fetched >= state.best ? conclude(state, facts) : { state }
+      return hasCaughtUp(state, facts, event.fetched) ? conclude(state, facts) : { state }
     case 'pledging':
     case 'released':
       return settle({ ...state, isPledged: event.type === 'pledging' }, facts)
     case 'epochs':
       return takeEpochs(state, facts, event.epochs)
+    case 'held':
+      return takeHeld(state, facts, event.epoch)
     case 'skip':
       return takeSkip(state, facts, event.after, event.signed)
     case 'recovery':
@@ -176,6 +178,11 @@ function inquire(state: Participation, facts: Facts): Outcome {
     : settle(asking, facts, { type: 'timer', ms })
 }
 
+/** A validator may be needed to decide an epoch that it holds back, unless it has lost votes and must abstain there. */
+function hasCaughtUp({ inquiry, best }: Participation, { chain }: Facts, fetched: number): boolean {
+  return (inquiry?.hasLostVotes ? chain.height : fetched) >= best
+}
+
 function extend(state: Participation, facts: Facts): Outcome {
   const inquiry = { ...state.inquiry!, height: facts.chain.height }
   return settle({ ...state, inquiry }, facts, { type: 'timer', ms: INQUIRY_MS })
@@ -201,26 +208,34 @@ export function isUsed(genesisAgeMs: number): boolean {
 
 // Epochs that others have decided
 
+/** Whether this node may have voted on the epoch, and on the next one, although its log does not say so. */
+function showsLostVotes(state: Participation, facts: Facts, { certificate: { height, signatures } }: Decided): boolean {
+  if (state.inquiry?.hasLostVotes === true) return true
+  return height > (facts.logHeight ?? Infinity) && signatures.some((one) => equalBytes(one.validator, facts.self.key))
+}
+
 /** Epochs are committed one by one while any of them may show a vote that the log lacks. */
 function takeEpochs(state: Participation, facts: Facts, all: readonly Decided[]): Outcome {
-  const { logHeight = Infinity, self, chain } = facts
-  const isForgotten = ({ certificate: { height, signatures } }: Decided): boolean =>
-    height > logHeight && signatures.some(({ validator }) => equalBytes(validator, self.key))
-  const hasLostVotes = state.inquiry?.hasLostVotes === true
-  const epochs = hasLostVotes || all.some(isForgotten) ? all.slice(0, 1) : all
+  const epochs = all.some((epoch) => showsLostVotes(state, facts, epoch)) ? all.slice(0, 1) : all
   const last = epochs.at(-1)!
   const writes: Effect[] = [
     ...when(!state.isReplayVouched && needsVoucher(facts), { type: 'mark-unconfirmed' }),
     ...renewRequest(state, facts, () => headerOf(last.block.bytes)),
     { type: 'commit', epochs },
   ]
-  if (!hasLostVotes && !isForgotten(last)) return { state, effects: writes }
-  const after = { height: last.certificate.height, validators: chain.nextValidators }
+  if (!showsLostVotes(state, facts, last)) return { state, effects: writes }
+  const after = { height: last.certificate.height, validators: facts.chain.nextValidators }
   if (!runsEngine(state)) return abstain(state, after, writes)
   const strangeVotes = state.strangeVotes + 1
   if (strangeVotes < MAX_STRANGE_VOTES) return abstain({ ...state, strangeVotes, duty: 'paused' }, after, writes)
   writes.push({ type: 'notify', notice: 'duplicate' })
   return abstain({ ...state, strangeVotes, duty: 'duplicate' }, after, writes)
+}
+
+function takeHeld(state: Participation, facts: Facts, epoch: Decided): Outcome {
+  const { height } = epoch.certificate
+  if (height !== facts.chain.height + 1 || !showsLostVotes(state, facts, epoch)) return { state }
+  return abstain(pause(state), { height, validators: facts.chain.nextValidators }, [], height - 1)
 }
 
 function takeSkip(state: Participation, facts: Facts, after: MeshState, signed: number): Outcome {
@@ -233,14 +248,25 @@ function takeSkip(state: Participation, facts: Facts, after: MeshState, signed: 
 /**
  * A node that has lost votes may have voted at the next height too, so its log moves past that height. The log moves
  * first, because a crash must not leave the epoch without it. A sole validator cannot leave a height to others.
+ * If peers claim later epochs, an inquiry that has ended too early begins again.
+ *
+ * @param stored - the height of this node after the writes
  */
-function abstain(state: Participation, after: Pick<MeshState, 'height' | 'validators'>, writes: Effect[]): Outcome {
+function abstain(
+  state: Participation,
+  after: Pick<MeshState, 'height' | 'validators'>,
+  writes: Effect[],
+  stored = after.height,
+): Outcome {
+  const reopens = state.inquiry === undefined && state.best > stored
+  const inquiry = reopens ? { height: stored } : state.inquiry
   const effects: Effect[] = [
     { type: 'notify', notice: 'lost-votes' },
     ...when(after.validators.length > 1, { type: 'move-log', height: after.height + 2 }),
     ...writes,
+    ...when(reopens, { type: 'timer', ms: INQUIRY_MS }),
   ]
-  return { state: { ...state, inquiry: state.inquiry && { ...state.inquiry, hasLostVotes: true } }, effects }
+  return { state: { ...state, inquiry: inquiry && { ...inquiry, hasLostVotes: true } }, effects }
 }
 
 /**
@@ -291,7 +317,10 @@ function takeSurvey(before: Participation, facts: Facts, survey: Survey): Outcom
   if (heads.length === 0) return { state: { ...before, route: 'waiting', isAlone: true }, order: { type: 'retry' } }
   const best = findBest(heads)
   const isFirstAnswer = before.inquiry !== undefined && before.inquiry.height === undefined
-  const heard = (fetched >= best ? conclude : isFirstAnswer ? extend : settle)(before, facts)
+  const heard = (hasCaughtUp({ ...before, best }, facts, fetched) ? conclude : isFirstAnswer ? extend : settle)(
+    before,
+    facts,
+  )
   const isFirstCatchUp = before.isFirstCatchUp && (facts.chain.height === 0 || facts.isExpired)
   let state = noteRefusals({ ...heard.state, best, isAlone: false, isFirstCatchUp }, facts, [])
   const { ahead, isBlocked } = sortHeads(state, facts, heads)

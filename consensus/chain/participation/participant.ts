@@ -95,6 +95,14 @@ export class Participant {
     })
   }
 
+  /** Call it for a verified epoch that is held back, because its signatures may show a lost vote. */
+  hold(epoch: Decided): Promise<void> {
+    return this.#turn.run(async () => {
+      await this.#take({ type: 'held', epoch })
+      await this.#take({ type: 'changed' })
+    })
+  }
+
   /** Continues at a later epoch, which `store` writes while the engine is stopped. */
   skip(after: MeshState, signed: number, store: Store): Promise<void> {
     return this.#turn.run(async () => {

@@ -99,7 +99,7 @@ export interface Participation {
   readonly inquiry: Inquiry | undefined
   /** True from the moment at which the `Recoverer` prepares a pledge until it has withdrawn or fulfilled it. */
   readonly isPledged: boolean
-  /** How many epochs with an unknown signature of this node's key have arrived while its engine ran. */
+  /** How often an epoch with an unknown signature of this node's key has stopped its engine. */
   readonly strangeVotes: number
   /** The height that other validators claim to be deciding, or 0. */
   readonly hint: number
@@ -151,6 +151,8 @@ export type Event =
   | ({ readonly type: 'refused'; readonly refusals: readonly Refusal[] } & Survey)
   /** These verified epochs continue the chain here. */
   | { readonly type: 'epochs'; readonly epochs: readonly Decided[] }
+  /** This verified epoch is held back for its vote extensions. */
+  | { readonly type: 'held'; readonly epoch: Decided }
   /** A later epoch is trusted. `signed` is the last height that this node's key is known to have signed, or 0. */
   | { readonly type: 'skip'; readonly after: MeshState; readonly signed: number }
   /** A recovery epoch of this height is accepted, and then it is stored. */

@@ -107,6 +107,8 @@ export class Recoverer {
   #votedBeforeSigning: number | undefined
   /** False until the engine has stopped in this process. */
   #hasStopped = false
+  /** The request as this node has renewed it last. */
+  #renewed: RecoveryRequest | null = null
   readonly #turn = new Semaphore(1)
   readonly #writes = new Semaphore(1)
 
@@ -132,7 +134,7 @@ export class Recoverer {
   }
 
   get standing(): RecoveryStatus {
-    return { request: this.#request, pledge: this.#pledge() ?? null, followed: this.#ports.followed() }
+    return { request: this.#sharedRequest, pledge: this.#pledge() ?? null, followed: this.#ports.followed() }
   }
 
   /** Recoveries after this node's last one that other nodes follow, the lowest first. */
@@ -186,7 +188,10 @@ export class Recoverer {
    * not wait for a step, because a step may be waiting for that epoch.
    */
   renew(at: number): Promise<void> {
-    return this.#save(({ request }) => ({ request: request && { ...request, at, issued: request.issued + 1 } }))
+    return this.#save(({ request }) => {
+      this.#renewed = request && { ...request, at, issued: request.issued + 1 }
+      return { request: this.#renewed }
+    })
   }
 
   /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
@@ -207,8 +212,7 @@ export class Recoverer {
   /** Does what is possible now. @throws what the disk throws */
   step(): Promise<void> {
     return this.#turn.run(async () => {
-      const newest = this.#newestRequest
-      if (newest !== this.#memory.request) await this.#save({ request: newest })
+      if (this.#newestRequest !== this.#memory.request) await this.#save(() => ({ request: this.#newestRequest }))
       // The chain here has passed the statement, by the recovery itself or without it.
       if (this.#memory.signed !== null && !hasSigned(this.#facts)) await this.#forget()
       await this.#recallSignature()
@@ -231,6 +235,14 @@ export class Recoverer {
 
   get #request(): RecoveryRequest | null {
     return findRequest({ memory: this.#memory, chain: this.#ports.state() })
+  }
+
+  /** A node that was cut off may have taken a live chain for halted. Its renewed request must not stop its cell's validators. */
+  get #sharedRequest(): RecoveryRequest | null {
+    const request = this.#request
+    if (request?.isWithdrawn !== false || request !== this.#renewed) return request
+    const isHaltSeen = this.#ports.isStalled() || this.pledges.some(({ cell }) => cell !== this.#ports.self.cell)
+    return isHaltSeen ? request : null
   }
 
   get #newestRequest(): RecoveryRequest | null {

@@ -47,6 +47,7 @@ export class SyncWire implements Fetcher<Source> {
         }),
       builds: (after) => needsExtensions(life.participant.state, life.participant.facts, after, 'replay'),
       commit: (epochs) => life.participant.commit(epochs),
+      hold: (epoch) => life.participant.hold(epoch),
       now: () => node.elapsed,
     })
   }

@@ -25,6 +25,8 @@ export interface IntakeInit {
   readonly mayBeThin?: boolean
   /** Commits consecutive epochs. */
   readonly commit: (decided: readonly Decided[]) => Promise<void>
+  /** Called for an epoch that is held back, after the earlier ones are committed. */
+  readonly hold?: (epoch: Decided) => Promise<void>
   /** monotonic, ms */
   readonly now: () => number
 }
@@ -89,7 +91,7 @@ export class EpochIntake {
     const isHeld = this.#init.builds(last.result.state) && !isWhole(last.result.certificate)
     const all = [...this.#pending, ...taken]
     this.#ahead = all
-    this.#writing = this.#commit(isHeld ? all.slice(0, -1) : all).then(() => {
+    this.#writing = this.#commit(all, isHeld).then(() => {
       this.#writing = undefined
       // The wait for the successor starts only now.
       this.#ahead = this.#pending.map((held) => ({ ...held, at: this.#init.now() }))
@@ -107,14 +109,15 @@ export class EpochIntake {
     await this.#writing
   }
 
-  async #commit(taken: readonly ImportedBlock[]): Promise<void> {
+  async #commit(taken: readonly ImportedBlock[], holdsLast: boolean): Promise<void> {
     const { height } = this.#init.state()
     const due = taken.filter(({ result }) => result.header.height > height)
-    if (due.length === 0) return
     const decided = due.map(({ block, result: { value, certificate } }) => {
       return { block: { value, bytes: block }, certificate }
     })
-    await this.#init.commit(decided)
+    const held = holdsLast ? decided.pop() : undefined
+    if (decided.length > 0) await this.#init.commit(decided)
+    if (held !== undefined) await this.#init.hold?.(held)
   }
 
   /** The epochs that were accepted but are not final here yet. */

@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { isQuorum, totalPower, type Change, type MeshState, type Recovery } from '../../../../consensus/chain/index.ts'
 import {
   awaitsRecovery,
+  findRequest,
   findTerms,
   hasSigned,
   isHalted,
@@ -170,7 +171,7 @@ export class RecoveryOperations {
     await recovery.survey()
     const isSigned = recoverer.pledges.some(({ cell, pledge }) => cell === this.#cell && pledge.signed !== null)
     if (hasSigned(this.#facts) || isSigned) throw alreadySigned()
-    if (recoverer.standing.request?.isWithdrawn !== false)
+    if (findRequest(this.#facts)?.isWithdrawn !== false)
       throw refusal('this operator has not asked for a recovery', '`kairos chain status` shows the state of the chain')
     await recoverer.request({ without: [], accept: [], isWithdrawn: true })
     await recovery.round()

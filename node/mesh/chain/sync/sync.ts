@@ -124,6 +124,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
       await participant.commit(decided)
       tally.counters.syncedEpochs += decided.length
     },
+    hold: (epoch) => participant.hold(epoch),
     now: () => performance.now(),
   })
   return new ChainSync({

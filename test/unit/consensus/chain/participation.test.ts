@@ -132,6 +132,31 @@ describe('the state machine of a node’s part in the chain', () => {
     expect([node.duty(), node.isRunning, node.facts.chain.height]).to.deep.equal(['duplicate', false, HEAD])
   })
 
+  it('abstains after an epoch that it holds back, if that one or an earlier one shows a lost vote', async () => {
+    for (const height of [2, 3]) {
+      const node = await startNode()
+      await node.survey({ height })
+      await node.replay(height - 2, true)
+      await node.participant.hold(epochs[height - 1])
+      await node.send('fetched', { fetched: height })
+      await node.replay(1, true)
+      await node.send('fetched')
+      expect([node.duty(), node.facts.logHeight]).to.deep.equal(['abstaining', height + 2])
+    }
+  })
+
+  it('asks again, and suspects no twin, when its lost votes show only after a first answer', async () => {
+    const node = await startNode()
+    await node.survey({ height: 1 })
+    node.participant.hint({ type: 'behind', height: 11 })
+    await node.survey({ height: 10 })
+    await node.replay(9, true)
+    await node.send('fetched')
+    expect([node.duty(), node.facts.logHeight, node.did.lastIndexOf('start')]).to.deep.equal(['abstaining', 12, 0])
+    await node.replay(1)
+    expect(node.duty()).to.equal('voting')
+  })
+
   it('never votes again after a write has failed', async () => {
     const node = await startNode({}, { moveLog: () => Promise.reject(new Error('no space')) })
     await node.survey({ height: 1 })
@@ -202,6 +227,7 @@ describe('the state machine of a node’s part in the chain', () => {
         () => node.replay(dice.pick([1, 1, 2, HEAD]), dice.chance(0.5)),
         () => node.skip(near(), dice.pick([0, near()])),
         () => node.recover(near()),
+        () => node.participant.hold(epochs[Math.min(HEAD - 1, facts.chain.height)]),
         () => node.expire(),
         () => Object.assign(facts, { nowMs: facts.nowMs + 9000, isExpired: dice.chance(0.3) }),
         () => isFull && (facts.ownRecovery = dice.pick([undefined, undefined, undefined, 'due', 'undecided'])),

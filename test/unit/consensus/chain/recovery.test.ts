@@ -240,6 +240,17 @@ describe('the statement of a recovery', () => {
     expect([plain.without, rewinding.without]).to.deep.equal([undefined, []])
   })
 
+  it('is asked of the cell by a member that has caught up only when it sees that the chain has halted', async () => {
+    let isStalled = false
+    const recoverer = recovererOf(mesh.cell('b')[0], { isStalled: () => isStalled })
+    await recoverer.request({ without: ['c'], accept: [], isWithdrawn: false })
+    await recoverer.renew(8)
+    mesh.advanceTo(8)
+    expect([recoverer.without, recoverer.standing.request]).to.deep.equal([['c'], null])
+    isStalled = true
+    expect(recoverer.standing.request).to.include({ at: 8 })
+  })
+
   it('ignores a request that is dated so late that nobody could withdraw it, or that would never lapse', async () => {
     const [thief, member] = mesh.cell('b')
     const recoverer = recovererOf(member)
