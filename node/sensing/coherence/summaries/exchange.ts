@@ -229,7 +229,8 @@ export class SummaryExchange {
   }
 
   async #countThin(height: number): Promise<void> {
-    if ((await this.#size.thinEpoch(height)) && !this.#isStopped) this.#noteSize(this.#node.chain.state)
+    const { chain } = this.#node
+    if ((await this.#size.thinEpoch(height, chain.isCurrent)) && !this.#isStopped) this.#noteSize(chain.state)
   }
 
   #noteSize({ operators, policy }: MeshState): void {

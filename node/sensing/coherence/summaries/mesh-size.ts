@@ -7,6 +7,8 @@ const MAX_SMALL_MESH = 32
 const HOLD_MS = 3_600_000
 /** The least time between two counts of a thin epoch in a small mesh, because each one fetches the whole epoch. */
 const RECOUNT_MS = 60_000
+/** The same, when the last count is probably too low. Until it is corrected, the node dials every site. */
+const EARLY_RECOUNT_MS = 2_000
 
 type Counted = Pick<Summary, 'cell'> & { readonly size: number }
 
@@ -34,6 +36,8 @@ export class MeshSize {
   /** The summaries of the last thin epoch that was fetched. */
   #fetched: readonly Counted[] = []
   #fetchedAt = -Infinity
+  /** What was true when that epoch was fetched. */
+  #atFetch = { met: 0, isCurrent: true }
 
   constructor(init: MeshSizeInit) {
     this.#init = init
@@ -54,16 +58,25 @@ export class MeshSize {
   /**
    * Takes an epoch that came without its summaries. A small mesh with many validators has such epochs too.
    *
+   * @param isCurrent - false while the node catches up, when the epoch may describe a smaller mesh of the past
    * @returns whether the epoch was fetched and counted. After a failure, the next call tries again.
    */
-  async thinEpoch(height: number): Promise<boolean> {
-    const { fetch, now } = this.#init
-    if (now() - this.#fetchedAt < (this.isLarge() ? HOLD_MS / 2 : RECOUNT_MS)) return false
+  async thinEpoch(height: number, isCurrent = true): Promise<boolean> {
+    const { fetch, met, now } = this.#init
+    if (now() - this.#fetchedAt < this.#pauseMs(isCurrent)) return false
+    this.#atFetch = { met: met().length, isCurrent }
     this.#fetchedAt = Infinity
     const fetched = await fetch(height).catch(() => undefined)
     this.#fetchedAt = fetched === undefined ? -Infinity : now()
     this.#fetched = fetched ?? this.#fetched
     return fetched !== undefined
+  }
+
+  #pauseMs(isCurrent: boolean): number {
+    if (this.isLarge()) return HOLD_MS / 2
+    if (isCurrent && !this.#atFetch.isCurrent) return 0
+    const hasMetMore = this.#init.met().length > Math.max(MAX_SMALL_MESH, this.#atFetch.met)
+    return hasMetMore ? EARLY_RECOUNT_MS : RECOUNT_MS
   }
 
   #count(): number {

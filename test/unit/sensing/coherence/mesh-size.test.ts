@@ -57,6 +57,24 @@ describe('the size of a mesh with summaries', () => {
     expect([mesh.fetched, size.isLarge()]).to.deep.equal([[1, 60_000, 60_000 + HOUR_MS / 2], true])
   })
 
+  it('counts again at once when a new node has replayed the epochs of a smaller past', async () => {
+    const { mesh, size } = meshOf({ own: 4 }, { isThin: true })
+    for (const height of [1, 2]) await size.thinEpoch(height, false)
+    mesh.reports = { own: 40 }
+    await size.thinEpoch(3, true)
+    expect([mesh.fetched, size.isLarge()]).to.deep.equal([[1, 3], true])
+  })
+
+  it('counts again early only while it meets more nodes than a small mesh has', async () => {
+    const { mesh, size } = meshOf({ own: 20 }, { isThin: true })
+    const metByTime = { 0: 20, 2000: 32, 3000: 33, 4000: 34, 5000: 34, 9000: 34 }
+    for (const [now, own] of Object.entries(metByTime)) {
+      Object.assign(mesh, { now: Number(now), met: { own } })
+      await size.thinEpoch(mesh.now)
+    }
+    expect(mesh.fetched).to.deep.equal([0, 3000, 5000])
+  })
+
   it('tries the next thin epoch when no peer has sent one', async () => {
     const { mesh, size } = meshOf({ own: 33 }, { isThin: true })
     mesh.isDown = true
