@@ -29,6 +29,8 @@ export const EVENT_ORDER = {
 export const EVENT_FIELDS = Object.keys(EVENT_ORDER) as readonly (keyof SiteEvent)[]
 /** Sites that slip the same way form two groups if they are this far apart, which is 50 mHz on mains of 50 Hz. */
 const GROUP_GAP_PPB = 1_000_000
+/** The clocks of two sites, and the arrival of one event at both, may differ by this much. */
+const SAME_TIME_MS = 2000
 
 /** Whether the chain has seen a motion for the policy key `events`. Earlier releases cannot read such a chain. */
 export function knowsEvents({ version = 1 }: Pick<MeshState, 'version'>): boolean {
@@ -59,6 +61,7 @@ function agreeOnEvent(
   nominalHz: number,
 ): AgreedEvent | undefined {
   const all = counted.filter(({ event }) => event !== undefined)
+  if (2 * weighSimultaneous(all) <= totalWeight) return undefined
   const agreed: { -readonly [Field in keyof SiteEvent]?: number } = {}
   for (const field of EVENT_FIELDS) {
     const witnesses = all.flatMap(({ event, weight }) =>
@@ -74,6 +77,19 @@ function agreeOnEvent(
   }
   const { startMs } = agreed
   return startMs === undefined ? undefined : convertToHertz({ ...agreed, startMs }, nominalHz)
+}
+
+/** Returns the most weight whose events share an instant. One site's past event must not confirm another's new one. */
+function weighSimultaneous(witnesses: readonly WeighedSite[]): number {
+  const edges = witnesses.flatMap(({ event, weight }) => {
+    const { startMs, endMs } = event!
+    const start = { timeMs: startMs, weight }
+    return endMs === undefined ? start : [start, { timeMs: Math.max(startMs, endMs) + SAME_TIME_MS, weight: -weight }]
+  })
+  let [present, most] = [0, 0]
+  for (const { weight } of edges.sort((a, b) => a.timeMs - b.timeMs || a.weight - b.weight))
+    most = Math.max(most, (present += weight))
+  return most
 }
 
 export function convertToHertz(

@@ -33,8 +33,10 @@ export function packEvents(
   )
   const most = all.reduce((a, b) => (b.length > a.length ? b : a), [])
   if (most.length === 0) return undefined
+  // An end before its start would cancel the event of another site.
+  const possible = most.filter(({ startMs, endMs = Infinity }) => endMs >= startMs)
   const fields = EVENT_FIELDS.map((field) => {
-    const values = most.flatMap((event) => event[field] ?? []).sort((a, b) => EVENT_ORDER[field] * (a - b))
+    const values = possible.flatMap((event) => event[field] ?? []).sort((a, b) => EVENT_ORDER[field] * (a - b))
     const size = Math.max(1, Math.ceil(values.length / MAX_STEPS))
     return Array.from({ length: Math.ceil(values.length / size) }, (_, at): Step => {
       const some = values.slice(at * size, (at + 1) * size)

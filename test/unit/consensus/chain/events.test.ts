@@ -52,6 +52,11 @@ for (const version of [2, 3])
       }
     })
 
+    it('are not made of a past event at two sites and a new one at the others', () => {
+      const [past, present] = [fall(600, { endMs: CREATED + 3000 }), fall(100, { startMs: CREATED + 20_000 })]
+      expect(mesh.hearing(past, past, present, present)).to.not.have.property('event')
+    })
+
     it('name an island only if it slips', () => {
       const islands = (last: Said) => mesh.hearing(CALM, CALM, CALM, last).dissent!.islands
       expect([islands(compared(0, 180)), islands(slipping('faster', 13))]).to.eql([0, 1])
@@ -89,7 +94,8 @@ describe('the events of large cells', () => {
     const hear = (honest: Said, lie: Said) =>
       mesh.hearing(...repeat(17, honest), ...repeat(36, lie), ...repeat(18, honest)).event
     expect(hear(CALM, LIE)).to.equal(undefined)
-    for (const lie of [CALM, LIE]) expect(hear(fall(600), lie)).to.include({ lowestHz: 49.4, startMs: CREATED })
+    for (const lie of [CALM, LIE, fall(0, { startMs: 8e15, endMs: 0 })])
+      expect(hear(fall(600), lie)).to.include({ lowestHz: 49.4, startMs: CREATED })
   })
 
   it('take 16 steps, none of which claims more than its sites', () => {
