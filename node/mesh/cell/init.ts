@@ -18,7 +18,7 @@ export interface CellServiceInit extends Scheduled {
   libp2p: Libp2p
   membership: Pick<
     Membership,
-    'meshId' | 'self' | 'genesis' | 'member' | 'members' | 'certificate' | 'verifier' | 'isRevoked' | 'restsOnLineage'
+    'meshId' | 'self' | 'genesis' | 'member' | 'members' | 'certificate' | 'verifier' | 'isRevoked' | 'isUnchecked'
   >
   /** The node's directory. */
   root: string

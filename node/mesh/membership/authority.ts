@@ -18,6 +18,8 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { WallClock } from '../../base/host/wall-clock.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
+import { isFellow } from './of-cell.ts'
+import { requireGoodStatus } from './verdict.ts'
 import type { Verifier, VerifierInit } from './verifier.ts'
 
 const RIGHTS = ['issue', 'found'] as const
@@ -69,7 +71,7 @@ export class Authority {
   requireIssuer(ticket: Ticket): void {
     if (ticket.issuer === this.#self.peerId) return
     const issuer = this.#hasCell ? this.#issuerOf(ticket) : undefined
-    const isOfCell = issuer?.role === 'full' && issuer.cell === this.#self.cell
+    const isOfCell = issuer !== undefined && isFellow(this.#self, issuer)
     if (!isOfCell || brokenBy(this.#genesis, this.withGrant(this.#self), ticket) !== undefined)
       throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
     if (brokenBy(this.#genesis, this.withGrant(issuer), ticket) !== undefined) throw refuse('E_TICKET_RIGHTS')
@@ -80,7 +82,7 @@ export class Authority {
     try {
       const entry = this.#verifier.roster?.entry(issuer)
       if (entry?.status === 'left') throw refuse('E_MEMBER_LEFT')
-      if (entry?.status !== 'active') this.#verifier.requireGoodStatus(issuer, chain)
+      if (entry?.status !== 'active') requireGoodStatus(this.#verifier, issuer, chain)
       const isGranted = entry === undefined ? this.#verifier.isGranted : ANY_ROOT
       const member = checkChain(this.#genesis, chain, peerIdFromString(issuer), this.#clock.latest(), isGranted)
       return { ...member, rights: entry?.rights ?? member.rights }

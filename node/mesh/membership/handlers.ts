@@ -12,6 +12,7 @@ import { checkAddresses, hintsFor } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
 import { OlderRevocations } from './roster/older-revocations.ts'
+import { checkRefusals, describeRefusal, listRefusals } from './roster/refusal-checks.ts'
 import { followNames, rename } from './roster/renaming.ts'
 import { answerRoster, rosterNetwork } from './roster/roster-queries.ts'
 import { inviteMember, renameMember, type InviteDocument } from './routes.ts'
@@ -29,6 +30,8 @@ export function create(node: NodeContext): RunningFeature {
       const gated = allFeatures().find((feature) => feature.tpmGate !== undefined)
       if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
       node.membership.hintsFor = (joiner) => hintsFor(node, joiner)
+      node.membership.verifier.isAcceptedByCell = (peerId) => node.chain.recovery.accepts(peerId)
+      await node.membership.verifier.carried.load()
       older?.start()
       ends = [recordExpulsions(node), watchDepartures(node), await followNames(node)]
       await joiners?.start()
@@ -53,7 +56,13 @@ export function create(node: NodeContext): RunningFeature {
       ...(older?.checks() ?? []),
       ...checkExpulsion(node),
       ...checkReturn(node),
+      ...checkRefusals(node),
     ],
+    warnings: () =>
+      listRefusals(node)
+        .filter(({ side, isRevoked }) => side === 'local' && !isRevoked)
+        .slice(-3)
+        .map(describeRefusal),
   }
 }
 

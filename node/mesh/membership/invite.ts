@@ -20,6 +20,7 @@ import { isRelayed, withoutPeer } from '../network/index.ts'
 import { addressAdvice, findingOf } from './address-advice.ts'
 import { requireProofOfFound } from './found-proof.ts'
 import { parseLimit } from './limits.ts'
+import { isFellow } from './of-cell.ts'
 import { lineageAbove } from './lineage.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import { chooseRoutes, MAX_HELPERS, mixFamilies, takeTurns, type Helper, type RouteChoice } from './ticket-routes.ts'
@@ -33,8 +34,8 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
   const { self } = node.membership
   const { role, cell = self.cell, rights = [] } = request
   const limit = request.allow && { allow: parseLimit(role, request.allow) }
-  const isFellow = role === 'full' && cell === self.cell
-  if (request.sleeps) await requireSleepers(node, isFellow)
+  const isOwnFull = isFellow(self, { role, cell })
+  if (request.sleeps) await requireSleepers(node, isOwnFull)
   const { addresses, scope } =
     through === undefined ? await currentRoutes(node, { role, cell, rights }) : routeThrough(node, through)
   const document = await node.membership.invite({
@@ -51,7 +52,7 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
   return {
     ...document,
     addresses: routesOf(parseTicket(document.ticket)),
-    ...(request.sleeps ? { sleeps: true } : isFellow && twoVotersAdvice(node, document.uses)),
+    ...(request.sleeps ? { sleeps: true } : isOwnFull && twoVotersAdvice(node, document.uses)),
     ...(advice === undefined ? {} : { warning: advice }),
   }
 }
@@ -71,8 +72,8 @@ function routeThrough({ membership }: Inviter, address: string): RouteChoice {
   }
 }
 
-async function requireSleepers({ cellState }: Inviter, isFellow: boolean): Promise<void> {
-  if (!isFellow || cellState === undefined)
+async function requireSleepers({ cellState }: Inviter, isOwnFull: boolean): Promise<void> {
+  if (!isOwnFull || cellState === undefined)
     throw new CodedError(
       'E_INVALID_INPUT',
       '--sleeps applies only when a full node invites a full node into its own cell',
@@ -152,10 +153,10 @@ async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> 
   const relays = new Set(announced.filter(isRelayed).map(firstPeerOf))
   const granted = node.cellState === undefined ? [] : grantees(node.cellState.tree)
   const kindOf = (member: Member): Helper['kind'] | undefined => {
-    const isFellow = member.role === 'full' && member.cell === membership.self.cell
+    const isOwnFull = isFellow(membership.self, member)
     const rights: Right[] = granted.includes(member.peerId) ? [...member.rights, 'issue'] : member.rights
-    if (isFellow && brokenBy(membership.genesis, { ...member, rights }, grant) === undefined) return 'redeemer'
-    return isFellow || member.role === 'relay' || relays.has(member.peerId) ? 'relay' : undefined
+    if (isOwnFull && brokenBy(membership.genesis, { ...member, rights }, grant) === undefined) return 'redeemer'
+    return isOwnFull || member.role === 'relay' || relays.has(member.peerId) ? 'relay' : undefined
   }
   const candidates = network.libp2p
     .getPeers()

@@ -46,6 +46,7 @@ import { declareFormat, writableVersion } from '../../base/host/trial.ts'
 import type { TpmGate } from '../../base/host/feature.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
+import { AdmittedPeers } from './admitted-peers.ts'
 import { Authority } from './authority.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
@@ -56,7 +57,8 @@ import { lineageAbove } from './lineage.ts'
 import { MemberNames } from './roster/member-names.ts'
 import type { MeshRevocations, Revoked, Taken } from './roster/revocations.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
-import { orUndefined, Verifier, type ChainView, type Credentials, type PeerNetwork, type Verdict } from './verifier.ts'
+import { isWithdrawn, orUndefined, requireGoodStatus } from './verdict.ts'
+import { Verifier, type ChainView, type Credentials, type PeerNetwork } from './verifier.ts'
 
 declareFormat('chain', CHAIN_VERSION)
 /** A release on trial counts as the one that it has replaced, because that one may have to follow the chain again. */
@@ -101,7 +103,6 @@ const START_WAIT_MS = 4_000
 /** Its issuer's clock may be a little ahead. */
 const MAX_AHEAD_MS = (MAX_TICKET_SECONDS + 86_400) * 1000
 const MAX_OUTDATED = 4096
-const MAX_UNSETTLED = 1024
 
 /** Tracks the members that this node has proof of, and admits new ones. */
 export class Membership extends TypedEventEmitter<MembershipEvents> {
@@ -134,8 +135,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #network = Promise.withResolvers<PeerNetwork>()
   #loading: PromiseWithResolvers<true> | undefined
   #awaitsNetwork: boolean
-  /** The peers that were admitted without the word of their cell, and the full nodes that are no signers, oldest first. */
-  readonly #unsettled = new Map<string, Credentials & Verdict>()
+  readonly #admitted = new AdmittedPeers()
   /** The peers that knew an older version of the chain when they were last admitted, with that version, oldest first. */
   readonly #outdated = new Map<string, number>()
   /** The version of the chain that its current policy needs. */
@@ -177,6 +177,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       revocations: init.revocations,
       network: init.asksPeers === true ? this.#network.promise : undefined,
       member: (peerId) => this.member(peerId),
+      isUnchecked: (peerId) => this.isUnchecked(peerId),
       fatal: this.#fatal,
     })
     this.#authority = new Authority(own, this.verifier, init.cell !== undefined)
@@ -221,7 +222,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   /** All that a connected peer may do; undefined if it is not limited. A peer that is not remembered may do nothing. */
   limitOf(peerId: PeerId | string): readonly string[] | undefined {
     const known = this.#known.get(peerId.toString(), 0)
-    return known === undefined ? [] : known.allow
+    return known === undefined || this.awaitsVote(known.peerId) ? [] : known.allow
   }
 
   /** Like `member`, but also verifies the certificate that this node's cell has committed for a peer not met yet. */
@@ -234,7 +235,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       const { isGranted } = this.verifier
       const isRoot = (issuer: string) => isGranted(issuer, this.self.cell) !== false
       const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isRoot), certificate]
-      this.verifier.requireGoodStatus(peerId, chain)
+      requireGoodStatus(this.verifier, peerId, chain)
       const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), isGranted)
       this.#known.add(member, optionalExpiry(chain).expires)
       return this.names.renamed(member)
@@ -262,24 +263,33 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
    * @throws {CodedError} its refusal
    */
   async review(peer: PeerId, cell: string, revoked?: string): Promise<void> {
-    const unsettled = this.#unsettled.get(peer.toString())
-    if (unsettled?.member.cell !== cell) return
+    const peerId = peer.toString()
+    const [admitted, wasLimited] = [this.#admitted.get(peerId), this.awaitsVote(peerId)]
+    if (admitted?.member.cell !== cell) return
     const isDue =
-      revoked === undefined ? unsettled.basis !== 'checked' : unsettled.chain?.some(({ issuer }) => issuer === revoked)
-    if (isDue) await this.#verify(peer, unsettled)
+      revoked === undefined ? admitted.kind === 'unchecked' : admitted.chain.some(({ issuer }) => issuer === revoked)
+    if (isDue) await this.#verify(peer, admitted)
+    // The limit has dropped its subscriptions, which a peer sends only once on a connection.
+    if (wasLimited && !this.awaitsVote(peerId)) throw refuse('E_ADMISSION_UNAVAILABLE', 'the peer must connect again')
   }
 
-  /** Whether only a lineage speaks for the peer, which is not enough to end this node's generation. */
-  restsOnLineage(peerId: string): boolean {
-    return this.#unsettled.get(peerId)?.basis === 'lineage'
+  /** Whether the peer was admitted without the word of its cell. */
+  isUnchecked(peerId: string): boolean {
+    return this.#admitted.get(peerId)?.kind === 'unchecked'
+  }
+
+  /** Whether only a line speaks for a node of another cell. It gets nothing but epochs until the operators have voted. */
+  awaitsVote(peerId: string): boolean {
+    const cell = this.#admitted.byLine.get(peerId)?.member.cell
+    return cell !== undefined && cell !== this.self.cell
   }
 
   noteRevoked({ added, stored }: Taken): void {
     stored.catch(this.#fatal)
     for (const detail of added) {
       const { cell = detail.cell } = this.#known.get(detail.peerId, this.#clock.now()) ?? {}
-      const isWithdrawn = this.verifier.crossings.isWithdrawn(this.#unsettled.get(detail.peerId)?.chain ?? [])
-      if (cell === detail.cell || isWithdrawn) this.safeDispatchEvent('revoked', { detail })
+      const chain = this.#admitted.get(detail.peerId)?.chain ?? []
+      if (cell === detail.cell || isWithdrawn(this.verifier, chain)) this.safeDispatchEvent('revoked', { detail })
     }
   }
 
@@ -384,7 +394,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       if (this.revocations?.isUncertain(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
       return { member, ...optionalExpiry(chain) }
     }
-    this.verifier.requireGoodStatus(peerId, chain)
+    requireGoodStatus(this.verifier, peerId, chain)
     this.#requireToFollow(hello)
     if (founder !== undefined && (founder.role !== ticket.role || founder.cell !== ticket.cell))
       throw refuse('E_TICKET_RIGHTS', 'a founder keeps the role and the cell that the genesis gives it')
@@ -397,11 +407,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {
     const verdict = await this.verifier.verify(remote, { chain, lineage })
-    const { peerId, role, cell } = verdict.member
-    const isUnlisted = role === 'full' && !this.verifier.signersOf(cell).includes(peerId)
-    this.#unsettled.delete(peerId)
-    if (verdict.basis !== 'checked' || isUnlisted) this.#unsettled.set(peerId, { ...verdict, chain, lineage })
-    if (this.#unsettled.size > MAX_UNSETTLED) this.#unsettled.delete(this.#unsettled.keys().next().value!)
+    this.#admitted.add({ ...verdict, chain, lineage })
     return verdict.member
   }
 

@@ -43,7 +43,7 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [
       ['node/mesh/cell/members/departed.ts', "if (entry?.status !== 'left') return", 'return'],
       ['node/mesh/cell/recovery/generation-watch.ts', "?.status ?? 'active') === 'active'", "?.status) !== 'revoked'"],
-      ['node/mesh/membership/verifier.ts', 'if (isLeft && ', 'if (false && '],
+      ['node/mesh/membership/verdict.ts', 'if (isLeft && ', 'if (false && '],
       ['node/ops/recover/diagnose-cell.ts', 'if (rivals.length === 0) return', 'return'],
     ],
     check: /new generation without an accident|the advice does not mend/,

@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { LINKS_PROTOCOL, serveLinks } from '../../../../protocols/links/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { isFellow } from '../../membership/index.ts'
 import type { CellService } from '../types.ts'
 import { ticker } from '../../../base/host/task.ts'
 import { HandOver } from './hand-over.ts'
@@ -24,10 +25,7 @@ export function createCellLinks(node: NodeContext, cell: CellService): CellLinks
   const { membership, cellState } = node
   const { libp2p } = node.network
   const log = node.log.forComponent('kairos:cell')
-  const isOfCell = (peer: PeerId): boolean => {
-    const member = membership.member(peer)
-    return member?.role === 'full' && member.cell === membership.self.cell
-  }
+  const isOfCell = (peer: PeerId): boolean => isFellow(membership.self, membership.member(peer))
   const survey = new LinkSurvey(libp2p, isOfCell)
   const handOver = new HandOver({ cell, survey, log, isLeader: () => cellState?.isLeader === true })
   const stopped = new AbortController()

@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Configuration } from '../../../../wasm/raft/types.ts'
+import { isFellow } from '../../membership/index.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { CellMachine } from '../state/machine.ts'
 import { addressees, desiredMembers, leastId, currentMembers } from './membership-queries.ts'
@@ -30,8 +31,7 @@ export class CellPeers {
   /** Whether the peer is an admitted full node of this cell. */
   isOfCell(peer: PeerId): boolean {
     const { membership } = this.#init
-    const member = membership.member(peer)
-    return member?.cell === membership.self.cell && member.role === 'full'
+    return isFellow(membership.self, membership.member(peer))
   }
 
   /** Returns the lowest Raft id that this peer may use. It is called for every incoming message. */

@@ -140,8 +140,7 @@ export class Removals {
           hint: `run the command on a full node of ${cell}; to remove that whole operator, run \`kairos validator move remove-operator ${cell}\``,
         },
       )
-    const isInvited =
-      cell !== undefined && cell !== membership.self.cell && membership.verifier.crossings.isInvited(cell)
+    const isInvited = cell !== undefined && cell !== membership.self.cell && membership.verifier.isInvited(cell)
     if (isInvited && committed === undefined && !roster.isRevoked(peerId))
       throw new CodedError(
         'E_MEMBER_UNKNOWN',

@@ -7,6 +7,7 @@ import {
   hasRoster,
   isRosterWhole,
   LEFT,
+  memberByRaftId,
   memberChangedBy,
   memberOf,
   members,
@@ -79,6 +80,10 @@ export class CellRoster implements OwnRoster {
 
   get isLeader(): boolean {
     return this.#init.state.isLeader
+  }
+
+  get leader(): string | undefined {
+    return memberByRaftId(this.#tree, this.#init.state.leadership.leader)?.peerId
   }
 
   get outdated(): string | undefined {

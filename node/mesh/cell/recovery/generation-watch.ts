@@ -41,7 +41,7 @@ export class GenerationWatch {
     // A node that has no state yet belongs to no generation.
     if (operators === undefined || applied === 0 || this.#isSuperseded) return
     const witnesses = peerIds
-      .filter((peerId) => peers.isOfCell(peerIdFromString(peerId)) && !membership.restsOnLineage(peerId))
+      .filter((peerId) => peers.isOfCell(peerIdFromString(peerId)) && !membership.isUnchecked(peerId))
       .filter((peerId) => (rosterEntry(tree, originOf(membership), peerId)?.status ?? 'active') === 'active')
       .map((peerId) => ({ name: membership.member(peerId)?.name ?? peerId, heads: headsOf(peerId) }))
     const successor = successorOf({ cell: membership.self.cell, tree, operators, peers: witnesses })

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '@libp2p/interface'
 import type { MeshState } from '../../../../consensus/chain/types.ts'
+import { includesKey } from '../../../../consensus/chain/validators.ts'
 import { bad, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Revoked } from './revocations.ts'
@@ -9,7 +11,7 @@ const QUESTIONS = 4
 
 /**
  * Learns of departures that a handshake could not see. It checks the peers of a cell again when one of its signers
- * connects. A node without its cell's state also asks about each signer that its cell drops, because that node could
+ * connects or changes. A node without its cell's state also asks about each signer that its cell drops, because that node could
  * return as a full node of the cell while nobody can be asked.
  *
  * @returns a function that ends this
@@ -30,7 +32,19 @@ export function watchDepartures({ membership, network, chain, cellState }: NodeC
   const indexOf = ({ operators }: MeshState) => operators.find(({ cell }) => cell === self.cell)?.attested?.index
   const dropped = new Map<string, number>()
   let [signers, index] = [verifier.signersOf(self.cell), indexOf(chain.state)]
+  let { operators } = chain.state
+  const onSigners = (state: MeshState): void => {
+    for (const { cell, members } of state.operators) {
+      const before = operators.find((one) => one.cell === cell)?.members ?? []
+      if (members === before || isDeepStrictEqual(members, before)) continue
+      review(cell)
+      const isDropped = before.some((key) => !includesKey(members, key))
+      if (isDropped && (cell === self.cell || self.role === 'full')) void verifier.learnFullNodes(cell)
+    }
+    ;({ operators } = state)
+  }
   const onFinal = (_: unknown, state: MeshState): void => {
+    onSigners(state)
     if (cellState !== undefined || indexOf(state) === index) return
     const listed = verifier.signersOf(self.cell)
     for (const peerId of signers) dropped.set(peerId, QUESTIONS)
@@ -61,7 +75,8 @@ export function checkReturn({ membership: { verifier } }: Pick<NodeContext, 'mem
     ? 'this node reaches no member that it knows, and what it knows of its cell is beyond the trusting period'
     : 'a node claims to be a full node of this cell, but no member that this node knows has admitted it'
   const remedy =
-    'if the machines of the cell were replaced, run `kairos invite` on one of them, stop this node and run ' +
+    'if the machines of the cell were replaced, run `kairos recover --line` on one of them and accept its line here; ' +
+    'or run `kairos invite` there, stop this node and run ' +
     '`kairos join TICKET` in this directory, which keeps its data; if it reaches another operator, ' +
     '`kairos chain follow CHECKPOINT` is enough'
   return [bad('known members', message, remedy)]

@@ -43,6 +43,8 @@ export interface RosterNetwork {
   connected(): string[]
   /** Gives up within a few seconds. */
   askRoster(member: string, cell: string, peerIds: readonly string[], wantsProof: boolean): Promise<Answer>
+  /** Asks a connected member for the peer ids of the active full nodes of its cell. */
+  listFullNodes(member: string): Promise<string[]>
 }
 
 export interface LearnedEntriesInit {
@@ -88,8 +90,7 @@ export class LearnedEntries {
    * @returns undefined if nobody answers
    */
   async check(network: RosterNetwork, cell: string, peerIds: readonly string[]): Promise<Answer | undefined> {
-    const connected = new Set(network.connected())
-    const signers = this.#signers(cell).filter((peerId) => connected.has(peerId))
+    const signers = this.#connectedSigners(network, cell)
     const ask = async (witness: string) => ({ witness, ...(await this.#ask(network, witness, cell, peerIds, false)) })
     const answer = await Promise.any(signers.slice(0, 2).map(ask)).catch(() => undefined)
     if (answer !== undefined) await this.#noteDepartures(cell, answer, answer.witness)
@@ -100,9 +101,9 @@ export class LearnedEntries {
    * Asks the signers for the entry of a node that has no other proof, and keeps it if it is proven, or comes from a
    * majority or from an issuer. One stolen node without the right `issue` must not be able to admit anybody.
    */
-  async confirm(network: RosterNetwork, cell: string, peerId: string): Promise<void> {
+  async confirm(network: RosterNetwork, cell: string, peerId: string, { mayDial = true } = {}): Promise<void> {
     const { signersOf, mayIssue } = this.#init
-    if (!this.#questions.take(cell, QUESTIONS, performance.now())) return
+    if (mayDial && !this.#questions.take(cell, QUESTIONS, performance.now())) return
     const votes = new Map<string, number>()
     const ask = async (witness: string): Promise<void> => {
       const answer = await this.#ask(network, witness, cell, [peerId], true)
@@ -115,7 +116,23 @@ export class LearnedEntries {
       if (!mayIssue(witness, cell)) throw new Error('not enough')
       await this.#keep(cell, peerId, { ...entry, witness })
     }
-    await Promise.any(this.#signers(cell).slice(0, MAX_ASKED).map(ask)).catch(() => undefined)
+    const signers = mayDial ? this.#signers(cell) : this.#connectedSigners(network, cell)
+    await Promise.any(signers.slice(0, MAX_ASKED).map(ask)).catch(() => undefined)
+  }
+
+  /** Confirms the full nodes that neither sign nor have a lasting entry here. It asks only connected signers. */
+  async survey(network: RosterNetwork, cell: string): Promise<void> {
+    const [signer] = this.#connectedSigners(network, cell)
+    for (const peerId of signer === undefined ? [] : await network.listFullNodes(signer).catch(() => [])) {
+      const kept = this.#kept.get(`${cell}/${peerId}`)
+      const isKnown = (kept?.status === 'active' && !kept.witness) || this.#init.signersOf(cell).includes(peerId)
+      if (!isKnown) await this.confirm(network, cell, peerId, { mayDial: false })
+    }
+  }
+
+  #connectedSigners(network: RosterNetwork, cell: string): string[] {
+    const connected = new Set(network.connected())
+    return this.#signers(cell).filter((peerId) => connected.has(peerId))
   }
 
   async #ask(network: RosterNetwork, ...question: Parameters<RosterNetwork['askRoster']>): Promise<Answer> {

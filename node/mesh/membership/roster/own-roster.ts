@@ -6,6 +6,8 @@ export interface OwnRoster {
   /** False on a node that has not copied its cell's state yet. */
   readonly hasState: boolean
   readonly isLeader: boolean
+  /** The peer id of the leader that this node follows. */
+  readonly leader: string | undefined
   readonly origin: Origin
   /** Starts the roster, unless a full node may run an earlier release. @returns whether the cell stores its roster */
   start(): Promise<boolean>

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { MAX_REVOKED } from '../../../../consensus/chain/limits.ts'
 import type { MeshState, Revocation } from '../../../../consensus/chain/types.ts'
-import { peerIdFromKey, strictKeyFrom, type Certificate, type Member } from '../../../../protocols/admission/index.ts'
+import { peerIdFromKey, type Member } from '../../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import type { LedgerStore } from '../ticket-ledger.ts'
 
@@ -103,18 +103,9 @@ export class MeshRevocations {
     return this.#times.get(cell)?.size ?? 0
   }
 
-  /**
-   * Whether a certificate's issuer was revoked, and only the issuer's own word says that it signed while it was a
-   * member. A full node must be listed in its cell's entry on the chain, if there is one. For other roles only the date
-   * is known, which a thief can forge, but their own cell knows better and they have no weight.
-   */
-  isVoid(certificate: Certificate, issuerCell: string | undefined): boolean {
-    const { issuer, cell, subject, role, issued } = certificate
-    if (!this.isRevoked(issuer, issuerCell)) return false
-    const operator = this.#operators.find((operator) => operator.cell === cell)
-    if (role !== 'full' || operator === undefined) return issued >= (this.#times.get(issuerCell!)?.get(issuer) ?? 0)
-    const key = strictKeyFrom(subject)
-    return !operator.members.some((member) => Buffer.compare(member, key) === 0)
+  /** @returns undefined if the peer is not revoked. The time is 1 if the cell has too many revocations to tell. */
+  findTime(peerId: string, cell: string | undefined): number | undefined {
+    return this.isRevoked(peerId, cell) ? this.#times.get(cell!)?.get(peerId) || 1 : undefined
   }
 
   /** Adopts the chain's current revocations. */

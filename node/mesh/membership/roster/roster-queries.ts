@@ -1,7 +1,15 @@
 // The query `roster`, by which a node without the state of a cell reads entries of its roster.
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
-import { entryRecord, newNames, pathTo, peerIdSchema, root, rosterKey } from '../../../../consensus/cell-state/index.ts'
+import {
+  entryRecord,
+  MAX_MEMBERS,
+  newNames,
+  pathTo,
+  peerIdSchema,
+  root,
+  rosterKey,
+} from '../../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { entryIn, MAX_PATH } from '../../../../consensus/light/state-entry.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
@@ -24,6 +32,7 @@ const question = z
   .object({ peer: peerIdSchema, issuers: z.string().max(256), root: z.string(), renamed: z.string() })
   .partial()
 const row = z.union([z.object({ peerId: peerIdSchema, entry: z.base64() }), z.object({ block: z.base64() })])
+const listedRow = z.object({ peerId: peerIdSchema, status: z.string() })
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'base64'))
 
@@ -59,8 +68,17 @@ export async function* answerRoster(
 export function rosterNetwork({
   network,
   chain,
-}: Pick<NodeContext, 'network' | 'chain'>): Pick<RosterNetwork, 'askRoster'> {
+}: Pick<NodeContext, 'network' | 'chain'>): Omit<RosterNetwork, 'connected'> {
   return {
+    async listFullNodes(member) {
+      const [found, signal] = [[] as string[], AbortSignal.timeout(TIMEOUT_MS)]
+      const rows = query(network.libp2p, peerIdFromString(member), { what: 'roster', params: {} }, { signal })
+      for await (const one of rows) {
+        const { peerId, status } = listedRow.parse(one)
+        if (status === 'active' && found.push(peerId) === MAX_MEMBERS) break
+      }
+      return found
+    },
     async askRoster(member, cell, [peer, ...issuers], wantsProof) {
       const [asked, signal] = [peerIdFromString(member), AbortSignal.timeout(TIMEOUT_MS)]
       if (network.libp2p.getConnections(asked).length === 0) await network.connect(member, signal)

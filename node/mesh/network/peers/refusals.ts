@@ -67,9 +67,9 @@ export class Refusals {
     this.#kept.delete(peerId)
   }
 
-  /** What other nodes said when they refused this one, in the last ten minutes, newest last. */
-  ofThisNode(): Refusal[] {
-    const since = performance.now() - NEWS_MS
+  /** What other nodes said when they refused this one, by default in the last ten minutes, newest last. */
+  ofThisNode(withinMs = NEWS_MS): Refusal[] {
+    const since = performance.now() - withinMs
     return [...this.#kept.values()].filter(({ at }) => at > since)
   }
 }

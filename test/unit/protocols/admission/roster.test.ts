@@ -117,7 +117,7 @@ describe('admission: the roster of another cell', () => {
     expect(await verdict(guest, intruder)).to.equal('none')
 
     says.set(gamma.id, {})
-    const witness = await start(record({ height: 1, operators: record().operators.slice(0, 1) }))
+    const witness = await start(record({ height: 1, operators: record().operators.slice(0, 1) }), { store: new MemoryStore() })
     witness.beta.noteRecord(record({ height: 2 }))
     expect(await witness.verdict(guest, intruder), 'invited before the vote').to.equal('none')
     expect(await witness.verdict(guest, [await first(guest, NOW + 2)])).to.equal('E_CERT_CROSSES_CELLS')
