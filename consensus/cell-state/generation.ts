@@ -5,6 +5,7 @@ import { LEFT_BEHIND, meansLeftBehind } from '../../protocols/shared/released-te
 import type { Configuration, Entry } from '../../wasm/raft/types.ts'
 import { certificateRevoke } from './certificates.ts'
 import type { CommandTable } from './command-table.ts'
+import { formatDeparture } from './departure.ts'
 import { Draft } from './draft.ts'
 import { nonceSchema, peerIdSchema, whole } from './fields.ts'
 import { grantIssue } from './grants.ts'
@@ -20,13 +21,14 @@ import {
   KEY,
   memberRecord,
   readRecord,
+  resultRecord,
   textRecord,
 } from './records.ts'
 import { amendEntry } from './roster.ts'
 import { takeSeat } from './seats.ts'
 import { markSleeper } from './sleepers.ts'
 import { stateOf } from './state.ts'
-import type { Tree } from './tree.ts'
+import { entries, type Tree } from './tree.ts'
 
 const GENERATION_KEY = 'meta/generation'
 /** The old cell may have gone on without the survivor, but not by this many entries or members. */
@@ -77,6 +79,8 @@ export interface GenerationStart extends Pick<Generation, 'by' | 'cause' | 'time
   readonly above?: number | undefined
   /** Nodes whose certificates are revoked with it. */
   readonly revoke?: readonly string[] | undefined
+  /** Those of them that are stolen. The others count as lost. */
+  readonly stolen?: readonly string[] | undefined
 }
 
 /**
@@ -101,7 +105,11 @@ export function nextGeneration({ tree, applied }: State, start: GenerationStart)
   for (const { peerId, ...member } of members(tree))
     if (peerId !== by && member.status !== 'removed') takeVote(draft, peerId, member, reason)
   for (const peerId of revoke) {
-    certificateRevoke.apply(draft, { peerId, by, reason })
+    certificateRevoke.apply(draft, {
+      peerId,
+      by,
+      reason: formatDeparture({ reason: start.stolen?.includes(peerId) ? 'stolen' : 'lost' }),
+    })
     dropLabels(draft, peerId)
   }
   grantIssue(draft, by, by)
@@ -129,6 +137,26 @@ function becomeVoter(draft: Draft, peerId: string, id: number, incarnation: Uint
     votersOutgoing: [],
     learnersNext: [],
   })
+}
+
+/**
+ * Compares two generations by the results of their sessions. A session lives in one process, and so in one generation:
+ * if `other` has a result of `own`, or has replaced it by a later one, it has the log up to there. An earlier result of
+ * `other` proves nothing, because a recovery also applies entries that were never committed.
+ *
+ * @returns an index up to which the logs are the same, and whether `other` has every command of `own`
+ */
+export function findFork(own: Tree, other: Tree): { sharedIndex: number; isContained: boolean } {
+  let [sharedIndex, lastIndex] = [0, 0]
+  for (const [key, bytes] of entries(own, { prefix: KEY.session('') })) {
+    if (key.split('/').length !== 3) continue
+    const [index, sequence] = resultRecord.decode(bytes)
+    const [otherIndex, otherSequence] = readRecord(other, key, resultRecord) ?? [0, -1]
+    const isShared = otherSequence === sequence ? otherIndex === index : otherSequence > sequence && otherIndex > index
+    lastIndex = Math.max(lastIndex, index)
+    if (isShared) sharedIndex = Math.max(sharedIndex, index)
+  }
+  return { sharedIndex, isContained: lastIndex > 0 && lastIndex === sharedIndex }
 }
 
 /**

@@ -24,7 +24,7 @@ export {
   type FeatureMap,
 } from './feature-map.ts'
 export { peerIdSchema } from './fields.ts'
-export { generationOf, isLeftBehind, nextGeneration, withWholeLog, type Generation } from './generation.ts'
+export { findFork, generationOf, isLeftBehind, nextGeneration, withWholeLog, type Generation } from './generation.ts'
 export { memberSleeps } from './members.ts'
 export { sleeps } from './sleepers.ts'
 export { isExpelled, memberExpelled } from './expelled.ts'
@@ -89,7 +89,7 @@ export {
   type Replacement,
 } from './successors.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'
-export { takeOver, takeOverPins } from './take-over.ts'
+export { exchangeKey, takeOver, takeOverPins } from './take-over.ts'
 export { decodeNode } from './tree-block.ts'
 export {
   blocks,

@@ -1,8 +1,8 @@
 import { Draft } from './draft.ts'
 import { PinDraft } from './pin-draft.ts'
 import { pinRecord } from './pin-records.ts'
-import { memberOf } from './readers.ts'
-import { KEY, memberRecord } from './records.ts'
+import { labelsOf, memberOf } from './readers.ts'
+import { KEY, memberRecord, textRecord } from './records.ts'
 import { takeSeat } from './seats.ts'
 import { stateOf } from './state.ts'
 import { entries, type Tree } from './tree.ts'
@@ -27,6 +27,27 @@ export function takeOver(
   for (const prefix of isNewMesh ? OF_THE_MESH : []) for (const [key] of draft.entries(prefix)) draft.delete(key)
   if (memberOf(tree, peerId) === undefined) reserveSeat(draft, peerId)
   return draft.tree
+}
+
+/** Prepares a state for the generation in which a member has another key. Its seat, and so its pins, and its labels move. */
+export function exchangeKey(before: Tree, old: string, peerId: string, edit: (draft: Draft) => void): Tree {
+  return takeOver(before, { peerId: old, isNewMesh: false }, (draft) => {
+    reserveSeat(draft, peerId)
+    const [former, next] = [old, peerId].map((one) => draft.get(KEY.member(one), memberRecord))
+    const swaps =
+      former && next
+        ? ([
+            [old, former, next.seat],
+            [peerId, next, former.seat],
+          ] as const)
+        : []
+    for (const [holder, member, seat] of swaps) {
+      draft.set(KEY.member(holder), memberRecord, { ...member, seat })
+      draft.set(KEY.seat(seat), textRecord, holder)
+    }
+    for (const { key, value } of labelsOf(before, old)) draft.set(KEY.label(peerId, key), textRecord, value)
+    edit(draft)
+  })
 }
 
 /**

@@ -42,7 +42,7 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
       swap('await move(readyOf(directory), directory)', ''),
     ],
     COMPARES_ONLY_NUMBERS: [
-      inFile('node/mesh/cell/members/succession.ts')(' || Number(time) - ownTime || Number(id > ownId)', ''),
+      inFile('node/mesh/cell/members/succession.ts')('id === identifyGeneration(tree)', 'number === own'),
     ],
     IGNORES_THE_NOTE: [generation('?? 0, above)', '?? 0)')],
   },

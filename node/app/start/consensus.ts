@@ -48,6 +48,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       system: clock.system,
       jumpMs: () => clock.jumpMs,
       headsOf: (peerId) => network.status(peerId)?.heads,
+      refreshStatus: () => network.refreshStatus(),
       judge: services.judge,
       onRecord: services.onCellRecord,
       chain: () => late.chain,

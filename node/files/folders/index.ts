@@ -2,4 +2,4 @@
 export type { FolderContents } from './device/contents.ts'
 export { folders } from './feature.ts'
 export { folderHome } from './home/feature.ts'
-export { ownersOfFolders } from './home/records.ts'
+export { exchangeOwner, listFolderOwners, ownersOfFolders } from './home/records.ts'

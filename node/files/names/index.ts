@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { agreedNames } from './commands.ts'
+export { agreedNames, nameSet } from './commands.ts'
 export { names } from './feature.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
 export { recordKey } from './ipns/record.ts'

@@ -10,7 +10,7 @@ export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli/c
 export { showWaiting } from './cli/cli-waiting.ts'
 export { checkStored } from './copies/check-stored.ts'
 export { hashAtHolders, staysPut } from './copies/replacement.ts'
-export { claimDocumentOf, claimedPinOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
+export { claimDocumentOf, claimedPinOf, exportRowOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
 export { cellName, type HostedCopy } from './hosted-copies.ts'
 export { utf8Of } from './import/import-lines.ts'
@@ -59,6 +59,7 @@ export {
   markOptions,
   pinClaim,
   pinDocument,
+  pinExportRow,
   pinOptions,
   pinStatus,
   pinSummary,

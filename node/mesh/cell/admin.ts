@@ -40,7 +40,10 @@ export interface CellAdminInit {
 }
 
 /** The administrative operations on the cell, as run through this node. */
-export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 'status' | 'observe' | keyof Removals> {
+export class CellAdmin implements Omit<
+  CellService,
+  'name' | 'start' | 'stop' | 'status' | 'observe' | 'generations' | keyof Removals
+> {
   readonly #init: CellAdminInit
 
   constructor(init: CellAdminInit) {

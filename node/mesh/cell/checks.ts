@@ -112,7 +112,7 @@ function leadership(
   return bad(
     'cell',
     message,
-    `${caution}start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, run \`kairos recover\``,
+    `${caution}start the other voters that kairos members --stale lists: the cell needs a majority of them; if they were replaced, run \`kairos recover --line\` on a new machine and accept its line here; if they are lost for good, run \`kairos recover\``,
   )
 }
 

@@ -61,6 +61,12 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
       serve(route.leaveAsOperator, ({ signal }) => leaveMesh(node, signal)),
     ],
+    notReady: () =>
+      (node.cell?.generations.list() ?? [])
+        .filter(({ pausesWrites }) => pausesWrites)
+        .map(
+          ({ name }) => `writes are paused, because ${name} runs another history of the cell; run \`kairos recover\``,
+        ),
     checks: async () => [
       ...(await checkCell(node, await links?.survey(), node.clock.system())),
       ...checkGeneration(node),

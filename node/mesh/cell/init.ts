@@ -30,6 +30,8 @@ export interface CellServiceInit extends Scheduled {
   commands: CommandTable
   /** Returns the `heads` from the status of a connected peer. */
   headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
+  /** Exchanges statuses with all peers now. */
+  refreshStatus: () => void
   /** The timestamp for commands, in Unix milliseconds. It defaults to the machine's clock. */
   now?: () => number
   log: NodeLog

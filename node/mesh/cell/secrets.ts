@@ -1,6 +1,6 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { randomBytes } from 'node:crypto'
-import { members, requestOf } from '../../../consensus/cell-state/index.ts'
+import { members, requestOf, type Draft } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import type { Log } from '../../base/telemetry/log.ts'
@@ -32,6 +32,15 @@ export function secretsOf({
   log,
 }: Pick<EarlyContext, 'cellState' | 'membership' | 'privateKey' | 'log'>): CellSecrets {
   return new CellSecrets(cellState!, membership.self.peerId, privateKey, log.forComponent('kairos:cell'))
+}
+
+/** Gives a member's new key the boxes of its former one, which stay so that the cell replaces its secret before it seals more. */
+export function resealSecrets(draft: Draft, former: Ed25519PrivateKey, peerId: string): void {
+  for (const map of [secrets, newestSecrets]) {
+    const box = map.get(draft.tree, former.publicKey.toString())
+    const result = box && map.set(draft, peerId, seal(unseal(box, former), peerId))
+    if (result?.ok === false) throw new CodedError(result.code, 'the secret of the cell has no room for another key')
+  }
 }
 
 /**

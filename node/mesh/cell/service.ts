@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { resolve } from 'node:path'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
@@ -20,9 +21,9 @@ import { clock } from '../../base/host/monotonic-clock.ts'
 import { MemberClocks, refuseAhead } from './clocks.ts'
 import { CommandVersions } from './command-versions.ts'
 import { Commands } from './commands.ts'
-import { finishSwap, setAside } from './recovery/directory-swap.ts'
+import { findWantedGeneration, finishSwap, setAside } from './recovery/directory-swap.ts'
 import { GenerationWatch } from './recovery/generation-watch.ts'
-import { generationHeads } from './members/succession.ts'
+import { readGenerationId } from './members/succession.ts'
 import { refuseSuperseded } from './recovery/superseded.ts'
 import { cellDocument } from './documents.ts'
 import { LeaderTasks } from './leader-tasks.ts'
@@ -59,13 +60,13 @@ export class NodeCell implements CellService {
     joining: () => this.#firstTry,
   })
   readonly roster: CellRoster
+  readonly generations: GenerationWatch
   readonly #init: CellServiceInit
   readonly #log
   readonly #abort = new AbortController()
   readonly #memberDialer
   readonly #peers
   readonly #versions
-  readonly #generations
   readonly #removals
   readonly #sleepMark
   readonly #counters = { leaderChanges: 0, traps: 0, refusedMessages: 0, slowFlushes: 0 }
@@ -90,7 +91,12 @@ export class NodeCell implements CellService {
     this.#init = init
     this.#log = init.log.forComponent('kairos:cell')
     this.#peers = new CellPeers({ membership: init.membership, machine: () => this.#machine })
-    this.#generations = new GenerationWatch({ ...init, machine: () => this.#machine, peers: this.#peers })
+    this.generations = new GenerationWatch({
+      ...init,
+      machine: () => this.#machine,
+      peers: this.#peers,
+      leader: () => this.roster.leader,
+    })
     const { store, headsOf, membership } = init
     this.#versions = new CommandVersions({
       waitMs: 5_000,
@@ -116,7 +122,10 @@ export class NodeCell implements CellService {
   async start(): Promise<void> {
     const { directory, membership } = this.#init
     await finishSwap(directory)
+    // The epochs may have been set aside together with the state, and the chain opens later.
+    await finishSwap(resolve(directory, '../mesh'))
     await refuseSuperseded(directory)
+    await this.generations.load()
     await this.#open()
     const departure = departureOf(this.#machine.tree, membership)
     if (departure === 'left') throw hasLeft(membership.self.cell, 'can read nothing new')
@@ -189,7 +198,7 @@ export class NodeCell implements CellService {
   recorded(state: Pick<MeshState, 'operators' | 'policy' | 'resolutions' | 'revoked'>): void {
     this.#hasSummaries = hasSummaries(state.policy)
     this.#identity.recorded(state)
-    this.#generations.recorded(state.operators)
+    this.generations.recorded(state.operators)
     this.roster.recorded(state)
   }
 
@@ -199,7 +208,7 @@ export class NodeCell implements CellService {
    * @param time - the time on the peer's clock
    */
   heard(peerId: string, time: number): void {
-    this.#generations.heard(peerId)
+    this.generations.heard(peerId)
     if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
     const member = currentMembers(this.#machine.tree).find((one) => one.peerId === peerId)
     if (member === undefined) return
@@ -210,7 +219,7 @@ export class NodeCell implements CellService {
   /** What this node's status tells its peers about the cell. */
   heads(): Record<string, string> {
     const joining = this.#cell === undefined && this.#sleepMark.heads()
-    return { ...this.#versions.heads(), ...generationHeads(this.#machine.tree), ...joining }
+    return { ...this.#versions.heads(), ...this.generations.heads(), ...joining }
   }
 
   #keepVersions(...peerIds: string[]): void {
@@ -271,10 +280,14 @@ export class NodeCell implements CellService {
   readonly drain: CellService['drain'] = (peerId, on) => this.#admin.drain(peerId, on)
 
   #joinOptions(): RaftIdentityInit['asking'] {
-    const { libp2p } = this.#init
+    const { libp2p, directory, headsOf } = this.#init
+    const isWanted = (peer: PeerId): boolean => {
+      const [wanted, heads] = [findWantedGeneration(directory), headsOf(peer.toString())]
+      return wanted === undefined || (heads !== undefined && readGenerationId(heads) === wanted)
+    }
     return {
       open: cellStreams(libp2p),
-      members: () => libp2p.getPeers().filter((peer) => this.#peers.isOfCell(peer) && !peer.equals(libp2p.peerId)),
+      members: () => libp2p.getPeers().filter((peer) => this.#peers.isOfCell(peer) && isWanted(peer)),
       log: this.#log,
       onProblem: (problem) => (this.#problem = problem),
     }
@@ -332,6 +345,7 @@ export class NodeCell implements CellService {
       now: this.#init.now,
       require: async (version, type) => {
         refuseAhead(this.#ownAheadMs() - (this.#init.jumpMs?.() ?? 0))
+        this.generations.requireWritable(type)
         await this.#versions.require(version, type)
       },
     })
@@ -350,6 +364,7 @@ export class NodeCell implements CellService {
     // The log's snapshot may be older than the rewritten blocks, so take a new one. A failure stops the cell by itself.
     if (isRestored) cell.snapshot().catch(() => undefined)
     this.#problem = undefined
+    this.generations.changed()
     this.#init.onRecord(cellRecord(this.state, this.#commands, peerId, (version) => this.#versions.below(version)))
     this.#sleepMark.follow(this.#machine.tree)
   }
@@ -382,6 +397,7 @@ export class NodeCell implements CellService {
       this.#log.info('the cell has a leader', { leader, term, role })
     }
     this.#leader = leader
+    this.generations.changed()
     this.#checkClock()
     if (this.#cell !== undefined) this.#leaderTasks?.run(this.#cell)
     this.observe.onChange?.()

@@ -1,6 +1,7 @@
 import type { FeatureRequest, Mark, Tree } from '../../../consensus/cell-state/index.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Request } from './commands.ts'
+import type { GenerationWatch } from './recovery/generation-watch.ts'
 import type {
   CellDocument,
   CellMemberRow,
@@ -32,6 +33,8 @@ export interface RemovalHooks {
 /** The cell as the rest of the node sees it. */
 export interface CellService extends Service {
   readonly status: CellStatusDocument
+  /** The other generations of this cell that are connected. */
+  readonly generations: Pick<GenerationWatch, 'list' | 'overrule'>
   /** Linearizable unless `stale`. @throws CodedError E_NO_QUORUM */
   members(options?: { stale?: boolean }): Promise<CellMemberRow[]>
   /**

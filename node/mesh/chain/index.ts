@@ -6,9 +6,10 @@ export { formerSigners, verifyTrusting, type ProofTrust } from './proofs/cli-tru
 export { sendMotion, whenFlags, type When } from './cli-validators.ts'
 export { resolutionsInExport, verifyEpochFile } from './epochs/epoch-file.ts'
 export { chainReasons } from './operations.ts'
+export { reassignEpochs } from './open.ts'
 export { readMemory } from './recovery/memory-file.ts'
 export { changeToAccept } from './recovery/own-cell.ts'
-export { followRecovery, recoverChain } from './recovery/routes.ts'
+export { cancelRecovery, followRecovery, recoverChain } from './recovery/routes.ts'
 export { exportEpoch, listMotions, moveMotion, showValidators, voteOnMotion } from './routes.ts'
 export {
   chainSummary,

@@ -3,7 +3,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { DeferredWrites } from '../../base/storage/deferred.ts'
 import { ChainStore, damagedChain, type ChainInit } from './chain.ts'
-import type { StoreOwner } from './epochs/store-head.ts'
+import { writeOwner, type StoreOwner } from './epochs/store-head.ts'
 import { damagedWal, MeshWal } from './wal.ts'
 
 /** Blocks are read once and passed on, so a large cache would only waste memory. */
@@ -79,6 +79,15 @@ export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> 
     await close()
     throw error
   }
+}
+
+/** Gives a closed store of epochs to a node's new key. Unlike a log of votes, epochs are the same for every node. */
+export async function reassignEpochs(directory: string, owner: StoreOwner): Promise<void> {
+  const database = await openDatabase(directory, { onFatal: () => undefined, level: LEVEL })
+  await database
+    .sublevel('mesh-chain')
+    .batch([writeOwner(owner)])
+    .finally(() => database.close())
 }
 
 type Damaged = (what: string, cause?: unknown) => CodedError

@@ -55,7 +55,10 @@ export interface ChainService extends Service, MeshOperations {
   /** The state machine that decides this node's part in the chain. */
   readonly participation: Pick<Participant, 'state' | 'facts'>
   readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence' | 'isUnconfirmed'>
-  readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'pledgedCells' | 'accepts'>
+  readonly recovery: Pick<
+    RecoveryOperations,
+    'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'pledgedCells' | 'accepts'
+  >
   /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */
   readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>
   /** Hooks for the metrics. */

@@ -31,7 +31,6 @@ export function create(node: NodeContext): RunningFeature {
       if (gated !== undefined) node.membership.tpmGate = () => gated.tpmGate!(node)
       node.membership.hintsFor = (joiner) => hintsFor(node, joiner)
       node.membership.verifier.isAcceptedByCell = (peerId) => node.chain.recovery.accepts(peerId)
-      await node.membership.verifier.carried.load()
       older?.start()
       ends = [recordExpulsions(node), watchDepartures(node), await followNames(node)]
       await joiners?.start()

@@ -13,3 +13,4 @@ export { fullNodesOf, openFeatureStream, reachFeature, knownCells, requireOtherC
 export { askCell, askLast, unreachable, type AskRules } from './ask-cell.ts'
 export { renameMember } from './routes.ts'
 export { describeRefusal, listRefusals } from './roster/refusal-checks.ts'
+export { rankOf } from './ticket-routes.ts'

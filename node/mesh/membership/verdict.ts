@@ -65,7 +65,7 @@ export type Question =
   | { kind: 'check'; cell: string; peerIds: string[] }
   | { kind: 'confirm'; cell: string; peerId: string; grantee?: string }
 
-/** An `unchecked` peer connects, but vouches for nobody and pauses no cell. */
+/** An `unchecked` peer connects, but confirms no grant and pauses no cell. */
 export interface Admitted {
   kind: 'member' | 'unchecked'
   member: Member

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
+import { isBeyondTrust } from '../../../consensus/chain/age.ts'
 import type { Policy, Resolution } from '../../../consensus/chain/types.ts'
 import {
   brokenBy,
@@ -30,6 +31,7 @@ import type { Admitted, Claim, Facts, Question, Refused } from './verdict.ts'
 const NETWORK_WAIT_MS = 3_000
 /** The members that a node knows have this long to connect before it believes a lineage. */
 const CUT_OFF_MS = 5_000
+const BRIEF_MS = 600_000
 const MAX_INVITED = 1024
 const MAX_REFUSED = 64
 const REFUSAL_NEWS_MS = 600_000
@@ -109,10 +111,12 @@ export class Verifier implements Facts {
       for (const { cell } of view.operators) if (!this.isOperator(cell)) this.#admitted.set(cell, view.time)
     this.#view = view
     this.#issuers.noteRecord(view)
-    const isSettled = ({ peerId, cell }: CarriedKey): boolean =>
-      this.isRevoked(peerId, cell) ||
-      (this.signersOf(cell).includes(peerId) &&
-        (!this.hasState(cell) || this.roster!.entry(peerId)?.status === 'active'))
+    const isSettled = ({ peerId, cell, briefFrom }: CarriedKey): boolean => {
+      if (this.isRevoked(peerId, cell)) return true
+      if (briefFrom !== undefined) return Math.abs(briefFrom - this.now) > BRIEF_MS
+      const isActive = !this.hasState(cell) || this.roster!.entry(peerId)?.status === 'active'
+      return isActive && this.signersOf(cell).includes(peerId)
+    }
     this.carried.drop(isSettled).catch(this.#init.fatal)
   }
 
@@ -138,7 +142,7 @@ export class Verifier implements Facts {
   /** Whether the members that this node knows are beyond the trusting period. */
   get isExpired(): boolean {
     const { time = 0, policy: { trustingMs = Infinity, idleEpochMs = 0 } = {} } = this.#view ?? {}
-    return this.#init.clock.latest() - time > Math.max(trustingMs, 3 * idleEpochMs)
+    return isBeyondTrust(this.#init.clock.latest() - time, { trustingMs, idleEpochMs })
   }
 
   /** Whether nobody but this peer can bring this node up to date. Another member that was away too cannot. */
@@ -187,12 +191,20 @@ export class Verifier implements Facts {
     return this.#isRevokedHere(peerId, cell) ? 0 : this.#init.revocations?.findTime(peerId, cell)
   }
 
+  /** Stores an accepted line. A brief one only lets this node reach the members that it is about to join. */
+  async carry(key: Pick<CarriedKey, 'peerId' | 'cell' | 'addresses'>, isBrief: boolean): Promise<void> {
+    const { addresses = [] } = this.carried.all.find(({ peerId }) => peerId === key.peerId) ?? {}
+    const since = this.findEntry(key.cell, key.peerId)?.since ?? 0
+    await this.carried.add({ ...key, since, ...(isBrief && { briefFrom: this.now, addresses }) })
+  }
+
   /** A line does not outlast a later departure. */
   isCarried(peerId: string, cell: string): boolean {
-    const entry = this.findEntry(cell, peerId)
-    const leftAt = entry?.status === 'left' ? entry.since : -Infinity
-    if (this.carried.all.some((key) => key.peerId === peerId && key.cell === cell && key.time >= leftAt)) return true
-    return cell !== this.self.cell && this.isOperator(cell) && this.isAcceptedByCell(peerId)
+    const [entry, key] = [this.findEntry(cell, peerId), this.carried.all.find((one) => one.peerId === peerId)]
+    if (key !== undefined) return key.cell === cell && (entry?.status !== 'left' || entry.since <= key.since)
+    // A fellow's request for a recovery names no cell, so the key cannot stand for one whose signers answer.
+    if (cell === this.self.cell || !this.isOperator(cell) || !this.isAcceptedByCell(peerId)) return false
+    return !this.#network?.peers.connected().some((one) => this.signersOf(cell).includes(one))
   }
 
   /** Whether this node has met nodes of the cell that are members only by another cell's invitation. */
@@ -262,9 +274,10 @@ export class Verifier implements Facts {
       if (this.#invited.size < MAX_INVITED) this.#invited.add(link.cell)
     this.#noteFounding([...lineage, ...chain])
     if (wasLost(this, chain)) this.roster?.adopt(chain.at(-1)!)
-    const isNew =
-      isEntryFor(answers.get(`${cell}/${peerId}`), chain.at(-1)) &&
-      !isEntryFor(this.findEntry(cell, peerId), chain.at(-1))
+    const entry = role === 'full' ? this.findEntry(cell, peerId) : undefined
+    // A node that sets its state aside must still know the members that it has to ask for a new one.
+    if (entry?.status === 'active' && this.hasState(cell)) void this.#learned.keep(cell, peerId, entry)
+    const isNew = isEntryFor(answers.get(`${cell}/${peerId}`), chain.at(-1)) && !isEntryFor(entry, chain.at(-1))
     if (role === 'full' && isNew) void this.#learned.confirm(this.#network!.peers, cell, peerId, { mayDial: false })
     return verdict
   }

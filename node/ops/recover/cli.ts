@@ -2,6 +2,13 @@ import { Option } from 'commander'
 import { examples, type Register } from '../../base/cli/program.ts'
 import type { RecoverFlags } from './request.ts'
 
+const FLAGS = ['lost', 'stolen', 'accept', 'backup', 'copy', 'keep', 'import', 'discard', 'line', 'newKey', 'cancel']
+
+function alone(flag: string, description: string): Option {
+  const option = new Option(flag, description)
+  return option.conflicts(FLAGS.filter((name) => name !== option.attributeName()))
+}
+
 export const register: Register = (program, io, startNode) => {
   const command = program
     .command('recover')
@@ -9,7 +16,7 @@ export const register: Register = (program, io, startNode) => {
     .option('--lost <names...>', 'members of this cell, or cells of other operators, that are gone for good')
     .option('--stolen <names...>', 'members of this cell whose keys are in the wrong hands')
     .addOption(
-      new Option('--accept <lines...>', 'agree to what this command has printed for another operator').conflicts([
+      new Option('--accept <lines...>', 'agree to what this command has printed on another node').conflicts([
         'lost',
         'stolen',
         'backup',
@@ -24,11 +31,29 @@ export const register: Register = (program, io, startNode) => {
         'accept',
       ]),
     )
+    .addOption(
+      new Option('--keep <node>', 'of two histories of the cell, keep the one that this node has').conflicts([
+        'backup',
+        'copy',
+      ]),
+    )
+    .option('--displace <names...>', 'with --accept: signers of that cell that lose their place although they answer')
+    .addOption(alone('--import', 'bring the pins, names and keys of a history that this node gave up into the cell'))
+    .addOption(alone('--discard', 'give those pins, names and keys up'))
+    .addOption(alone('--line', 'print the line by which another node admits this one'))
+    .addOption(alone('--new-key', 'continue the cell from this node under a new key, because its key is revoked'))
+    .addOption(alone('--cancel', 'withdraw from a recovery that is not finished'))
     .option('--dry-run', 'only show the plan')
     .option('-y, --yes', 'do not ask, and take only those for lost that you name')
     .action(async (flags: RecoverFlags) => {
       const { recover } = await import('./driver.ts')
       await recover(io, flags, startNode!)
     })
-  examples(command, 'kairos recover', 'kairos recover --dry-run --lost alpha-2', 'kairos recover --stolen alpha-3')
+  examples(
+    command,
+    'kairos recover',
+    'kairos recover --dry-run --lost alpha-2',
+    'kairos recover --stolen alpha-3',
+    'kairos recover --line',
+  )
 }

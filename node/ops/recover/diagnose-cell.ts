@@ -1,11 +1,10 @@
 import { counted } from '../../base/cli/text.ts'
 import { isHalted } from './diagnose-chain.ts'
-import { isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, stuck } from './plan.ts'
+import { choicePlan, leaderlessPlan, rivalPlan } from './diagnose-history.ts'
+import { isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, stuck, VOID } from './plan.ts'
 import type { Named, Plan, Request, Step } from './plan.ts'
 import type { CellFacts, Member, RunningFacts, StoredCell } from './routes.ts'
 
-const VOID =
-  'Open tickets, capability tokens and links to files become void. Keys, agents and privacy budgets are affected as by a restore.'
 const ON_SURVIVORS = {
   elsewhere: 'Run `kairos recover` on each other member that still exists, so that it joins the new generation.',
 }
@@ -15,6 +14,7 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
   const { cell } = facts
   if (cell === null) {
     if (request.backup !== undefined) throw refusal('only a full node can be restored', 'use an empty directory')
+    if (request.keep !== undefined) throw refusal('only a full node has a history of its cell', 'leave out --keep')
     return undefined
   }
   const answering = cell.members.find((one) => one.isConnected && one.status === 'active' && isAmong(request.lost, one))
@@ -23,8 +23,10 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
       `${answering.name} is connected, so it is not lost`,
       'name it with --stolen if it is in the wrong hands, or remove it with `kairos member rm NAME`',
     )
-  if (cell.leader === null) return withoutLeader(cell, request)
-  const honest = votersOf(cell).filter((one) => one.isConnected && !isAmong(request.stolen, one))
+  const choice = choicePlan(facts, cell, request)
+  if (choice !== undefined) return choice
+  if (cell.leader === null) return withoutLeader(facts, cell, request)
+  const honest = listPresentVoters(cell, request)
   // A thief need not agree to its own removal.
   if (isAmong(request.stolen, cell.leader) && 2 * honest.length <= votersOf(cell).length)
     return takeOver(
@@ -33,11 +35,16 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
       request,
     )
   if (request.backup !== undefined) throw leaderAnswers(cell.leader.name)
-  return removalPlan(facts, cell, request) ?? grantPlan(facts, cell) ?? rivalPlan(cell)
+  return removalPlan(facts, cell, request) ?? rivalPlan(facts, cell, request) ?? grantPlan(facts, cell)
 }
 
 function votersOf({ members }: StoredCell): Member[] {
   return members.filter(({ seat }) => seat === 'voter')
+}
+
+/** A voter that has gone over to another generation is connected, but does not vote. */
+function listPresentVoters(cell: CellFacts, { stolen }: Request): Member[] {
+  return votersOf(cell).filter((one) => one.isConnected && !isAmong([...stolen, ...cell.rivals], one))
 }
 
 function leaderAnswers(name: string): Error {
@@ -48,13 +55,13 @@ function leaderAnswers(name: string): Error {
 }
 
 /** @returns the name of a leader that this node or another member follows, unless one of the two is named as stolen */
-export function liveLeader({ leader, fellows }: CellFacts, { stolen }: Request): string | undefined {
+export function liveLeader({ leader, fellows, rivals }: CellFacts, { stolen }: Request): string | undefined {
   if (leader !== null) return isAmong(stolen, leader) ? undefined : leader.name
-  const reported = fellows.flatMap((fellow) => (isAmong(stolen, fellow) ? [] : (fellow.leader ?? [])))
+  const reported = fellows.flatMap((fellow) => (isAmong([...stolen, ...rivals], fellow) ? [] : (fellow.leader ?? [])))
   return reported.find((name) => !stolen.some((thief) => thief.name === name))
 }
 
-function withoutLeader(cell: CellFacts, request: Request): Plan {
+function withoutLeader(facts: RunningFacts, cell: CellFacts, request: Request): Plan {
   const { expelled, appliedIndex } = cell
   if (expelled !== null && !isAmong(request.stolen, expelled))
     return expelled.status === 'left'
@@ -62,14 +69,10 @@ function withoutLeader(cell: CellFacts, request: Request): Plan {
           `${expelled.name} says that this node has left the cell.`,
           'Stop this node, run `kairos join TICKET` with a new ticket, and then `kairos cell rejoin`.',
         )
-      : stuck(`${expelled.name} says that this node was removed.`, 'Join with a new ticket in an empty directory.')
-  const rivals = cell.fellows.filter((one) => one.isOfLaterGeneration && !isAmong(request.stolen, one))
-  if (rivals.length > 0 && appliedIndex > 0)
-    return planOf({
-      problems: [`The cell has no leader here, and ${namesIn(rivals)} runs a later generation of it.`],
-      steps: [{ kind: 'rejoin', text: 'Set this node’s copy of the cell’s state aside, and join that generation.' }],
-      losses: ['Changes that only this node has. If you did not recover the cell there, name that node with --stolen.'],
-    })
+      : stuck(
+          `${expelled.name} says that this node was removed.`,
+          'Join with a new ticket in an empty directory. If only this node has some work, `kairos recover --new-key` saves it.',
+        )
   const leader = liveLeader(cell, request)
   if (leader !== undefined && request.backup !== undefined) throw leaderAnswers(leader)
   if (leader !== undefined)
@@ -79,13 +82,15 @@ function withoutLeader(cell: CellFacts, request: Request): Plan {
       'wait',
     )
   const voters = votersOf(cell)
-  const present = voters.filter((one) => one.isConnected && !isAmong(request.stolen, one))
+  const present = listPresentVoters(cell, request)
   if (2 * present.length > voters.length)
     return stuck(
       'The cell has no leader, although a majority of its voters is connected.',
       { elsewhere: 'Run `kairos doctor` on each voter, and `kairos recover` on one that reports a fault.' },
       'wait',
     )
+  const joining = leaderlessPlan(facts, cell, request)
+  if (joining !== undefined) return joining
   if (appliedIndex === 0 && request.backup === undefined)
     return stuck(
       'This node has no copy of its cell’s state, and no leader answers.',
@@ -102,8 +107,11 @@ function withoutLeader(cell: CellFacts, request: Request): Plan {
 
 /** A new generation starts only on the survivor that has the most. */
 function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
-  if (request.isFollowUp) return stuck(problem, 'Run `kairos recover` again if this lasts.', 'wait')
-  const ahead = cell.fellows.filter((one) => one.appliedIndex > cell.appliedIndex && !isAmong(request.stolen, one))
+  if (request.isFollowUp || request.accept.length > 0)
+    return stuck(problem, 'Run `kairos recover` again if this lasts.', 'wait')
+  const ahead = cell.fellows.filter(
+    (one) => one.appliedIndex > cell.appliedIndex && !isAmong([...request.stolen, ...cell.rivals], one),
+  )
   const [best] = ahead.toSorted((a, b) => b.appliedIndex - a.appliedIndex)
   if (best !== undefined)
     return stuck(problem, {
@@ -114,12 +122,23 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
       'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
       'Follow the finding “known members” of `kairos doctor`. If the cell is lost all the same, name its voters with --lost.',
     )
-  if (request.backup !== undefined) return restorePlan(problem, request.backup, request)
+  if (request.backup !== undefined) return restorePlan(problem, request.backup, request, cell)
   if (namesNobody(request) && !mayPresume(request))
-    return stuck(
-      problem,
-      'Start the missing voters. If they are lost for good, name them with --lost NAME, or run `kairos recover` without --yes.',
-    )
+    return planOf({
+      problems: [problem],
+      advice: votersOf(cell).every(({ isConnected }) => isConnected)
+        ? [
+            'They run another history, which has no leader either. Run `kairos recover --keep NODE` on the node whose history you keep.',
+          ]
+        : [
+            'Start the missing voters. If they are lost for good, name them with --lost NAME, or run `kairos recover` without --yes.',
+            {
+              elsewhere:
+                'If they were replaced, run `kairos recover --line` on a new machine, and accept its line here.',
+            },
+          ],
+      outlook: 'stuck',
+    })
   return generationPlan(problem, cell, request)
 }
 
@@ -139,14 +158,18 @@ export function generationPlan(problem: string, cell: StoredCell, { lost, stolen
         : []),
       VOID,
       ...(others.length > 0
-        ? [`The votes of ${namesIn(others)}. If they still run, they may form a second cell.`]
+        ? [
+            `The votes of ${namesIn(others)}. Their work is displaced if they have gone on or recovered the cell without this node, and you must then choose one history.`,
+          ]
         : []),
+      ...describeOrphans(cell, gone),
     ],
-    advice: others.length > 0 ? [ON_SURVIVORS] : [],
+    advice: [...(others.length > 0 ? [ON_SURVIVORS] : []), ...describeGuests(cell, stolen)],
   })
 }
 
-export function restorePlan(problem: string, file: string, { lost, stolen }: Request): Plan {
+export function restorePlan(problem: string, file: string, { lost, stolen }: Request, cell: StoredCell | null): Plan {
+  const others = cell?.members.filter(({ seat, isSelf }) => seat !== 'none' && !isSelf) ?? []
   return planOf({
     problems: [problem],
     steps: [
@@ -154,8 +177,40 @@ export function restorePlan(problem: string, file: string, { lost, stolen }: Req
       ...lost.map(lostStep),
       ...stolen.map(stolenStep),
     ],
-    losses: ['Every change after the backup was made, including revocations.', VOID],
+    losses: [
+      'Every change after the backup was made, including revocations.',
+      ...(others.length > 0
+        ? [`The later work of ${namesIn(others)}, unless you keep their history or import their exports.`]
+        : []),
+      ...(cell ? describeOrphans(cell, [...lost, ...stolen]) : []),
+      VOID,
+    ],
     advice: [ON_SURVIVORS, 'If the mesh has other operators, run `kairos recover` here again when this node runs.'],
+  })
+}
+
+function describeOrphans({ folders, members }: StoredCell, gone: readonly Named[]): string[] {
+  const former = [...gone, ...members.filter(({ status }) => status === 'revoked')]
+  const ids = folders
+    .filter(
+      ({ owners }) =>
+        owners.some((peerId) => isAmong(gone, { peerId })) && owners.every((peerId) => isAmong(former, { peerId })),
+    )
+    .map(({ id }) => id.slice(0, 12))
+  if (ids.length === 0) return []
+  return [
+    `The only owner of these folders: ${ids.join(', ')}. Nobody can share them again, and only their other devices and recovery keys open them.`,
+  ]
+}
+
+/** What the cell has committed outlasts its inviter, so only a person can tell a thief's guests from the owner's. */
+function describeGuests({ members }: StoredCell, stolen: readonly Named[]): string[] {
+  return stolen.flatMap(({ peerId, name }) => {
+    const guests = members.filter(
+      (one) => one.inviter === peerId && one.status === 'active' && !one.isSelf && !isAmong(stolen, one),
+    )
+    if (guests.length === 0) return []
+    return `These members were admitted by ${name}: ${guests.map((one) => one.name).join(', ')}. Revoke any that you do not know with \`kairos member rm NAME\`.`
   })
 }
 
@@ -176,7 +231,9 @@ function stolenStep({ peerId, name }: Named): Step {
 function removalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Plan | undefined {
   const { isFollowUp } = request
   const validators = facts.chain.operators.flatMap(({ members }) => members.filter(({ power }) => power > 0))
-  const missing = cell.members.filter((one) => one.seat === 'voter' && !one.isConnected && isAmong(validators, one))
+  const missing = cell.members.filter(
+    (one) => one.seat === 'voter' && !one.isConnected && isAmong(validators, one) && !isAmong(facts.refusals, one),
+  )
   const presumed = mayPresume(request) && namesNobody(request) && isHalted(facts) ? missing : []
   // The tokens of a stolen node may outlast an earlier removal.
   const stolen = isFollowUp ? cell.members.filter((one) => isToRevoke(one, [], request.stolen)) : request.stolen
@@ -198,12 +255,10 @@ function removalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Pl
       ...(copies > 0
         ? [`Content that no other member holds. The cell repairs the copies of ${counted(copies, 'pin')}.`]
         : []),
-      'Private folders that no other device can open, unless you have their recovery keys.',
+      ...describeOrphans(cell, [...lost, ...stolen]),
+      'Folders of other cells that no other device can open, unless you have their recovery keys.',
     ],
-    advice: [
-      ...(stolen.length > 0 ? ['Check `kairos members` and `kairos peers` for nodes that the thief has invited.'] : []),
-      'To add a machine, run `kairos invite --role full`.',
-    ],
+    advice: [...describeGuests(cell, stolen), 'To add a machine, run `kairos invite --role full`.'],
   })
 }
 
@@ -214,14 +269,5 @@ function grantPlan({ self }: RunningFacts, { members }: CellFacts): Plan | undef
   return planOf({
     problems: ['No member of the cell may invite.'],
     steps: [{ kind: 'grant', peerId: self.peerId, text: 'Give this node the right to invite.' }],
-  })
-}
-
-function rivalPlan({ fellows }: CellFacts): Plan | undefined {
-  const rivals = fellows.filter(({ isOfLaterGeneration }) => isOfLaterGeneration)
-  if (rivals.length === 0) return undefined
-  return stuck(`The cell works, but ${namesIn(rivals)} runs a later generation of it.`, {
-    elsewhere:
-      'If that node is stolen, run `kairos recover --stolen NAME`. If it was recovered by mistake, stop it and run `kairos cell rejoin` there. Otherwise this node stops when the other operators have accepted that generation, and `kairos recover` then joins it. If they have agreed and this node runs on, stop it and run `kairos cell rejoin` here, which sets its own changes aside.',
   })
 }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
+import { CAUTION } from './diagnose-trust.ts'
 import { lineOf, type Terms } from './line.ts'
 import { mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Change, Plan, Request, Step } from './plan.ts'
@@ -67,6 +68,12 @@ function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Pl
       steps: [REFETCH],
       losses: ['The epochs that this node has now. A full node of its cell must be running.'],
     })
+  if (chain.isAbandoned && !isFollowUp)
+    return planOf({
+      problems: ['This node follows the chain of a history that its cell has given up.'],
+      steps: [{ ...REFETCH, kind: 'set-aside', store: 'mesh' }],
+      losses: ['The epochs of that history. A full node of the cell must be running.'],
+    })
   if (problem?.code === 'E_CHAIN_RECOVERED' && offered !== null) {
     const { checkpoint, by, height } = offered
     const text = `Follow the recovery at the checkpoint ${checkpoint}. Only ${by} vouches for it, so compare it with \`kairos chain status\` at an operator whom you trust.`
@@ -102,22 +109,49 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   const absent = chain.operators.filter(({ isPresent }) => !isPresent).map(({ cell }) => cell)
   const isOwnAccident = unaccepted !== null || formerValidators(facts).length > 0 || isInFuture
   // After an accident of its own, this cell may be the one that is cut off.
-  const presumed = underWay?.without ?? (mayPresume(request) && !isOwnAccident ? absent : [])
+  const silent = absent.filter((cell) => !facts.refusals.some((one) => one.cell === cell))
+  const returned = underWay?.without.filter((cell) => !absent.includes(cell)) ?? []
+  if (returned.length > 0 && underWay?.hasSigned === false && request.without.length === 0)
+    return stuck(
+      `This cell has asked for a recovery without ${someOf(returned)}, which is connected now.`,
+      'Run `kairos recover --cancel` to withdraw, so that the chain goes on with that operator.',
+    )
+  // A signer cannot withdraw, so it finishes the recovery together with those who have returned.
+  const presumed =
+    underWay?.without.filter((cell) => absent.includes(cell)) ?? (mayPresume(request) && !isOwnAccident ? silent : [])
   const without = (request.without.length > 0 ? request.without : presumed).toSorted()
   const isShared = chain.operators.length - without.length > 1
   const line = isShared ? lineOf(meshId, termsOf(facts, without)) : null
   const problems = [isInFuture ? 'The time of the chain lies in the future.' : problem]
   const needed = absent.filter((cell) => !without.includes(cell))
   if (needed.length > 0) {
-    const advice = `No node of ${someOf(needed)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`
+    const away = needed.filter((cell) => !facts.refusals.some((one) => one.cell === cell && one.isKnown))
+    const advice =
+      away.length === 0
+        ? []
+        : [
+            `No node of ${someOf(away)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`,
+            'If such an operator has other machines now, it accepts the line of `kairos recover --line` from here.',
+          ]
     // A line without terms would make the others stop voting, although the absent operators may return.
     const isDecided = without.length > 0 || isOwnAccident || underWay !== null
-    return planOf({ problems, advice: [advice], line: isDecided ? line : null, outlook: 'wait' })
+    return planOf({
+      problems,
+      advice: [...advice, ...offerWithdrawal(underWay)],
+      line: isDecided ? line : null,
+      outlook: 'wait',
+    })
   }
   if (underWay !== null && isDeepStrictEqual(underWay.without, without)) return waitingPlan(underWay, line)
   const missing = missingValidators(facts)
   const isAbstaining = chain.problem?.code === 'E_MESH_WAL_AHEAD'
-  if (without.length === 0 && !isOwnAccident && !isAbstaining && (isShared || missing.length > 0)) {
+  if (
+    without.length === 0 &&
+    !isOwnAccident &&
+    !isAbstaining &&
+    underWay === null &&
+    (isShared || missing.length > 0)
+  ) {
     const who = missing.length === 0 ? 'The validators that are missing' : `The validators ${namesIn(missing)}`
     return stuck(problem, {
       elsewhere: `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`,
@@ -159,7 +193,14 @@ function recoveryPlan({ operators }: ChainFacts, without: string[], accept: stri
   })
 }
 
-function waitingPlan({ waiting }: NonNullable<ChainFacts['underWay']>, line: string | null): Plan {
+function offerWithdrawal(underWay: ChainFacts['underWay']): string[] {
+  return underWay?.hasSigned === false
+    ? ['Until this cell has signed, `kairos recover --cancel` withdraws its request.']
+    : []
+}
+
+function waitingPlan(underWay: NonNullable<ChainFacts['underWay']>, line: string | null): Plan {
+  const { waiting } = underWay
   const obstacles = waiting.filter(({ kind }) => kind !== 'operator' && kind !== 'unsigned')
   const advice = obstacles.map(({ kind, text }) =>
     kind === 'unaccepted'
@@ -169,16 +210,17 @@ function waitingPlan({ waiting }: NonNullable<ChainFacts['underWay']>, line: str
   const problems = ['This operator has asked for a recovery of the chain, which is not complete yet.']
   return planOf({
     problems,
-    advice,
+    advice: [...advice, ...offerWithdrawal(underWay)],
     line,
     outlook: obstacles.length > 0 || !waiting.some(({ kind }) => kind === 'operator') ? 'wait' : 'fine',
   })
 }
 
-function termsOf({ chain: { height, unaccepted }, self }: RunningFacts, without: string[]): Terms {
+function termsOf({ chain: { height, unaccepted }, self, contact }: RunningFacts, without: string[]): Terms {
   return {
     cell: self.cell,
     epoch: height,
+    ...(unaccepted !== null && { contact }),
     without,
     ...(unaccepted?.type === 'cell-generation' && { generation: unaccepted.generation }),
     ...(unaccepted !== null && 'members' in unaccepted && { members: [...unaccepted.members] }),
@@ -246,23 +288,46 @@ function motionsPlan(facts: RunningFacts, request: Request): Plan {
   })
 }
 
-function acceptancePlan(facts: RunningFacts, { accept, isFollowUp }: Request): Plan {
-  const { chain, self } = facts
-  const stranger = accept.find((terms) => !chain.operators.some(({ cell }) => cell === terms.cell))
-  if (stranger !== undefined)
-    throw refusal(`the line is from ${stranger.cell}, which is no operator`, '`kairos validators` lists the operators')
+function listRisks(chain: ChainFacts, accept: readonly Terms[]): string[] {
+  const displaced = accept.flatMap(({ cell, members }) => {
+    const signers = chain.operators.find((one) => one.cell === cell)?.members ?? []
+    return signers.filter(({ peerId, isConnected }) => isConnected && members?.includes(peerId) === false)
+  })
+  return [
+    ...(displaced.length > 0
+      ? [`The place and the later work of these signers, which still answer: ${namesIn(displaced)}.`]
+      : []),
+    CAUTION,
+  ]
+}
+
+function acceptancePlan(facts: RunningFacts, request: Request): Plan {
+  const [{ chain, self }, { accept, isFollowUp }] = [facts, request]
   const wanted = accept.flatMap((terms) => wantedBy(terms, chain))
   const isBare = ({ without, members, found, epoch }: Terms) =>
     !without && !members && !found && epoch >= chain.recoveredAt
   const isBareOpen = accept.some(isBare)
+  const outranked = accept.find(({ cell, generation = Infinity, contact, members = [] }) => {
+    const known = chain.operators.find((one) => one.cell === cell)
+    return (
+      contact &&
+      known &&
+      generation <= known.generation &&
+      !known.members.some(({ peerId }) => members.includes(peerId))
+    )
+  })
+  if (wanted.length === 0 && outranked !== undefined)
+    return stuck(`The chain has another generation of the cell ${outranked.cell}, of which the sender did not know.`, {
+      elsewhere:
+        'The sender can fetch the epochs now. Its operator runs `kairos recover` again, and sends you a new line.',
+    })
   if (wanted.length === 0 && !isBareOpen) return planOf({})
   const without = [...new Set(wanted.flatMap(({ change }) => (change.type === 'operator-remove' ? change.cell : [])))]
   if (without.includes(self.cell)) throw refusal('the line says that this operator is gone', 'tell its sender')
   if (!isFollowUp) requireAbsent(chain, without)
   const asked = wanted.length === 0 ? 'the chain is recovered' : wanted.map(({ text }) => text).join(', and that ')
   const problems = [`The cell ${someOf(accept.map(({ cell }) => cell))} asks that ${asked}.`]
-  const caution =
-    'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
+  const caution = listRisks(chain, accept)
   // The sender's validators may be connected and yet not vote, and the silence shows that only a minute later.
   const power = (some: Operator[]): number => powerOf(some.flatMap(({ members }) => members))
   const stopped = chain.operators.filter((one) => one.hasStopped && accept.some(({ cell }) => cell === one.cell))
@@ -271,12 +336,22 @@ function acceptancePlan(facts: RunningFacts, { accept, isFollowUp }: Request): P
       throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
     const steps = votingSteps(wanted, chain)
     const advice = ['This validator has voted. The change holds when more than two thirds of the voting power agree.']
-    return planOf(steps.length > 0 ? { problems, steps, losses: [caution] } : { advice })
+    return planOf(steps.length > 0 ? { problems, steps, losses: caution } : { advice })
   }
   // If this cell has had an accident too, the others must accept its line in return.
   const line = chain.unaccepted === null ? null : lineOf(facts.meshId, termsOf(facts, without.toSorted()))
-  if (isFollowUp && chain.underWay !== null) return waitingPlan(chain.underWay, line)
+  if (isFollowUp && chain.underWay !== null) {
+    const waiting = waitingPlan(chain.underWay, line)
+    const late = accept.filter(({ cell }) => cell !== self.cell && !stopped.some((one) => one.cell === cell))
+    const advice = late.map(({ cell }) => ({
+      elsewhere: `The operator of ${cell} starts its node, and runs \`kairos recover\` again.`,
+    }))
+    return { ...waiting, advice: [...advice, ...waiting.advice] }
+  }
+  const needed = chain.operators.filter(({ cell, isPresent }) => !isPresent && !without.includes(cell))
+  if (wanted.length === 0 && needed.length > 0)
+    return haltedPlan(facts, { ...request, isAttended: false }, problems[0]!)
   const speakers = wanted.flatMap(({ change }) => ('members' in change ? change.members : []))
   const plan = recoveryPlan(chain, without.sort(), speakers)
-  return { ...plan, problems, losses: [...plan.losses, caution] }
+  return { ...plan, problems, losses: [...plan.losses, ...caution] }
 }

@@ -1,6 +1,17 @@
 // Decides what `kairos recover` does. Nothing here reads or changes anything, and the driver asks again after each plan.
 import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
 import { diagnoseChain } from './diagnose-chain.ts'
+import { describeExport, adviseOnExport, exportPlan, YIELDED } from './diagnose-history.ts'
+import {
+  asksForVote,
+  cancelPlan,
+  introduce,
+  introductionPlan,
+  newKeyPlan,
+  requireSilent,
+  trustPlan,
+  withRefusals,
+} from './diagnose-trust.ts'
 import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Facts, Fault, Plan, Request, StoppedFacts, Store } from './plan.ts'
 import type { RunningFacts } from './routes.ts'
@@ -8,6 +19,7 @@ import { withUnfinished } from './unfinished.ts'
 
 const CELL_FAULT = /^E_(CELL_(SUPERSEDED|LOG_CORRUPT|STATE_CORRUPT|BLOCK_MISSING|BLOCK_CORRUPT)|STATE_DIVERGED)$/
 const CHAIN_FAULT = /^E_MESH_(STORE|WAL)_DAMAGED$/
+const FORMER_KEY = 'Some folders still have the former key of this node.'
 const EMPTY = 'There is no node in this directory.'
 
 /** What setting a damaged store aside means, and what it costs. */
@@ -36,14 +48,62 @@ export function diagnose(facts: Facts, request: Request): Plan {
   if (request.isCopy) return copyPlan(facts)
   const fault = [facts.cell?.problem, facts.chain.problem].find((one) => one && isKnownFault(one.code))
   if (fault) return diagnoseFault({ fault, cell: facts.cell }, request)
-  const first = diagnoseClock(facts, request) ?? diagnoseCell(facts, request)
-  const plan = withUnfinished(first ?? withAbsences(diagnoseChain(facts, request), facts), facts, request)
-  return withTwins(plan, facts, request)
+  if (request.wish !== undefined) return wishPlan(facts, request)
+  requireSilent(facts, request)
+  const first =
+    trustPlan(facts, request) ??
+    formerKeyPlan(facts, request) ??
+    introductionPlan(facts, request) ??
+    diagnoseClock(facts, request) ??
+    diagnoseCell(facts, request)
+  const votes = { ...request, accept: request.accept.filter((terms) => asksForVote(facts, terms)) }
+  // Whoever accepts a line has not said that anybody is lost.
+  votes.isAttended &&= votes.accept.length === request.accept.length
+  const plan = withUnfinished(first ?? withAbsences(diagnoseChain(facts, votes), facts), facts, request)
+  return withLeftovers(withTwins(withRefusals(plan, facts, request), facts, request), facts, request)
+}
+
+function wishPlan(facts: RunningFacts, request: Request): Plan {
+  if (request.wish === 'cancel') return cancelPlan(facts)
+  if (request.wish === 'newKey') return newKeyPlan(facts.cell, facts)
+  if (request.wish !== 'line') return exportPlan(facts, request)
+  if (facts.cell === null) throw refusal('only a full node has a line', 'other nodes join again with a new ticket')
+  return planOf({ introduction: introduce(facts) })
+}
+
+function formerKeyPlan({ hasFormerKey, cell }: RunningFacts, { hasTriedFolders }: Request): Plan | undefined {
+  if (!hasFormerKey || hasTriedFolders || !cell?.leader) return undefined
+  return planOf({
+    problems: [FORMER_KEY],
+    steps: [{ kind: 'folders', text: 'Give the folders that this node owns its new key.' }],
+  })
+}
+
+/** An export asks for a decision, but the command that has made it, or that is about something else, has succeeded. */
+function withLeftovers(plan: Plan, { exports, hasFormerKey }: RunningFacts, request: Request): Plan {
+  if (plan.steps.length > 0 || (exports.length === 0 && !hasFormerKey)) return plan
+  const problems = [
+    ...plan.problems,
+    ...exports.map((one) => sentence(describeExport(one))),
+    ...(hasFormerKey ? [FORMER_KEY] : []),
+  ]
+  const advice = [
+    ...plan.advice,
+    ...new Set(exports.map((one) => sentence(adviseOnExport(one)))),
+    ...(hasFormerKey
+      ? ['Run `kairos recover` again when their content is here, or give them up with `kairos recover --cancel`.']
+      : []),
+  ]
+  const isOpen = hasFormerKey || (!request.isFollowUp && namesNobody(request))
+  return { ...plan, problems, advice, outlook: plan.outlook === 'fine' && isOpen ? 'stuck' : plan.outlook }
 }
 
 function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   const { fault } = facts
   const problem = sentence(fault.message)
+  if (request.wish === 'newKey' && CELL_FAULT.test(fault.code)) return newKeyPlan(facts.cell)
+  if (request.wish !== undefined)
+    throw refusal(`this node does not start: ${fault.message}`, 'run `kairos recover` without flags first')
   if (CELL_FAULT.test(fault.code)) return diagnoseCellFault(facts, request)
   if (CHAIN_FAULT.test(fault.code)) return replacementPlan(fault, fault.code.includes('WAL') ? 'wal' : 'chain')
   if (facts.damaged !== undefined) return replacementPlan(fault, facts.damaged)
@@ -57,7 +117,7 @@ function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
 }
 
 /** An empty directory is no member, so it cannot ask who leads. Any member that runs can, and has more than a backup. */
-function emptyDirectoryPlan({ backup }: StoppedFacts, file: string, request: Request): Plan {
+function emptyDirectoryPlan({ backup, cell }: StoppedFacts, file: string, request: Request): Plan {
   if (backup?.hasKey === false)
     return planOf({
       problems: [EMPTY],
@@ -70,12 +130,12 @@ function emptyDirectoryPlan({ backup }: StoppedFacts, file: string, request: Req
       `these members of the cell still run, so a restore here would split it: ${namesIn(running)}`,
       'run this command there, with --backup only if that node has lost its state, and let this machine join with a ticket; name a node that is in the wrong hands with --stolen',
     )
-  const plan = restorePlan(EMPTY, file, request)
+  const plan = restorePlan(EMPTY, file, request, cell)
   const asked =
     backup === undefined
       ? 'The members were not asked, because a pipe can be read only once.'
       : `No member answers at the addresses that it had on ${backup.created}.`
-  const unseen = `${asked} If one still runs, it stops when it meets this node, and its later changes are lost.`
+  const unseen = `${asked} If one still runs, you must choose between its history and this one.`
   return { ...plan, losses: [...plan.losses, unseen] }
 }
 
@@ -94,19 +154,21 @@ function diagnoseCellFault({ fault, cell, supersededBy }: StoppedFacts, request:
   const gone = [...request.lost, ...request.stolen]
   const others = cell?.members.filter(({ seat, isSelf }) => seat !== 'none' && !isSelf) ?? []
   const isSuperseded = fault.code === 'E_CELL_SUPERSEDED'
+  const isKept = cell?.members.some((one) => one.isSelf && [one.name, one.peerId].includes(request.keep!)) === true
+  if (isKept && isSuperseded) return generationPlan(problem, cell!, request)
   // A later generation may only be stopped, and any old member may run it, so it must be named as gone.
   const isLast = isSuperseded
     ? gone.some(({ name }) => name === supersededBy) || (gone.length > 0 && others.every((one) => isAmong(gone, one)))
     : others.every((one) => one.seat !== 'voter' || isAmong(gone, one))
-  const ownPlan = cell !== null && isLast ? generationPlan(problem, cell, request) : undefined
-  const fallback = request.backup === undefined ? ownPlan : restorePlan(problem, request.backup, request)
+  const ownPlan = cell !== null && (isLast || isKept) ? generationPlan(problem, cell, request) : undefined
+  const fallback = request.backup === undefined ? ownPlan : restorePlan(problem, request.backup, request, cell)
   const isAlone = cell !== null && others.length === 0 && !isSuperseded
   if (fallback !== undefined && (isAlone || request.stolen.some(({ name }) => name === supersededBy))) return fallback
   const text = `Set this node’s copy of the cell’s state aside, and join the cell again if its leader answers.${fallback ? ' The other steps follow only if no leader answers.' : ''}`
   return planOf({
     problems: [problem],
     steps: [{ kind: 'rejoin', text }, ...(fallback?.steps ?? [])],
-    losses: ['If this node joins again: changes that only this node has.', ...(fallback?.losses ?? [])],
+    losses: [YIELDED, ...(fallback?.losses ?? [])],
   })
 }
 
@@ -136,11 +198,19 @@ function withTwins(plan: Plan, { twins }: RunningFacts, { stolen }: Request): Pl
   return { ...plan, problems, advice: [...plan.advice, advice], outlook: plan.outlook === 'wait' ? 'wait' : 'stuck' }
 }
 
-function withAbsences(plan: Plan, { cell }: RunningFacts): Plan {
-  const away = cell?.members.filter(({ seat, isConnected }) => /voter|left-behind/.test(seat) && !isConnected) ?? []
-  if (away.length === 0) return plan
-  const advice = `These members are away: ${namesIn(away)}. If one is lost for good, run \`kairos recover --lost NAME\`.`
-  return { ...plan, advice: [...plan.advice, advice] }
+function withAbsences(plan: Plan, { cell, refusals, self }: RunningFacts): Plan {
+  const silent = cell?.members.filter((one) => !one.isConnected && !isAmong(refusals, one)) ?? []
+  const [away, rivals] = [silent.filter(({ seat }) => /voter|left-behind/.test(seat)), cell?.rivals ?? []]
+  const advice = [...plan.advice]
+  if (away.length > 0)
+    advice.push(
+      `These members are away: ${namesIn(away)}. If one is lost for good, run \`kairos recover --lost NAME\`.`,
+    )
+  if (rivals.length > 0)
+    advice.push({
+      elsewhere: `To bring ${namesIn(rivals)} into this history, run \`kairos recover --keep ${self.name}\` there.`,
+    })
+  return { ...plan, advice }
 }
 
 function diagnoseClock({ clock }: RunningFacts, request: Request): Plan | undefined {

@@ -9,12 +9,19 @@ import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Start } from '../../base/cli/program.ts'
 import { diagnose } from './diagnose.ts'
 import { LocalNode } from './local-node.ts'
-import { planOf, refusal, type Advice, type Facts, type Plan, type Request, type Step } from './plan.ts'
+import {
+  planOf,
+  refusal,
+  UNTIL_CONNECTED_MS,
+  type Advice,
+  type Facts,
+  type Plan,
+  type Request,
+  type Step,
+} from './plan.ts'
 import { requestOf, type RecoverFlags } from './request.ts'
 import { carryOut, needsDirectory, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
 
-/** A node dials the members that it knows within this time after its start. */
-const UNTIL_CONNECTED_MS = 10_000
 /** A leader that has just gone is missed within this time. */
 const UNTIL_MISSED_MS = 3_000
 const TIMEOUT_MS = 45_000
@@ -63,9 +70,13 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     if (yes === undefined) await confirmed(work, plan)
     advice.push(...(await carryOutAll(work, plan, report)))
     earlier.push(plan.steps)
-    request.isFollowUp ||= plan.steps[0]!.kind !== 'trust-time'
+    const { kind: first } = plan.steps[0]!
+    request.isFollowUp ||= !['trust-time', 'trust', 'folders'].includes(first)
+    request.isTrusted ||= first === 'trust' || request.isFollowUp
+    request.hasTriedFolders ||= first === 'folders'
+    if (first === 'new-key') request.wish = undefined
     if (plan.steps.some(({ kind }) => kind === 'restore')) request.backup = undefined
-    // A retired node cannot start. A restored one would stop the members that still run, so its operator starts it.
+    // A retired node cannot start. A restored one would pause the members that still run, so its operator starts it.
     const last = report.done.includes(plan.steps.at(-1)!.text) ? plan.steps.at(-1)!.kind : undefined
     if (last === 'retire') node.isLeftStopped = false
     if (last === 'retire' || last === 'restore') return void Object.assign(report, planOf({ advice }))
@@ -107,11 +118,11 @@ async function settledPlan({ io, node, request }: Work): Promise<Plan> {
   }
 }
 
-function isSettled(plan: Plan, facts: Facts, { isFollowUp }: Request, watchedMs: number): boolean {
+function isSettled(plan: Plan, facts: Facts, { isFollowUp, keep, wish }: Request, watchedMs: number): boolean {
   if ('fault' in facts) return true
   if (plan.outlook === 'wait') return watchedMs > TIMEOUT_MS
-  if (isFollowUp) return true
-  const isCalm = plan.problems.length + plan.advice.length === 0
+  if (isFollowUp || wish !== undefined || plan.steps[0]?.kind === 'trust') return true
+  const isCalm = keep === undefined && plan.problems.length + plan.advice.length === 0
   const givesUpOnOthers = plan.steps.some(
     (step) =>
       ['generation', 'restore', 'set-aside'].includes(step.kind) ||
@@ -137,19 +148,23 @@ function planText({ problems, steps, losses }: Plan): string[] {
 }
 
 function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Report): Promise<void> {
-  const { done, problems, line } = report
+  const { done, problems, line, introduction } = report
   const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
   const all = [...(canStart ? ['Start this node with `kairos run`.'] : []), ...report.advice]
   const advice = [...new Set(all.map((one) => (typeof one === 'string' ? one : one.elsewhere)))]
   const asTyped = [...new Set(all.map((one) => (typeof one === 'string' ? forThisNode(io, one) : one.elsewhere)))]
   const lines = [
     ...section('Done:', done),
-    ...(problems.length === 0 && done.length === 0 ? ['There is nothing to recover.'] : []),
+    ...(problems.length === 0 && done.length === 0 && introduction === null ? ['There is nothing to recover.'] : []),
     ...planText({ ...report, outlook }),
     ...section('What to do next:', asTyped),
     ...section(
       'Other validators must agree. Their operators run this line on them:',
       line === null ? [] : [`kairos recover --accept ${line}`],
+    ),
+    ...section(
+      'A node that does not admit this one, and runs release 0.7.0 or later, does so after this line:',
+      introduction === null ? [] : [`kairos recover --accept ${introduction}`],
     ),
   ]
   return io.document({ ...report, advice, isStopped: isLeftStopped }, () => lines.map(printable).join('\n'))

@@ -7,5 +7,12 @@ export const recover = defineFeature({
   verbs: { recover: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/recovery'] },
+  onDemand: {
+    paths: ['/api/v1/recovery'],
+    async isNeeded({ membership: { verifier }, paths, cell }) {
+      await verifier.carried.load()
+      if (verifier.carried.all.length > 0) return true
+      return cell !== undefined && (await import('./exports/files.ts')).hasUnfinishedWork(paths)
+    },
+  },
 })

@@ -15,6 +15,19 @@ const listOf = (item: z.ZodString) =>
     .transform((text) => text.split('+'))
     .pipe(z.array(item).max(64))
 
+/** An address in a line has no character that a shell or the line itself would read. */
+export const lineAddress = z.string().regex(/^\/[\w./:-]{1,255}$/)
+export const MAX_LINE_ADDRESSES = 4
+
+const contact = z.object({
+  key: peerId,
+  addresses: listOf(lineAddress).pipe(z.array(z.string()).max(MAX_LINE_ADDRESSES)).default([]),
+  checkpoint: z
+    .string()
+    .regex(/^\d{1,15}:\w{1,100}$/)
+    .optional(),
+})
+
 const terms = z.strictObject({
   /** The cell that asks. */
   cell: cellName,
@@ -27,15 +40,18 @@ const terms = z.strictObject({
   members: listOf(peerId).optional(),
   /** The member that gets the right `found`. */
   found: peerId.optional(),
+  /** Who and where the sender is. */
+  contact: contact.optional(),
+  /** The line asks for no vote. Release 0.6.0 refuses this field, and so does not take the line for a request to recover. */
+  only: z.literal('key').optional(),
 })
 export type Terms = z.output<typeof terms>
 
 /** The line is one word for a shell. Its last field ties it to the mesh, and shows whether it was cut or mistyped. */
-export function lineOf(meshId: string, given: Terms): string {
-  const body = Object.entries(given)
-    .map(([key, value]) => `${key}=${[value].flat().join('+')}`)
-    .filter((field) => !field.endsWith('='))
-    .join(',')
+export function lineOf(meshId: string, { contact: sender, ...given }: Terms): string {
+  // Release 0.6.0 refuses unknown fields, but ignores what follows a second `=`, so it can still vote on such a line.
+  const epoch = [given.epoch, ...formatFields(sender ?? {}, ':')].join('=')
+  const body = formatFields({ ...given, epoch }, '=').join(',')
   return `${body},check=${checkOf(meshId, body)}`
 }
 
@@ -43,11 +59,21 @@ export function lineOf(meshId: string, given: Terms): string {
 export function readLine(meshId: string, line: string): Terms {
   // oxlint-disable-next-line kairos/no-english-match -- this is a command line
   const [, body = '', check] = /^(?:kairos recover --accept )?(\S+),check=(\w+)$/.exec(line.trim()) ?? []
-  const { data } = terms.safeParse(Object.fromEntries(body.split(',').map((field) => field.split('='))))
+  const fields = body.split(',').map((field) => field.split('='))
+  const sender = fields.flatMap((field) => field.slice(2)).map((part) => part.split(/:(.*)/))
+  const { data } = terms.safeParse({
+    ...Object.fromEntries(fields),
+    ...(sender.length > 0 && { contact: Object.fromEntries(sender) }),
+  })
   if (data !== undefined && check === checkOf(meshId, body)) return data
   throw new CodedError('E_INVALID_INPUT', 'the line is incomplete or mistyped, or it belongs to another mesh', {
     hint: 'ask the other operator for the whole line that `kairos recover` prints there',
   })
+}
+
+function formatFields(fields: object, separator: string): string[] {
+  const all = Object.entries(fields).map(([key, value]) => `${key}${separator}${[value].flat().join('+')}`)
+  return all.filter((field) => !field.endsWith(separator))
 }
 
 function checkOf(meshId: string, body: string): string {

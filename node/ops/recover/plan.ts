@@ -47,6 +47,15 @@ export interface Request {
   accept: Terms[]
   backup?: string | undefined
   isCopy: boolean
+  /** The node whose history is kept. It is looked up later, because it may not have connected yet. */
+  keep?: string | undefined
+  /** The signers of another cell that a line may displace although they answer. */
+  displace: string[]
+  wish?: 'line' | 'newKey' | 'import' | 'discard' | 'cancel' | undefined
+  /** Whether this command has stored the trust in the senders of the lines. */
+  isTrusted: boolean
+  /** Whether this command has tried to give the folders a new key. */
+  hasTriedFolders: boolean
   /** Whether a person reads the plan before it is carried out. */
   isAttended: boolean
   /**
@@ -64,11 +73,13 @@ type Action =
   | { kind: 'remove'; peerId: string; isStolen: boolean }
   | { kind: 'grant' | 'promote' | 'cancel-replacement'; peerId: string }
   /** If a leader answers, the rest of the plan is dropped. Otherwise the node gets its stores back. */
-  | { kind: 'rejoin' }
+  | { kind: 'rejoin'; target?: { generation: string; members: string[]; withEpochs: boolean } }
   | { kind: 'generation'; revoke: string[] }
   | { kind: 'restore'; file: string }
   | { kind: 'set-aside'; store: Store }
-  | { kind: 'retire' }
+  | { kind: 'retire' | 'new-key' | 'withdraw' }
+  | { kind: 'keep' | 'import' | 'discard' | 'forget' | 'folders' }
+  | { kind: 'trust'; peerId: string; cell: string; addresses: string[] }
   | { kind: 'trust-time' | 'reset-time' }
   | { kind: 'recover-chain'; without: string[]; accept: string[] }
   | { kind: 'follow'; checkpoint: string }
@@ -88,12 +99,23 @@ export interface Plan {
   advice: Advice[]
   /** What the other validators pass to `kairos recover --accept`. */
   line: string | null
+  /** What a node that does not admit this one passes to `kairos recover --accept`. */
+  introduction: string | null
   /** `wait` if the problem may pass by itself within a minute, and `stuck` if this command cannot end it here. */
   outlook: 'fine' | 'wait' | 'stuck'
 }
 
+/** A node dials the members that it knows within this time after its start. */
+export const UNTIL_CONNECTED_MS = 10_000
+export const VOID =
+  'Open tickets, capability tokens and links to files become void. Keys, agents and privacy budgets are affected as by a restore.'
+export const WITHDRAW: Step = {
+  kind: 'withdraw',
+  text: 'Withdraw from the recovery of the chain, so that this cell votes again.',
+}
+
 export function planOf(parts: Partial<Plan>): Plan {
-  return { problems: [], steps: [], losses: [], advice: [], line: null, outlook: 'fine', ...parts }
+  return { problems: [], steps: [], losses: [], advice: [], line: null, introduction: null, outlook: 'fine', ...parts }
 }
 
 export function stuck(problem: string, advice: Advice, outlook: Plan['outlook'] = 'stuck'): Plan {
@@ -118,8 +140,8 @@ export function sentence(text: string): string {
 }
 
 /** Whether the operator has left it to the command to find out what is wrong. */
-export function namesNobody({ lost, stolen, without, accept }: Request): boolean {
-  return [lost, stolen, without, accept].every(({ length }) => length === 0)
+export function namesNobody({ lost, stolen, without, accept, keep }: Request): boolean {
+  return keep === undefined && [lost, stolen, without, accept].every(({ length }) => length === 0)
 }
 
 /** An absence is no evidence of a loss, so only a person who reads the plan may take an unnamed node or operator for lost. */

@@ -3,7 +3,11 @@ import { peerIdNamed } from '../../mesh/membership/index.ts'
 import { readLine } from './line.ts'
 import { refusal, type Facts, type Named, type Request } from './plan.ts'
 
-export interface RecoverFlags {
+const WISHES = ['line', 'newKey', 'import', 'discard', 'cancel'] as const
+
+export interface RecoverFlags extends Partial<Record<(typeof WISHES)[number], true>> {
+  keep?: string
+  displace?: string[]
   lost?: string[]
   stolen?: string[]
   accept?: string[]
@@ -33,6 +37,8 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
   }
   const isCell = (text: string): boolean => cells.includes(text) && !members.some(({ name }) => name === text)
   const [lost, stolen] = [wordsIn(flags.lost), wordsIn(flags.stolen)]
+  if (flags.displace !== undefined && flags.accept === undefined)
+    throw new CodedError('E_USAGE', '--displace applies to a line', { hint: 'add --accept LINE' })
   const hasNoNames = facts.cell === null && lost.length + stolen.length > 0
   if ('fault' in facts && (flags.accept !== undefined || hasNoNames))
     throw refusal(
@@ -45,6 +51,11 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     without: lost.filter(isCell).sort(),
     accept: (flags.accept ?? []).map((line) => readLine(running!.meshId, line)),
     backup: flags.backup,
+    keep: flags.keep,
+    displace: wordsIn(flags.displace),
+    wish: WISHES.find((wish) => flags[wish]),
+    isTrusted: false,
+    hasTriedFolders: false,
     isCopy: flags.copy === true,
     isAttended: flags.yes === undefined,
     isFollowUp: false,

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
 import { changeDocument } from '../../mesh/chain/index.ts'
+import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
 
 const named = z.object({ peerId: z.string(), name: z.string() })
 
@@ -10,6 +11,7 @@ const member = named.extend({
   seat: z.enum(['voter', 'learner', 'left-behind', 'none']).describe('`left-behind` by a new generation'),
   rights: z.array(z.enum(['issue', 'found'])),
   copies: count,
+  inviter: z.string().nullable().describe('The peer id of the node that signed its certificate'),
   isSelf: z.boolean(),
   isConnected: z.boolean().describe('True for this node too'),
 })
@@ -17,6 +19,8 @@ export type Member = z.output<typeof member>
 
 const storedCell = z.object({
   members: z.array(member).describe('The roster'),
+  generation: count,
+  folders: z.array(z.object({ id: z.string(), owners: z.array(z.string()) })),
   appliedIndex: count,
   changed: isoTime.describe('The time of the last change that this node has'),
   pinsElsewhere: count.describe('Number of pins of which this node holds no copy'),
@@ -35,6 +39,18 @@ const cell = storedCell.extend({
       }),
     )
     .describe('The connected full nodes of the cell. They are asked only while this node has no leader'),
+  rivals: z
+    .array(
+      named.extend({
+        id: z.string(),
+        number: count,
+        isLater: z.boolean(),
+        hasLeader: z.boolean(),
+        isOverruled: z.boolean(),
+        pausesWrites: z.boolean(),
+      }),
+    )
+    .describe('The fellows that run another generation'),
   expelled: named
     .extend({ status: z.enum(['left', 'revoked']) })
     .nullable()
@@ -61,11 +77,17 @@ const chain = z.object({
   unaccepted: changeDocument.nullable().describe('The change of this cell that the other operators must accept'),
   healsItself: z.boolean().describe('Whether this cell is the only operator, and is about to recover the chain'),
   underWay: z
-    .object({ without: z.array(z.string()), waiting: z.array(z.object({ kind: z.string(), text: z.string() })) })
+    .object({
+      without: z.array(z.string()),
+      hasSigned: z.boolean(),
+      waiting: z.array(z.object({ kind: z.string(), text: z.string() })),
+    })
     .nullable(),
   offered: z.object({ height: count, checkpoint: z.string(), by: z.string() }).nullable(),
   recoveredAt: count.describe('The height of the last recovery; 0 if there was none'),
   isContradicted: z.boolean().describe('Whether this node’s cell has other epochs than this node'),
+  isAbandoned: z.boolean().describe('Whether this node follows a recovery that the full nodes of its cell do not'),
+  revoked: z.array(z.object({ peerId: z.string(), cell: z.string() })),
   isInFuture: z.boolean().describe('Whether the time of the last epoch lies in the future'),
 })
 export type ChainFacts = z.output<typeof chain>
@@ -91,6 +113,15 @@ const unfinished = named.extend({
 })
 export type Unfinished = z.output<typeof unfinished>
 
+const exported = z.object({
+  file: z.string(),
+  counts: z.object({ pin: count, blocks: count, name: count, key: count, revocation: count, gap: count }),
+  conflicts: z.array(z.string()).describe('The first names and keys that both histories have changed'),
+  revoked: z.array(z.string()).describe('The first members that only the other history has revoked'),
+  isDamaged: z.boolean(),
+})
+export type ExportFacts = z.output<typeof exported>
+
 const facts = z
   .object({
     meshId: z.string(),
@@ -101,6 +132,26 @@ const facts = z
     twins: z.array(named).describe('The nodes whose key is used by two machines'),
     cell: cell.nullable().describe('null on a node that is not a full node'),
     chain,
+    contact: z.object({ key: z.string(), addresses: z.array(z.string()), checkpoint: z.string().optional() }),
+    connected: z.array(z.string()).describe('The peer ids of the connected full nodes'),
+    awaitingVote: z.array(z.string()).describe('Those of them that only a line admits for another cell'),
+    isExportDue: z.boolean().describe('Whether an export waits for this node to join its cell'),
+    forgottenOperator: z
+      .string()
+      .nullable()
+      .describe('A cell whose line this node has accepted, and that its chain has never had'),
+    carried: z.array(z.string()).describe('The keys that accepted lines admit'),
+    refusals: z.array(
+      named.extend({
+        cell: z.string(),
+        side: z.enum(['local', 'remote']),
+        code: z.string(),
+        isRevoked: z.boolean(),
+        isKnown: z.boolean(),
+      }),
+    ),
+    exports: z.array(exported).describe('What this node had in the histories that it gave up'),
+    hasFormerKey: z.boolean().describe('Whether folders still have the key that this node had before'),
   })
   .meta({ id: 'RecoveryFacts' })
 export type RunningFacts = z.output<typeof facts>
@@ -112,4 +163,30 @@ export const showFacts = defineRoute({
   summary: 'The facts about the cell and the chain from which `kairos recover` makes its plan.',
   params: nothing,
   answers: { document: facts },
+})
+
+const notes = z.object({ notes: z.array(z.string()) }).meta({ id: 'RecoveryNotes' })
+
+export const trustKey = defineRoute({
+  method: 'POST',
+  path: '/api/v1/recovery/trust',
+  policy: 'admin',
+  summary: 'Admits the sender of a carried line as a full node of its cell, and dials it.',
+  params: z.strictObject({
+    peer: z.string().max(64),
+    cell: z.string().max(32),
+    addresses: z.array(lineAddress).max(MAX_LINE_ADDRESSES).default([]),
+    isBrief: z.boolean().default(false).describe('Admit it for ten minutes only'),
+  }),
+  answers: { document: notes },
+})
+
+export const takeStep = defineRoute({
+  method: 'POST',
+  path: '/api/v1/recovery/step',
+  policy: 'admin',
+  summary:
+    'Takes a step of `kairos recover`: keeps this history, settles an export, or finishes or forgets a change of keys.',
+  params: z.strictObject({ step: z.enum(['keep', 'import', 'discard', 'folders', 'forget']) }),
+  answers: { document: notes },
 })

@@ -16,13 +16,21 @@ import {
   removeMember,
   setAside,
 } from '../../mesh/cell/index.ts'
-import { followRecovery, moveMotion, readMemory, recoverChain, voteOnMotion } from '../../mesh/chain/index.ts'
+import {
+  cancelRecovery,
+  followRecovery,
+  moveMotion,
+  readMemory,
+  recoverChain,
+  voteOnMotion,
+} from '../../mesh/chain/index.ts'
 import { resetClock, trustClock } from '../../mesh/clock/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
 import { cancelReplacement } from '../replace/index.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
 import type { Request, Step, Store } from './plan.ts'
+import { showFacts, takeStep, trustKey } from './routes.ts'
 
 /** Nodes redial a lost peer every 30 s, so every running member has connected by this time. */
 export const UNTIL_DIALLED_MS = 35_000
@@ -41,18 +49,31 @@ interface Outcome {
 }
 
 export function needsDirectory({ kind }: Step): boolean {
-  return ['rejoin', 'generation', 'restore', 'set-aside', 'retire'].includes(kind)
+  return ['rejoin', 'generation', 'restore', 'set-aside', 'retire', 'new-key'].includes(kind)
 }
 
 /** @param isLast - whether the plan has no step after this one */
 export async function carryOut(work: Work, step: Step, isLast: boolean): Promise<Outcome> {
-  const { io, node } = work
+  const { io, node, request } = work
+  if (step.kind === 'rejoin' && step.target !== undefined) await trustAll(io, step.target.members)
   await (needsDirectory(step) ? node.stop() : node.run())
   switch (step.kind) {
     case 'rejoin':
-      return rejoin(work, isLast)
+      return rejoin(work, step, isLast)
+    case 'new-key':
+      return keptIn(await (await import('./new-key.ts')).takeNewKey(io))
+    case 'keep':
+    case 'import':
+    case 'discard':
+    case 'folders':
+    case 'forget':
+      return createClient(io).ask(takeStep, { step: step.kind })
     case 'generation':
-      return keptIn([await keptBy(io, (quiet) => recoverCell(quiet, { yes: true, rm: step.revoke }))])
+      return keptIn([
+        await keptBy(io, (quiet) =>
+          recoverCell(quiet, { yes: true, rm: step.revoke, stolen: request.stolen.map(({ peerId }) => peerId) }),
+        ),
+      ])
     case 'restore':
       return restore(io, step.file)
     case 'set-aside':
@@ -74,6 +95,9 @@ async function ask(io: Io, step: Step): Promise<string[]> {
     const { peerId: peer, isStolen: stolen } = step
     return (await client.ask(removeMember, { peer, stolen, reason: stolen ? 'stolen' : 'lost' })).advice ?? []
   }
+  if (step.kind === 'trust')
+    await client.ask(trustKey, { peer: step.peerId, cell: step.cell, addresses: step.addresses })
+  if (step.kind === 'withdraw') await client.ask(cancelRecovery)
   if (step.kind === 'trust-time') await client.ask(trustClock)
   if (step.kind === 'reset-time') return (await client.ask(resetClock)).done
   if (step.kind === 'grant') await client.ask(grantRight, { peer: step.peerId, right: 'issue' })
@@ -131,35 +155,56 @@ async function placeOf(paths: Paths, store: Store): Promise<string> {
   )
 }
 
-async function rejoin(work: Work, isLast: boolean): Promise<Outcome> {
+/** Without its state and its epochs, the node may have no other reason to admit the members that it is to join. */
+async function trustAll(io: Io, members: readonly string[]): Promise<void> {
+  const client = createClient(io)
+  const { cell } = (await client.ask(showFacts)).self
+  for (const peer of members) await client.ask(trustKey, { peer, cell, isBrief: true })
+}
+
+async function rejoin(work: Work, { target }: Step & { kind: 'rejoin' }, isLast: boolean): Promise<Outcome> {
   const { io, node } = work
-  const { cell } = placesOf(await pathsOf(io))
-  await keptBy(io, (quiet) => rejoinCell(quiet, { yes: true }, beginTrial))
+  const { cell, chain } = placesOf(await pathsOf(io))
+  // The end of the cell's trial is the commit, so it comes last.
+  const places = [...(target?.withEpochs ? [dirname(chain)] : []), cell]
+  const begin = async (): Promise<undefined> => {
+    for (const place of places) await beginTrial(place, target?.generation)
+  }
+  const end = async (isPassed: boolean): Promise<Outcome> => {
+    const kept: (string | undefined)[] = []
+    for (const place of places) kept.push(await endTrial(place, isPassed))
+    return keptIn(kept)
+  }
+  await keptBy(io, (quiet) => rejoinCell(quiet, { yes: true }, begin))
   let hasAnswered = false
   try {
-    hasAnswered = await leaderAnswers(work)
+    hasAnswered = await leaderAnswers(work, target !== undefined)
   } finally {
     if (!hasAnswered) {
       await node.release()
-      await atWorkplace(io, () => endTrial(cell, false))
+      await atWorkplace(io, () => end(false))
     }
   }
-  if (hasAnswered) return { ...keptIn([await endTrial(cell, true)]), endsPlan: true }
+  if (hasAnswered) return { ...(await end(true)), endsPlan: true }
   if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
-    hint: 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, or give a backup with --backup FILE',
+    hint: 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, continue from this node with --keep and its name, or give a backup with --backup FILE',
   })
 }
 
-async function leaderAnswers({ io, node, request }: Work): Promise<boolean> {
+/** @param mustJoin - whether the cell has several generations, so that the word of just any leader is not enough */
+async function leaderAnswers({ io, node, request }: Work, mustJoin: boolean): Promise<boolean> {
   io.note('Asking the other members, which can take a minute.')
   for (;;) {
     const facts = await node.facts()
     if ('fault' in facts) throw new CodedError(facts.fault.code, facts.fault.message, { hint: facts.fault.hint })
     const { cell, self, uptimeMs } = facts
     // A node that leads without its stores has begun an empty cell.
-    if (cell!.leader?.peerId !== self.peerId && liveLeader(cell!, request) !== undefined) return true
-    if (uptimeMs > UNTIL_DIALLED_MS) return false
+    const isLed = cell!.leader?.peerId !== self.peerId && liveLeader(cell!, request) !== undefined
+    const isLate = uptimeMs > UNTIL_DIALLED_MS
+    // A node that has been let in may need longer to fetch a large state.
+    if (isLed && (!mustJoin || cell!.appliedIndex > 0 || (isLate && cell!.problem === null))) return true
+    if (isLate) return false
     await sleep(POLL_MS, io.signal)
   }
 }

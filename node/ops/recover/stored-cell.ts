@@ -1,5 +1,6 @@
 import {
   configurationOf,
+  generationOf,
   isLeftBehind,
   memberOf,
   pinCount,
@@ -8,6 +9,8 @@ import {
   stateOf,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
+import { certificateCodec } from '../../../protocols/admission/index.ts'
+import { listFolderOwners } from '../../files/folders/index.ts'
 import { originOf } from '../../mesh/cell/index.ts'
 import type { Member, StoredCell } from './routes.ts'
 
@@ -20,16 +23,19 @@ export function storedCell(
   const self = place.self.peerId
   const { applied } = stateOf(tree)
   return {
-    members: [...roster(tree, originOf(place))].map(({ peerId, name, status, rights }) => ({
+    members: [...roster(tree, originOf(place))].map(({ peerId, name, status, rights, certificate }) => ({
       peerId,
       name: name || peerId,
       status,
       rights,
+      inviter: certificate ? certificateCodec.decode(certificate).issuer : null,
       seat: seatOf(tree, peerId),
       copies: pinsHeldBy(tree, peerId),
       isSelf: peerId === self,
       isConnected: peerId === self || isConnected(peerId),
     })),
+    generation: generationOf(tree)?.number ?? 0,
+    folders: listFolderOwners(tree),
     appliedIndex: applied.index,
     changed: new Date(applied.time).toISOString(),
     pinsElsewhere: pinCount(tree) - pinsHeldBy(tree, self),

@@ -101,14 +101,16 @@ describe('a cell that has lost its majority', () => {
     expect((await tried('b', 'status')).stdout).not.to.include('no peer is connected')
   })
 
-  it('stops old members that return, also after a restart', async () => {
-    for (const name of ['a', 'c']) {
-      const { stderr: said } = await (await cell.stage.run(name)).end
-      expect(said).to.include('recovered without this node')
-      expect((await cell.stage.refusal(name)).stderr)
-        .to.include('E_CELL_SUPERSEDED')
-        .and.include('cell rejoin')
+  it('pauses writes while old members run a second history, until the operator keeps one', async () => {
+    for (const name of ['a', 'c']) await cell.run(name)
+    const write = (name: string) => tried(name, 'name', 'set', 'site', cid)
+    for (const name of ['a', 'b']) {
+      await eventually(`${name} pauses`, async () => (await write(name)).stderr.includes('E_CELL_SPLIT'))
+      expect(await did(name, 'cat', '@site')).to.equal('the archive')
     }
+    await did('b', 'recover', '--keep', 'b', '--yes')
+    expect([(await write('b')).code, (await write('a')).code]).to.deep.equal([0, 5])
+    for (const name of ['a', 'c']) await cell.end(name)
   })
 
   it('takes an old member back after cell rejoin, and grows with new ones', async () => {

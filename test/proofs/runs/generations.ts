@@ -14,7 +14,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import { commitSwap, draftOf, finishSwap } from '../../../node/mesh/cell/recovery/directory-swap.ts'
 import { addressees } from '../../../node/mesh/cell/members/membership-queries.ts'
-import { generationHeads, successorOf } from '../../../node/mesh/cell/members/succession.ts'
+import { generationHeads, readRival, successorOf } from '../../../node/mesh/cell/members/succession.ts'
 import { noteSuperseded, readSuperseded } from '../../../node/mesh/cell/recovery/superseded.ts'
 import { bytes, commandOf, peer, Replica } from '../../unit/consensus/cell-state/cell.ts'
 
@@ -81,11 +81,13 @@ class Node {
   }
 
   async hear(other) {
-    const peers = [{ name: 'other', heads: generationHeads(other.state.tree) }]
-    const successor = successorOf({ cell: 'home', tree: this.state.tree, operators: [], peers })
+    const rival = readRival(generationHeads(other.state.tree, true), this.state.tree)
+    this.note('hear', other.number, Number(rival !== undefined))
+    const operators = [{ cell: 'home', members: [], generation: generationOf(other.state.tree)?.number }]
+    const successor = successorOf({ cell: 'home', tree: this.state.tree, operators, isLeader: true })
     if (successor !== undefined) await noteSuperseded(this.directory, successor)
     this.isRunning = successor === undefined
-    this.note('hear', other.number)
+    this.note('obey', other.number)
   }
 
   receive({ state: { tree }, number }) {

@@ -10,7 +10,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import type { CreateEngine } from '../../../consensus/raft/index.ts'
 import { currentMembers } from '../../../node/mesh/cell/members/membership-queries.ts'
-import { generationHeads, successorOf } from '../../../node/mesh/cell/members/succession.ts'
+import { generationHeads, readRival, successorOf } from '../../../node/mesh/cell/members/succession.ts'
 import { loadRaft } from '../../../wasm/raft/load.ts'
 import { Dice } from '../dice.ts'
 import { Network } from '../network.ts'
@@ -213,14 +213,21 @@ class Schedule implements World {
 
   #exchangeStatus(): void {
     const operators = [{ cell: 'own', members: [], generation: this.#accepted }]
-    if (this.#hasOtherOperators && this.#options.mutant !== 'believes-anybody')
-      operators.push({ cell: 'other', members: [], generation: 0 })
+    const isAlone = !this.#hasOtherOperators || this.#options.mutant === 'believes-anybody'
+    if (!isAlone) operators.push({ cell: 'other', members: [], generation: 0 })
     for (const host of this.hosts) {
       if (!host.isUp || host.state.applied.index === 0 || this.dice.chance(0.5)) continue
-      const peers = this.hosts
-        .filter((peer) => peer !== host && peer.isUp && this.network.open(peer.number, host.number))
-        .map(({ peerId, state }) => ({ name: peerId, heads: generationHeads(state.tree) }))
-      if (successorOf({ cell: 'own', tree: host.state.tree, operators, peers }) === undefined) continue
+      const { tree } = host.state
+      // A lone operator keeps the generation that it has started last, as soon as a member reports that rival.
+      const yields =
+        isAlone &&
+        this.hosts
+          .filter(
+            (peer) =>
+              peer.isUp && peer.stores!.generation === this.#current && this.network.open(peer.number, host.number),
+          )
+          .some(({ state }) => state.applied.index > 0 && readRival(generationHeads(state.tree, true), tree))
+      if (!yields && successorOf({ cell: 'own', tree, operators, isLeader: false }) === undefined) continue
       if (host.stores!.generation === this.#current) this.report('the last generation never stops', host.peerId)
       if (this.#hasOtherOperators && this.#accepted === 0) this.report('nobody stops before the motion', host.peerId)
       host.stores!.isSuperseded = true

@@ -66,6 +66,7 @@ function urgencyOf({ node, source }: Complaint): number {
 export async function followAdvice(world: World): Promise<void> {
   const { system } = world
   const [tries, answers] = [new Map<string, number>(), new Map<string, string>()]
+  const refused: string[] = []
   let firstSeenMs = new Map<string, number>()
   let [followed, lastActedMs] = [0, system.nowMs]
   // Several findings of one node often give the same advice.
@@ -88,6 +89,13 @@ export async function followAdvice(world: World): Promise<void> {
       tries.set(keyOf(next), triesOf(next) + 1)
       const answer = await follow(world, next)
       if (answer !== '') answers.set(complaint.node.id, `${complaint.node.id} was last told: ${answer}`)
+      // Only other advice that was not refused can have changed the facts.
+      if (!answer.includes('E_RECOVERY_REFUSED')) refused.length = 0
+      else if (
+        refused.push(complaint.text + answer) &&
+        refused.filter((one) => one === refused.at(-1)).length === MAX_TRIES
+      )
+        world.report('refused advice is repeated', `${subjectOf(complaint)}: ${complaint.text}\n${answer}`)
       followed++
       lastActedMs = system.nowMs
       // A command may have stopped the node, and its peers need a moment to find it again.

@@ -14,31 +14,6 @@ interface KnownFailure {
 }
 
 export const KNOWN_FAILURES: Record<string, KnownFailure> = {
-  'backup-with-revoked-key': {
-    area: 'membership',
-    check: /^the advice does not mend/,
-    detail: /E_CERT_REVOKED/,
-    after: /# (\S+) makes a backup.*(member (replace|rm)|--stolen|--lost) <?\1\b.*(restore|--backup) backup-/s,
-  },
-  'surviving-sleeper-refused': {
-    area: 'membership',
-    check: /^the advice does not mend/,
-    detail: /record generation: /,
-    after: /member replace/,
-    recently: /(removed or replaced|E_CERT_REVOKED).*--accept[^\n]* no node of \S+ is connected/s,
-  },
-  'stale-recovery-wins': {
-    area: 'membership',
-    check: /^(a recovery drops a write that has survived|the advice does not mend "run")/,
-    detail: /had it|E_CELL_SUPERSEDED/,
-    recently: /Start a new generation.*(Start a new generation|copy of the cell’s state aside)/s,
-  },
-  'sleepers-refuse-successor': {
-    area: 'membership',
-    check: /^the advice splits a cell that works/,
-    detail: /and the sleeper/,
-    after: /member (replace|rm)|kairos leave/,
-  },
   'erasure-takes-later-reading': {
     area: 'readings',
     check: /^an erasure takes a later reading/,

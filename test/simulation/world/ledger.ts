@@ -24,6 +24,11 @@ export class Ledger {
     for (const { holders } of this.#receipts) holders.delete(node)
   }
 
+  /** The operator has confirmed that the node gives up its history, apart from what an export holds. */
+  yieldHistory(node: Node): void {
+    for (const { holders, isExported } of this.#of(node.cell)) if (!isExported) holders.delete(node)
+  }
+
   /** The operator has confirmed that everything after the backup is given up. */
   restore(backup: Backup, node: Node): void {
     for (const receipt of this.#of(node.cell))

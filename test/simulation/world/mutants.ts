@@ -42,17 +42,16 @@ export const MUTANTS: Record<string, Mutant> = {
   'former-member-takes-over': {
     changes: [
       ['node/mesh/cell/members/departed.ts', "if (entry?.status !== 'left') return", 'return'],
-      ['node/mesh/cell/recovery/generation-watch.ts', "?.status ?? 'active') === 'active'", "?.status) !== 'revoked'"],
+      ['node/mesh/cell/recovery/generation-watch.ts', "status === 'active'", "status !== 'revoked'"],
       ['node/mesh/membership/verdict.ts', 'if (isLeft && ', 'if (false && '],
-      ['node/ops/recover/diagnose-cell.ts', 'if (rivals.length === 0) return', 'return'],
     ],
-    check: /new generation without an accident|the advice does not mend/,
+    check: /a former member pauses|new generation without an accident|the advice does not mend/,
   },
   'sleeper-counts-as-absent': {
     changes: [
       ['node/mesh/chain/recovery/problems.ts', ' && !reachesCell?.(cell)', ''],
       [
-        'node/ops/recover/service.ts',
+        'node/ops/recover/facts.ts',
         'one.cell === cell || connectedFullNodes(node, one.cell).length > 0',
         'one.members.some(({ isConnected }) => isConnected)',
       ],

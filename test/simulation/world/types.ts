@@ -57,6 +57,8 @@ export interface Receipt {
   /** The nodes that were seen to have it. Others may have it too. */
   holders: Set<Node>
   isVoid: boolean
+  /** Whether a node that gives up its history keeps the write in an export. */
+  isExported?: boolean
 }
 
 export interface Answer {

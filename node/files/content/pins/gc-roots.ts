@@ -16,8 +16,12 @@ export class ExpectedRoots {
   readonly #late = new Set<string>()
   #sweeps = 0
   #version = 0
-  /** Lists further roots, of which there are too many to keep in memory. */
-  listed: () => AsyncIterable<string> | Iterable<string> = () => []
+  /** Each lists further roots, of which there are too many to keep in memory. */
+  readonly lists: (() => AsyncIterable<string>)[] = []
+
+  async *listed(): AsyncGenerator<string> {
+    for (const list of this.lists) yield* list()
+  }
 
   /** Changes whenever a root is added. */
   get version(): number {

@@ -133,7 +133,7 @@ class PinIndex implements LocalPins {
   }
 
   listExpected(roots: () => AsyncIterable<string>): void {
-    this.#expected.listed = roots
+    this.#expected.lists.push(roots)
   }
 
   expectListed(cid: string): void {

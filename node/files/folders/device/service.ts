@@ -8,6 +8,7 @@ import { accessStatus, checkAccess } from './access-health.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
 import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
+import { replaceFormerKey } from './former-key.ts'
 import { Folders } from './folders.ts'
 import { handOver, takeOver } from './hand-over.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
@@ -29,6 +30,7 @@ const FIRST_SCAN_MS = 300
 
 /** What replacements and search need from the folders of this device. */
 export interface FolderSharing {
+  replaceFormerKey(former: NodeContext['privateKey'], signal: AbortSignal): Promise<void>
   contents(): FolderContents[]
   /** Makes a node an owner of all that this device owns, and sends this device's changes. */
   handOver(peerId: string, requireConsent: () => void, signal: AbortSignal): Promise<void>
@@ -178,6 +180,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
     start: () => folders.start(),
     stop: () => folders.stop(),
     provides: {
+      replaceFormerKey: (...call) => replaceFormerKey(folders.device, ...call),
       contents: () => [...folders.joined].flatMap(({ contents }) => contents ?? []),
       handOver: (...call) => handOver(folders, ...call),
       async takeOver(peerId, signal) {

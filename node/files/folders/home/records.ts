@@ -1,4 +1,4 @@
-import { pinOf, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, requestOf, type Draft, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { ClaimEdit, pinChangesOf, withClaim, without } from '../../pins/index.ts'
@@ -70,6 +70,22 @@ export function foldersOf(tree: Tree, peerId: string): { id: string; version: st
 /** Returns the owners of each folder that lists a node. */
 export function ownersOfFolders(tree: Tree, peerId: string): { id: string; owners: string[] }[] {
   return foldersOf(tree, peerId).map(({ id }) => ({ id, owners: folderRoles.get(tree, id)!.owner }))
+}
+
+export function listFolderOwners(tree: Tree): { id: string; owners: string[] }[] {
+  const present = folderRoles.entries(tree).filter(([id]) => folders.get(tree, id)?.isRemoved === false)
+  return present.map(([id, { owner }]) => ({ id, owners: owner })).toArray()
+}
+
+/** Lets an owner's new key commit the access lists that its former key signs. @returns whether it owns any folder */
+export function exchangeOwner(draft: Draft, former: string, peerId: string): boolean {
+  const owned = listFolderOwners(draft.tree).filter(({ owners }) => owners.includes(former))
+  for (const { id, owners } of owned)
+    folderRoles.set(draft, id, {
+      ...folderRoles.get(draft.tree, id)!,
+      owner: owners.map((one) => (one === former ? peerId : one)),
+    })
+  return owned.length > 0
 }
 
 export interface Change {

@@ -1,16 +1,13 @@
-import {
-  generationOf,
-  isLeftBehind,
-  memberOf,
-  type Generation,
-  type Tree,
-} from '../../../../consensus/cell-state/index.ts'
+import { generationOf, isLeftBehind, memberOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { peerIdFromKey } from '../../../../protocols/admission/index.ts'
 import type { Successor } from '../recovery/superseded.ts'
 
 /** The key under which the generation appears in the `heads` of a node's status. */
 const HEAD = 'generation'
-const ANNOUNCEMENT = /^([1-9]\d{0,8}):(\d{1,15}):([0-9a-f]{32})$/
+const ANNOUNCEMENT = /^([1-9]\d{0,8}):\d{1,15}:([0-9a-f]{32})$/
+/** A node with a state says here whether it has a leader. */
+const LED = 'led'
+const FIRST = 'first'
 
 type Heads = Readonly<Record<string, string>>
 
@@ -21,24 +18,37 @@ export interface RecordedCell {
   readonly generation?: number | undefined
 }
 
-/** What a node's status says of its generation, as `NUMBER:TIME:ID`; nothing in generation 0. */
-export function generationHeads(tree: Tree): Record<string, string> {
-  const generation = generationOf(tree)
-  return generation === undefined ? {} : { [HEAD]: rankOf(generation).join(':') }
+/** Another generation of this node's cell, as a peer announces it. */
+export interface Rival {
+  readonly id: string
+  readonly number: number
+  /** Whether its number is higher. That says who may have recovered whose cell, and not who has the work. */
+  readonly isLater: boolean
+  readonly hasLeader: boolean
 }
 
-/** @returns the number of the generation that a peer announces, if that is later than the one of this state */
-export function laterGenerationIn(heads: Heads | undefined, tree: Tree): number | undefined {
-  const [, number, time, id = ''] = ANNOUNCEMENT.exec(heads?.[HEAD] ?? '') ?? []
-  if (number === undefined) return undefined
-  const own = generationOf(tree)
-  const [ownNumber, ownTime, ownId] = own === undefined ? [0, 0, ''] : rankOf(own)
-  const order = Number(number) - ownNumber || Number(time) - ownTime || Number(id > ownId)
-  return order > 0 ? Number(number) : undefined
+/** What a node's status says of its generation. Only earlier releases read the time in it. */
+export function generationHeads(tree: Tree, hasLeader: boolean): Record<string, string> {
+  const { number, time } = generationOf(tree) ?? {}
+  return { ...(number && { [HEAD]: `${number}:${time}:${identifyGeneration(tree)}` }), [LED]: hasLeader ? '1' : '0' }
 }
 
-function rankOf({ number, time, id }: Generation): [number, number, string] {
-  return [number, time, Buffer.from(id).toString('hex')]
+export function identifyGeneration(tree: Tree): string {
+  return Buffer.from(generationOf(tree)?.id ?? []).toString('hex') || FIRST
+}
+
+/** @returns the id of the generation that a peer announces; that of the first one also for a peer without a state */
+export function readGenerationId(heads: Heads): string {
+  return ANNOUNCEMENT.exec(heads[HEAD] ?? '')?.[2] ?? FIRST
+}
+
+/** An earlier release does not say whether it has a leader, and stops by itself if its number is lower. */
+export function readRival(heads: Heads | undefined, tree: Tree): Rival | undefined {
+  if (heads === undefined) return undefined
+  const [id, number] = [readGenerationId(heads), Number(ANNOUNCEMENT.exec(heads[HEAD] ?? '')?.[1] ?? 0)]
+  const own = generationOf(tree)?.number ?? 0
+  if (id === identifyGeneration(tree) || (heads[LED] === undefined && number < own)) return undefined
+  return { id, number, isLater: number > own, hasLeader: heads[LED] !== '0' }
 }
 
 /** What a member knows when it decides whether its generation has ended. */
@@ -46,33 +56,24 @@ export interface Evidence {
   readonly cell: string
   readonly tree: Tree
   readonly operators: readonly RecordedCell[]
-  /** Full nodes of this cell that are connected and not revoked. */
-  readonly peers: readonly { readonly name: string; readonly heads: Heads | undefined }[]
+  readonly isLeader: boolean
 }
 
-/**
- * Decides whether a member must stop (adr/0002-a-new-generation.md). Where there are other operators only the chain is
- * believed, so that one stolen node cannot stop its cell.
- */
-export function successorOf({ cell, tree, operators, peers }: Evidence): Successor | undefined {
+/** Decides whether a member must stop (adr/0002-a-new-generation.md). Only the chain can say so, and never a peer. */
+export function successorOf({ cell, tree, operators, isLeader }: Evidence): Successor | undefined {
   const own = generationOf(tree)?.number ?? 0
   const { generation: number = 0, members = [] } = operators.find((operator) => operator.cell === cell) ?? {}
   if (number > own) return { number, source: 'the chain' }
-  if (operators.some((operator) => operator.cell !== cell)) {
-    // Two survivors each started a generation with this number, and the operators accepted the other one.
-    const named = members.map(peerIdFromKey)
-    const isRival =
-      number > 0 &&
-      number === own &&
-      named.some((peerId) => isLeftBehind(tree, peerId)) &&
-      !named.some((peerId) => hasJoined(tree, peerId))
-    return isRival ? { number, source: 'the chain' } : undefined
+  if (number === 0 || number < own || operators.length === 1) return undefined
+  // The operators may have accepted another generation with this number. Only a leader knows all members of its own.
+  const named = members.map(peerIdFromKey)
+  const isForeign = (peerId: string): boolean => {
+    const member = memberOf(tree, peerId)
+    return member === undefined ? isLeader : isLeftBehind(tree, peerId)
   }
-  for (const { name, heads } of peers) {
-    const announced = laterGenerationIn(heads, tree)
-    if (announced !== undefined) return { number: announced, source: name }
-  }
-  return undefined
+  return named.some(isForeign) && !named.some((one) => hasJoined(tree, one))
+    ? { number, source: 'the chain' }
+    : undefined
 }
 
 /** Whether the node is a member of this state's generation. */

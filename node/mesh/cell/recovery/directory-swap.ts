@@ -5,8 +5,12 @@ import { syncDirectory } from '../../../base/storage/files.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import { rename } from '../../../base/system/files.ts'
 
-/** The directories that this process is trying to do without. */
-const ON_TRIAL = new Set<string>()
+/** The directories that this process is trying to do without, each with the generation that it is to join. */
+const ON_TRIAL = new Map<string, string | undefined>()
+
+export function findWantedGeneration(directory: string): string | undefined {
+  return ON_TRIAL.get(directory)
+}
 
 /** Where the stores that are to replace those of `directory` are written. */
 export function draftOf(directory: string): string {
@@ -35,8 +39,8 @@ export async function finishSwap(directory: string): Promise<string | undefined>
 }
 
 /** Moves the directory away until {@link endTrial}. If this process ends before that, the next start puts it back. */
-export async function beginTrial(directory: string): Promise<undefined> {
-  ON_TRIAL.add(directory)
+export async function beginTrial(directory: string, generation?: string): Promise<undefined> {
+  ON_TRIAL.set(directory, generation)
   if (existsSync(directory)) await move(directory, trialOf(directory))
 }
 

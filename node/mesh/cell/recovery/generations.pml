@@ -1,5 +1,5 @@
 /*
- * The generations of a cell in a mesh of one operator: start-generation.ts, directory-swap.ts, succession.ts and
+ * The generations of a cell: start-generation.ts, directory-swap.ts, succession.ts and
  * consensus/cell-state/generation.ts. Generations are counted in the order in which they were started, and 0 is the first.
  */
 #define KEEPS_ITS_RAFT_ID (defect == 1)
@@ -24,16 +24,16 @@ hidden byte i, j;
 
 /* The Raft id under which generation g knows node n, or 0. */
 #define ID(g, n) (g == 0 -> n + 1 : (founder[g] != n -> 0 : (KEEPS_ITS_RAFT_ID -> n + 1 : NODES + g)))
-#define IS_LATER(g, other) (number[g] > number[other] || (number[g] == number[other] && g > other && !COMPARES_ONLY_NUMBERS))
+#define IS_RIVAL(g, other) (COMPARES_ONLY_NUMBERS -> number[g] != number[other] : g != other)
 #define VIEW(n) (running[n] + 2 * (ready[n] != NONE) + (cell[n] == NONE -> 4 : 8 * (number[cell[n]] + 64 * entries[n])))
 
 inline invariants() {
   for (i : 0 .. NODES - 1) {
     /* A crash leaves one whole generation, and it has all that the node had. */
     assert(ready[i] != NONE -> kept[ready[i]] == had[i] : cell[i] != NONE && entries[i] == had[i]);
-    /* Of two running generations exactly one gives way, so connected members reach the same winner. */
+    /* Two running generations notice each other, so that a person can choose. */
     for (j : 0 .. NODES - 1) {
-      assert(!running[i] || !running[j] || cell[i] == cell[j] || IS_LATER(cell[i], cell[j]) != IS_LATER(cell[j], cell[i]))
+      assert(!running[i] || !running[j] || cell[i] == cell[j] || IS_RIVAL(cell[i], cell[j]))
     }
   }
   skip
@@ -74,10 +74,15 @@ inline start(n) { /* step: n < NODES */
   !running[n] && draft[n] == NONE && ready[n] == NONE && !superseded[n] -> running[n] = true
 }
 
-/* Node n hears the status of node m, and stops if that names a later generation. */
-inline hear(n, m) { /* step: n < NODES, m < NODES */
+/* Node n hears the status of node m. That stops nobody. */
+inline hear(n, m, isRival) { /* step: n < NODES, m < NODES, isRival < 2 */
+  running[n] && running[m] && isRival == IS_RIVAL(cell[m], cell[n]) -> skip
+}
+
+/* The chain names the generation of node m, and node n stops if its own number is lower. */
+inline obey(n, m) { /* step: n < NODES, m < NODES */
   running[n] && running[m] ->
-  if :: IS_LATER(cell[m], cell[n]) -> superseded[n] = number[cell[m]]; running[n] = false :: else fi
+  if :: number[cell[m]] > number[cell[n]] -> superseded[n] = number[cell[m]]; running[n] = false :: else fi
 }
 
 /* Node n takes a Raft message only if it is addressed to its own id. Generations exchange no messages. */

@@ -7,16 +7,20 @@ import { writeSleeps } from '../../membership/index.ts'
 import { departureOf, hasLeft } from '../members/departed.ts'
 import { setAside } from './directory-swap.ts'
 import { currentMembers } from '../members/membership-queries.ts'
+import { identifyGeneration } from '../members/succession.ts'
 import { planRecovery } from './recovery-plan.ts'
 import { nextStepsText, planText } from './recovery-text.ts'
 import { startGeneration } from './start-generation.ts'
 import { openSurvived, withStoppedCell, type StoppedCell, type SurvivingState } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
+import { markYielded } from './yielded.ts'
 
 export interface RecoverFlags {
   yes?: true
   dryRun?: true
   rm?: string[]
+  /** The peer ids of those in `rm` that are stolen. */
+  stolen?: string[]
 }
 
 /** `kairos cell recover` */
@@ -36,7 +40,7 @@ export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
 }
 
 async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingState, flags: RecoverFlags): Promise<void> {
-  const { yes, dryRun, rm = [] } = flags
+  const { yes, dryRun, rm = [], stolen = [] } = flags
   if (departureOf(survived.state.tree, stopped) !== undefined)
     throw hasLeft(stopped.self.cell, 'cannot continue that cell; recover it on a member, or restore a backup')
   const plan = await planRecovery(stopped, survived, rm)
@@ -48,7 +52,7 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingStat
   io.signal.throwIfAborted()
   const revoke = plan.revoked.map(({ peerId }) => peerId)
   const source = { tree: survived.state.tree, beforeSwap: survived.close }
-  const { number, kept } = await startGeneration({ ...stopped, ...source, cause: 'recover', revoke })
+  const { number, kept } = await startGeneration({ ...stopped, ...source, cause: 'recover', revoke, stolen })
   const document = { ...plan, generation: number, kept, warnings: planText(plan) }
   await io.document(document, () => printable(`cell ${plan.cell} is at generation ${number}; ${keptText(kept)}`))
   if (io.flags.json === undefined) advise(io, nextStepsText(plan, stopped.self.peerId))
@@ -57,15 +61,20 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingStat
 /** `kairos cell rejoin` */
 export function rejoinCell(io: Io, { yes }: { yes?: true }, moveAway = setAside): Promise<void> {
   return withStoppedCell(io, async (stopped) => {
-    const { isAlone, isLeft, slept } = await lookBack(stopped)
+    const { isAlone, isLeft, slept, generation } = await lookBack(stopped)
     if (isLeft) throw hasLeft(stopped.self.cell, 'needs a new ticket')
-    if (isAlone)
+    // A trial gives the stores back if no cell answers.
+    if (isAlone && moveAway === setAside)
       throw new CodedError('E_MEMBER_LAST', 'this node is the only member of its cell, so there is no cell to rejoin', {
-        hint: 'if the cell was recovered on another node, start both nodes first, so that this one learns of it',
+        hint: 'if the cell was recovered on another node, start both nodes, and run `kairos recover --keep NODE` here',
       })
     if (yes === undefined)
-      await confirm(io, 'This node gives up its copy of the cell’s state, and changes that only it has are lost.')
+      await confirm(
+        io,
+        'This node gives up its copy of the cell’s state, and exports only the differing pins, names and keys that it can read.',
+      )
     if (slept) await writeSleeps(stopped, true)
+    if (generation !== undefined) await markYielded(stopped.directory, generation)
     const kept = await moveAway(stopped.directory)
     const { cell } = stopped.self
     await io.document({ cell, kept: kept ?? null }, () =>
@@ -75,7 +84,9 @@ export function rejoinCell(io: Io, { yes }: { yes?: true }, moveAway = setAside)
 }
 
 /** Reads what the state that is about to be set aside says of this node. */
-async function lookBack(stopped: StoppedCell): Promise<{ isAlone?: boolean; isLeft?: boolean; slept?: boolean }> {
+async function lookBack(
+  stopped: StoppedCell,
+): Promise<{ isAlone?: boolean; isLeft?: boolean; slept?: boolean; generation?: string }> {
   const isSuperseded = (await readSuperseded(stopped.directory)) !== undefined
   // Stores that cannot be read are a good reason to rejoin.
   const survived = await openSurvived(stopped).catch(() => undefined)
@@ -90,6 +101,7 @@ async function lookBack(stopped: StoppedCell): Promise<{ isAlone?: boolean; isLe
           .join() === peerId,
       isLeft: hasRoster(tree) && ![undefined, 'invited again'].includes(departureOf(tree, stopped)),
       slept: sleeps(tree, peerId),
+      generation: identifyGeneration(tree),
     }
   } catch {
     return {}

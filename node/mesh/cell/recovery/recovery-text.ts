@@ -17,10 +17,9 @@ export function planText(plan: RecoveryPlan): string {
     pinsHeldElsewhere > 0 && `  The content of ${counted(pinsHeldElsewhere, 'pin')} that only other members hold.`,
     '  Open tickets, which become void.',
     leftBehind.length > 0 &&
-      `Left behind: ${namesIn(leftBehind)}. Old members stop once they learn of the new generation.\n` +
-        '  Until then they could form a second cell, so keep them switched off.',
-    needUpgrade.length > 0 &&
-      `Need an upgrade: ${namesIn(needUpgrade)}. An earlier release cannot follow a recovery and does not stop by itself.`,
+      `Left behind: ${namesIn(leftBehind)}. They may have later work, or may have recovered the cell too.\n` +
+        '  They could form a second cell, and you must then choose one history with `kairos recover`.',
+    needUpgrade.length > 0 && `Need an upgrade: ${namesIn(needUpgrade)}. An earlier release cannot follow a recovery.`,
     revoked.length > 0 && `Revoked for good: ${namesIn(revoked)}.`,
   ]
   return lines.filter((line) => line !== false).join('\n')

@@ -28,6 +28,7 @@ export interface GenerationInit {
   above?: number
   /** Peer ids of nodes whose certificates are revoked with it. */
   revoke?: readonly string[]
+  stolen?: readonly string[]
 }
 
 /**
@@ -38,7 +39,7 @@ export interface GenerationInit {
  * @throws {CodedError} E_CERT_REVOKED when the state has revoked this node; E_STATE_FORMAT; errors of the disk
  */
 export async function startGeneration(init: GenerationInit): Promise<Generation & { kept: string | undefined }> {
-  const { directory, owner, tree, cause, revoke } = init
+  const { directory, owner, tree, cause, revoke, stolen } = init
   await finishSwap(directory)
   const above = Math.max(init.above ?? 0, (await readSuperseded(directory))?.number ?? 0)
   const draft = draftOf(directory)
@@ -47,7 +48,7 @@ export async function startGeneration(init: GenerationInit): Promise<Generation 
   const stores = await openCellStores({ ...owner, directory: draft, onFatal: () => undefined })
   let generation: Generation
   try {
-    const start = { by: owner.peerId, cause, above, revoke, time: Date.now(), id: randomBytes(16) }
+    const start = { by: owner.peerId, cause, above, revoke, stolen, time: Date.now(), id: randomBytes(16) }
     const state = nextGeneration(stateOf(tree), { ...start, incarnation: stores.log.incarnation })
     generation = generationOf(state.tree)!
     await writeFirstState(stores, state)

@@ -93,7 +93,9 @@ export interface SurvivingState {
 }
 
 /** @returns undefined if the node has never had any state. @throws {CodedError} as `openCellStores` */
-export async function openSurvived(stopped: StoppedCell): Promise<SurvivingState | undefined> {
+export async function openSurvived(
+  stopped: Pick<StoppedCell, 'directory' | 'owner'>,
+): Promise<SurvivingState | undefined> {
   const { directory } = stopped
   if (!existsSync(directory)) return undefined
   try {
@@ -105,7 +107,10 @@ export async function openSurvived(stopped: StoppedCell): Promise<SurvivingState
   return stored && { state: stateOf(stored.tree), unconfirmed: 0, isLogDamaged: true, close: stored.close }
 }
 
-async function openWithLog({ directory, owner }: StoppedCell): Promise<SurvivingState | undefined> {
+async function openWithLog({
+  directory,
+  owner,
+}: Pick<StoppedCell, 'directory' | 'owner'>): Promise<SurvivingState | undefined> {
   const stores = await openCellStores({ ...owner, directory, onFatal: () => undefined })
   let survived: SurvivingState | undefined
   try {

@@ -79,8 +79,7 @@ export class StoreHead<H> {
 
   /** The writes of a first batch. */
   create(head: H): Write[] {
-    const identity = identityCodec.encode({ version: MESH_STORE_VERSION, ...ownerOf(this.#init.owner) })
-    return [{ type: 'put', key: IDENTITY_KEY, value: marked(IDENTITY_KEY, identity) }, ...this.writes(head)]
+    return [writeOwner(this.#init.owner), ...this.writes(head)]
   }
 
   /** Returns the writes that every later batch must include. */
@@ -142,6 +141,7 @@ export async function asDamage<T>(damaged: StoreHeadInit<unknown>['damaged'], re
   }
 }
 
-function ownerOf({ meshId, peerId }: StoreOwner): StoreOwner {
-  return { meshId, peerId }
+export function writeOwner({ meshId, peerId }: StoreOwner): Write {
+  const identity = identityCodec.encode({ version: MESH_STORE_VERSION, meshId, peerId })
+  return { type: 'put', key: IDENTITY_KEY, value: marked(IDENTITY_KEY, identity) }
 }

@@ -122,7 +122,7 @@ export class RecoveryOperations {
     const isRemoved = (name: string) => removed.includes(name) && operatorOf(name, this.#state) === undefined
     // The command was repeated, or run on a second node of the cell.
     if (without.length > 0 && without.every(isRemoved)) return this.status()
-    this.#requireRecoverable(without)
+    this.#requireRecoverable(without, accept)
     if (this.#isAhead && !this.#isHalted && outdated.length > 0)
       throw refusal(
         `these nodes need an upgrade before the time of the chain can go back: ${this.#namesOf(outdated)}`,
@@ -324,7 +324,7 @@ export class RecoveryOperations {
     return { number: entry.generation, motion }
   }
 
-  #requireRecoverable(without: readonly string[]): void {
+  #requireRecoverable(without: readonly string[], accept: readonly Uint8Array[]): void {
     const { naming, cell } = this.#init
     const state = this.#state
     if (cell === undefined || operatorOf(this.#cell, state) === undefined)
@@ -351,7 +351,8 @@ export class RecoveryOperations {
         'a running chain removes an operator by a motion: `kairos validator move remove-operator CELL`',
       )
     const absent = problems.absentCells(state, naming)
-    if (without.length === 0 && absent.length > 0)
+    // A node that the operator accepts may be able to connect only because of that.
+    if (without.length + accept.length === 0 && absent.length > 0)
       throw refusal(
         `no node of ${absent.join(', ')} is connected, and every operator that remains must sign`,
         `if they are gone for good, run \`${problems.recoverCommand(absent)}\``,

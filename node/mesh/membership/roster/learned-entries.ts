@@ -112,9 +112,9 @@ export class LearnedEntries {
       if (entry === undefined) throw new Error('no entry')
       const text = JSON.stringify(entry)
       votes.set(text, (votes.get(text) ?? 0) + 1)
-      if (answer.isProven || 2 * votes.get(text)! > signersOf(cell).length) return this.#keep(cell, peerId, entry)
+      if (answer.isProven || 2 * votes.get(text)! > signersOf(cell).length) return this.keep(cell, peerId, entry)
       if (!mayIssue(witness, cell)) throw new Error('not enough')
-      await this.#keep(cell, peerId, { ...entry, witness })
+      await this.keep(cell, peerId, { ...entry, witness })
     }
     const signers = mayDial ? this.#signers(cell) : this.#connectedSigners(network, cell)
     await Promise.any(signers.slice(0, MAX_ASKED).map(ask)).catch(() => undefined)
@@ -159,7 +159,7 @@ export class LearnedEntries {
     if (changed.length > 0) await this.#save()
   }
 
-  async #keep(cell: string, peerId: string, entry: Kept): Promise<void> {
+  async keep(cell: string, peerId: string, entry: Kept): Promise<void> {
     if (this.#set(cell, peerId, entry)) await this.#save()
   }
 

@@ -27,7 +27,8 @@ export function listRefusals({ membership, refusals }: Parts): MemberRefusal[] {
   const { verifier, self, inviter } = membership
   const findKnown = (peerId: string): { name: string; cell: string } | undefined => {
     const entry = verifier.roster?.entry(peerId)
-    const cell = entry === undefined ? verifier.findCell(peerId) : self.cell
+    const carried = verifier.carried.all.find((key) => key.peerId === peerId)
+    const cell = entry === undefined ? (verifier.findCell(peerId) ?? carried?.cell) : self.cell
     if (cell === undefined || membership.isRevoked(peerId, cell) || entry?.status === 'left') return undefined
     return { name: entry?.name || (membership.member(peerId)?.name ?? peerId), cell }
   }

@@ -7,11 +7,12 @@ export function createFeature(world: World): Feature {
   /** A key whose deletion was acknowledged has no value. */
   const keys = new Map<string, { value?: string; receipt: Receipt }>()
   const findKey = ({ cell }: Node) => [...keys].find(([, { value, receipt }]) => value && receipt.cell === cell)?.[0]
+  const acknowledge = async (node: Node) => Object.assign(await world.acknowledge(node), { isExported: true })
 
   async function write(node: Node): Promise<boolean> {
     const key = world.numbered('key')
     const { ok } = await world.type(node, `kv put ${key} ${node.id} --timeout 10s`)
-    if (ok) keys.set(key, { value: node.id, receipt: await world.acknowledge(node) })
+    if (ok) keys.set(key, { value: node.id, receipt: await acknowledge(node) })
     return ok
   }
 
@@ -33,7 +34,7 @@ export function createFeature(world: World): Feature {
           const key = findKey(node)!
           keys.delete(key)
           if ((await world.type(node, `kv rm ${key} --timeout 10s`)).ok)
-            keys.set(key, { receipt: await world.acknowledge(node) })
+            keys.set(key, { receipt: await acknowledge(node) })
         },
       },
     },

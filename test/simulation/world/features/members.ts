@@ -140,6 +140,12 @@ export function createFeature(world: World): Feature {
           world.occupy([node], async () => {
             await world.type(node, 'cell recover --yes')
             if (await world.start(node)) await delay(15_000)
+            for (const other of fellows(node)) {
+              const { rivals = [], members } = (await world.get(other, 'recovery'))?.cell ?? {}
+              const isIt = ({ peerId }): boolean => peerId === node.peerId
+              if (rivals.find(isIt)?.pausesWrites && /left|revoked/.test(members.find(isIt)?.status))
+                world.report('a former member pauses its cell', `${other.id} waits because of ${node.id}`)
+            }
             await world.stop(node)
           }),
       },

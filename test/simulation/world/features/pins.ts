@@ -61,7 +61,7 @@ export function createFeature(world: World): Feature {
     const command = `add - --pin ${waits ? '--wait ' : ''}--rmin ${copies} --rmax ${copies} --timeout 20s`
     const { ok, stdout } = await world.type(node, command, { input: content })
     if (!ok) return
-    const receipt = await world.acknowledge(node)
+    const receipt = Object.assign(await world.acknowledge(node), { isExported: true })
     pins.add({
       name,
       content,

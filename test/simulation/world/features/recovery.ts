@@ -6,6 +6,8 @@ import type { Answer, Backup, Cell, Complaint, Feature, Node } from '../types.ts
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
 const REFUSED = 4
+/** Once the faults have ended, no node needs more commands that change something, apart from votes for other cells. */
+const MAX_COMMANDS = 5
 
 export function createFeature(world: World): Feature {
   /** The generation of each cell at the last checks. */
@@ -14,6 +16,10 @@ export function createFeature(world: World): Feature {
   const lines = new Map<Cell, string>()
   /** The cells that have lost a member without a hand-over since the last checks. */
   const bereft = new Set<Cell>()
+  /** The highest generation of each cell that another operator has accepted, and what each node first saw on the chain. */
+  const [accepted, firstSeen] = [new Map<string, number>(), new Map<string, number>()]
+  /** The commands on each node since the faults ended; undefined while they last. */
+  let commands: Map<Node, number> | undefined
 
   /** The full nodes whose keys are on no machine that will run again. */
   const findLost = (cell?: Cell): Node[] =>
@@ -37,16 +43,93 @@ export function createFeature(world: World): Feature {
       world.cells.filter(({ isGone }) => isGone).map(({ name }) => name),
     )
 
+  async function typeRecover(node: Node, flags: string[]): Promise<Answer> {
+    const answer = await world.type(node, ['recover', ...flags, '--yes'])
+    const { done = [], advice = [], line, introduction } = answer.json
+    if (answer.code === null || /generation/.test(String(done))) node.cell.isRecovered = true
+    if (/state.* aside/.test(String(done)) && node.cell.isRecovered) world.ledger.yieldHistory(node)
+    await world.start(node)
+    if (flags.includes('--new-key')) node.peerId = (await world.get(node, 'id'))?.peerId ?? node.peerId
+    if (commands === undefined) return answer
+    if (done.length > 0 && commands.set(node, (commands.get(node) ?? 0) + 1).get(node)! > MAX_COMMANDS)
+      world.report('a recovery takes too many commands', `${node.id} has needed more than ${MAX_COMMANDS}`)
+    const isFinished = answer.ok && flags.length + done.length + advice.length === 0 && !line && !introduction
+    if (isFinished && isFull(node) && !(await world.within(20, () => world.get(node, 'members'))))
+      world.report('recover reports success in a cell that does not work', node.id)
+    return answer
+  }
+
+  /** Carries the line of one node to another, and the answering line back. */
+  async function introduce(from: Node, to: Node): Promise<Answer> {
+    const printed = await world.type(from, 'recover --line')
+    if (!printed.ok) return printed
+    const answer = await recover(to, '--accept', printed.json.introduction)
+    if (/no line revives/.test(explain(answer)) && !(await findLeader(from.cell, from)))
+      return recover(from, '--new-key')
+    if (!answer.json.introduction) return answer
+    const reply = await recover(from, '--accept', answer.json.introduction)
+    return /no line revives/.test(explain(reply)) && !(await findLeader(to.cell, to)) ? recover(to, '--new-key') : reply
+  }
+
+  async function findLeader(cell: Cell, apartFrom?: Node): Promise<Node | undefined> {
+    for (const other of world.fullNodes(cell))
+      if (other !== apartFrom && (await world.get(other, 'cell'))?.role === 'leader') return other
+    return undefined
+  }
+
+  const findNamed = (text: string, pattern: RegExp): Node[] =>
+    world
+      .members()
+      .filter(({ names, peerId }) => findWords(pattern.exec(text)?.[1] ?? '', [...names, peerId]).length > 0)
+
+  /** The operator keeps the history that the other operators know, or else the latest, and all other members yield. */
+  async function chooseHistory({ node }: Complaint): Promise<void> {
+    const views = await Promise.all(
+      world.fullNodes(node.cell).map(async (one) => ({ one, ...(await world.get(one, 'recovery')) })),
+    )
+    const rank = ({ cell, chain }): number => 2 * cell.generation + Number(chain.unaccepted === null)
+    const kept = views
+      .filter(({ cell }) => cell?.leader)
+      .sort((a, b) => rank(a) - rank(b))
+      .at(-1)
+    for (const { one, cell } of views)
+      if (cell?.rivals.some(({ peerId }) => peerId === kept?.one.peerId)) await recover(one, '--keep', kept.one.peerId)
+  }
+
+  /** No generation speaks for its cell at another operator before a vote. */
+  async function checkVotes(): Promise<void> {
+    if (world.cells.length < 2) return
+    const isCalm = !world.cells.some(({ isRecovered }) => isRecovered)
+    for (const node of world.fullNodes()) {
+      if (isCalm && world.cells.every((one) => one === node.cell || firstSeen.has(`${node.cell.name} ${one.name}`)))
+        continue
+      const { operators = [] } = (await world.get(node, 'recovery'))?.chain ?? {}
+      if (!operators.some(({ cell }) => cell === node.cell.name)) continue
+      for (const { cell, generation } of operators.filter((one) => one.cell !== node.cell.name)) {
+        const key = `${node.cell.name} ${cell}`
+        // A cell that has joined later finds the generations from before its time.
+        if (!firstSeen.has(key)) firstSeen.set(key, generation)
+        if (generation > Math.max(firstSeen.get(key)!, accepted.get(cell) ?? 0))
+          world.report('a generation speaks before the vote', `${node.id} has generation ${generation} of ${cell}`)
+      }
+    }
+  }
+
   /** Types `recover`, and carries the line that it prints to the other operators. */
   async function recover(node: Node, ...flags: string[]): Promise<Answer> {
-    const answer = await world.type(node, ['recover', ...flags, '--yes'])
-    if (answer.code === null || /generation/.test(String(answer.json.done))) node.cell.isRecovered = true
-    await world.start(node)
+    const answer = await typeRecover(node, flags)
     if (typeof answer.json.line !== 'string') return answer
     lines.set(node.cell, answer.json.line)
-    const accept = (other: Node) => {
+    const accept = async (other: Node) => {
       const current = [...lines].filter(([cell]) => !cell.isGone).map(([, line]) => line)
-      return world.type(other, ['recover', '--accept', ...current, '--yes'])
+      for (const [{ name }, line] of lines)
+        accepted.set(name, Math.max(accepted.get(name) ?? 0, Number(/generation=(\d+)/.exec(line)?.[1] ?? 0)))
+      const command = ['recover', '--accept', ...current, '--yes']
+      const first = await world.type(other, command)
+      const displace = /--displace( \w+)+/.exec(explain(first))?.[0].split(' ')
+      const last = displace ? await world.type(other, [...command, ...displace]) : first
+      await world.start(other)
+      return last
     }
     const others: Node[] = []
     for (const cell of world.liveCells()) {
@@ -59,6 +142,11 @@ export function createFeature(world: World): Feature {
     }
     const asked = others.filter((one) => one !== node)
     const answers = await Promise.all(asked.map(accept))
+    if (answers.some((one) => explain(one).includes(`${node.peerId} is revoked`))) {
+      lines.delete(node.cell)
+      return (await findLeader(node.cell, node)) ? answer : recover(node, '--new-key')
+    }
+    for (const { json } of answers) if (json.introduction) await typeRecover(node, ['--accept', json.introduction])
     // An operator who has had an accident too answers with a line of their own.
     const replies = asked.flatMap(({ cell }, at) =>
       cell !== node.cell && answers[at].json.line ? [[cell, answers[at].json.line]] : [],
@@ -69,9 +157,7 @@ export function createFeature(world: World): Feature {
 
   async function giveUpLost(complaint: Complaint): Promise<Answer> {
     const { node } = complaint
-    let leader: Node | undefined
-    for (const other of world.fullNodes(node.cell))
-      if ((await world.get(other, 'cell'))?.role === 'leader') leader = other
+    const leader = await findLeader(node.cell)
     const answer = await recover(node, '--lost', ...findLostNames(complaint))
     if (leader !== undefined && String(answer.json.done).includes('Start a new generation'))
       throw new Failure(
@@ -212,6 +298,51 @@ export function createFeature(world: World): Feature {
     },
     remedies: [
       {
+        advice: /were replaced, run `kairos recover --line`/,
+        applies: ({ node }) =>
+          findLost(node.cell).length > 0 &&
+          world.fullNodes(node.cell).some((one) => one !== node && one.kind === 'voter'),
+        async follow({ node }) {
+          const leader = await findLeader(node.cell, node)
+          return leader ? introduce(leader, node) : recover(node)
+        },
+      },
+      {
+        advice: /is genuine, run `kairos recover --line` there/,
+        heedsWarning: true,
+        applies: ({ text }) => findNamed(text, /node refuses (\S+)/).length > 0,
+        follow: ({ node, text }) => introduce(findNamed(text, /node refuses (\S+)/)[0], node),
+      },
+      {
+        advice: /`kairos recover --line` from here/,
+        applies: ({ text }) =>
+          findWords(
+            /No node of (.*?) is connected/.exec(text)?.[1] ?? '',
+            world.liveCells().map(({ name }) => name),
+          ).length > 0,
+        async follow({ node, text }) {
+          for (const cell of world.liveCells())
+            if (cell !== node.cell && findWords(text, [cell.name]).length > 0)
+              await introduce(node, (await findLeader(cell)) ?? world.fullNodes(cell)[0])
+        },
+      },
+      {
+        advice: /key of this node is revoked.*--new-key/,
+        applies: ({ node }) => !node.mayBeOut,
+        follow: ({ node }) => recover(node, '--new-key'),
+      },
+      { advice: /To keep this history|into this history/, heedsWarning: true, follow: chooseHistory },
+      {
+        advice: /continue from this node with --keep|on the node whose history you keep/,
+        follow: async ({ node }) => {
+          const leader = await findLeader(node.cell, node)
+          return leader ? undefined : recover(node, '--keep', node.peerId)
+        },
+      },
+      { advice: /`kairos recover --import` to/, heedsWarning: true, follow: ({ node }) => recover(node, '--import') },
+      { advice: /`kairos recover --discard`/, heedsWarning: true, follow: ({ node }) => recover(node, '--discard') },
+      { advice: /`kairos recover --cancel` to withdraw/, follow: ({ node }) => recover(node, '--cancel') },
+      {
         advice: /--lost NAME|name its voters with --lost/,
         heedsWarning: true,
         applies: (complaint) => findLostNames(complaint).length > 0,
@@ -228,7 +359,7 @@ export function createFeature(world: World): Feature {
         follow: ({ node }) => recover(node),
       },
       {
-        advice: /runs a later generation.*`kairos recover`/,
+        advice: /(runs (a later|another) generation|node is refused by|former key|lacks the sender).*`kairos recover`/,
         heedsWarning: true,
         applies: ({ source }) => source !== 'answer',
         follow: ({ node }) => recover(node),
@@ -241,11 +372,6 @@ export function createFeature(world: World): Feature {
           for (const other of world.fullNodes(node.cell))
             if (findWords(text, other.names).length > 0) await recover(other)
         },
-      },
-      {
-        advice: /If they have agreed .*`kairos cell rejoin` here/,
-        applies: ({ node }) => lines.has(node.cell),
-        follow: ({ node }) => world.stop(node).then(() => world.type(node, 'cell rejoin --yes')),
       },
       {
         advice: /--backup FILE/,
@@ -267,6 +393,7 @@ export function createFeature(world: World): Feature {
     onLoss: ({ cell }) => bereft.add(cell),
     /** A cell without a full node has nobody who could print advice, so its operator follows the manual. */
     async endFaults() {
+      commands = new Map()
       for (const cell of world.cells.filter((one) => !one.isGone && world.fullNodes(one).length === 0)) {
         if (cell.backups.length === 0) {
           cell.isGone = true
@@ -277,7 +404,11 @@ export function createFeature(world: World): Feature {
         if (!answer.ok) world.report('a backup cannot be restored', explain(answer))
       }
     },
+    afterStep: checkVotes,
+    checkDuringFaults: checkVotes,
     async check() {
+      commands = undefined
+      await checkVotes()
       for (const cell of world.liveCells()) {
         const { generation } = (await world.insist(world.fullNodes(cell)[0], 'cell status')).json
         if (generation !== (generations.get(cell) ?? 0) && !cell.hadAccident)

@@ -45,6 +45,8 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/members/rename': { peer: 'alpha-2', name: 'cellar' },
   '/api/v1/members/grant': { peer: 'alpha-2', right: 'issue' },
   '/api/v1/backup/stored': { created: '2026-01-01T00:00:00Z', secrets: false, content: false },
+  '/api/v1/recovery/trust': { peer: FAKE_PEER, cell: 'beta' },
+  '/api/v1/recovery/step': { step: 'keep' },
   '/api/v1/chain/follow': { checkpoint: `7:${FAKE_CID}` },
   '/api/v1/members/drain': { peer: 'alpha-2' },
   '/api/v1/members/sleeps': { peer: FAKE_PEER },

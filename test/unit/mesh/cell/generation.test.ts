@@ -17,7 +17,7 @@ import { finishSwap } from '../../../../node/mesh/cell/recovery/directory-swap.t
 import { currentMembers } from '../../../../node/mesh/cell/members/membership-queries.ts'
 import { startGeneration } from '../../../../node/mesh/cell/recovery/start-generation.ts'
 import { openSurvived, type StoppedCell } from '../../../../node/mesh/cell/recovery/stopped-cell.ts'
-import { generationHeads, successorOf } from '../../../../node/mesh/cell/members/succession.ts'
+import { generationHeads, readRival, successorOf } from '../../../../node/mesh/cell/members/succession.ts'
 import { noteSuperseded } from '../../../../node/mesh/cell/recovery/superseded.ts'
 import { bytes, commandOf, peer, type Body } from '../../consensus/cell-state/cell.ts'
 
@@ -50,24 +50,30 @@ describe('a new generation of a cell', () => {
     expect(() => nextGeneration(state, start(A))).to.throw(/revoked this node/)
   })
 
-  it('stops an old member on a peer’s word only where there is no other operator', () => {
+  it('sees another generation alike from both sides, whatever the clocks showed', () => {
     const old = after(...joins)
     const [first, second] = [nextGeneration(old, start(B)), nextGeneration(old, start(C, 6000, 1))]
-    const alone = [{ cell: 'home', members: [] }]
-    const judged = (own: typeof old, other: typeof old, operators: Parameters<typeof successorOf>[0]['operators']) =>
-      successorOf({
-        cell: 'home',
-        tree: own.tree,
-        operators,
-        peers: [{ name: 'x', heads: generationHeads(other.tree) }],
-      })
-    expect(judged(old, first, alone)).to.deep.equal({ number: 1, source: 'x' })
-    expect(judged(first, second, alone)).to.deep.equal({ number: 1, source: 'x' })
-    for (const other of [old, first, second]) expect(judged(second, other, alone)).to.equal(undefined)
-    const other = { cell: 'other', members: [], generation: 9 }
-    expect(judged(old, first, [...alone, other])).to.equal(undefined)
-    const accepted = { cell: 'home', members: [], generation: 1 }
-    expect(judged(old, old, [accepted, other])).to.deep.equal({ number: 1, source: 'the chain' })
+    const seen = (own, other, hasLeader = true) => readRival(generationHeads(other.tree, hasLeader), own.tree)
+    for (const rival of [seen(first, second), seen(second, first)])
+      expect(rival).to.include({ number: 1, isLater: false, hasLeader: true })
+    expect(seen(old, first)).to.include({ isLater: true })
+    expect(seen(first, old, false)).to.include({ number: 0, hasLeader: false })
+    for (const same of [old, first]) expect(seen(same, same)).to.equal(undefined)
+    expect(readRival({}, first.tree), 'a node without a state').to.equal(undefined)
+  })
+
+  it('stops a member only when the chain names another generation', () => {
+    const old = after(...joins)
+    const judged = ({ tree }, generation, isLeader = false) => {
+      const operators = [
+        { cell: 'home', members: [new Uint8Array(32)], generation },
+        { cell: 'other', members: [], generation: 9 },
+      ]
+      return successorOf({ cell: 'home', tree, operators, isLeader })?.number
+    }
+    const next = nextGeneration(old, start(B))
+    expect([judged(old, 0), judged(old, 1)]).to.deep.equal([undefined, 1])
+    expect([judged(next, 0, true), judged(next, 1), judged(next, 1, true)]).to.deep.equal([undefined, undefined, 1])
   })
 
   describe('on disk', () => {

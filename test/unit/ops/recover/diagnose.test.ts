@@ -25,6 +25,12 @@ function household({ away = [], members = {}, cell = {}, chain = {}, powers = { 
     self: { ...named('two'), cell: 'home' },
     clock: { system: 'noon', isUnconfirmed: false, isBehindRecords: false },
     twins: [],
+    contact: { key: TWO, addresses: ['/ip6/::1/tcp/1'] },
+    connected: [],
+    awaitingVote: [],
+    carried: [],
+    refusals: [],
+    exports: [],
     cell: {
       members: names.map((name) => ({
         ...node(name),
@@ -38,6 +44,9 @@ function household({ away = [], members = {}, cell = {}, chain = {}, powers = { 
       pinsElsewhere: 3,
       problem: null,
       fellows: [],
+      rivals: [],
+      folders: [],
+      generation: 0,
       expelled: null,
       hasMetUnknownFellow: false,
       ...cell,
@@ -48,6 +57,7 @@ function household({ away = [], members = {}, cell = {}, chain = {}, powers = { 
       behind: 0,
       recoveredAt: 0,
       motions: [],
+      revoked: [],
       problem: null,
       unaccepted: null,
       underWay: null,
@@ -64,6 +74,10 @@ const kinds = ({ steps }) => steps.map(({ kind }) => kind)
 const fellow = (name, view) => ({ ...named(name), leader: null, appliedIndex: 9, ...view })
 const survivor = (cell = {}) => household({ away: ['one', 'three'], cell: { leader: null, ...cell } })
 const stopped = (code, more = {}) => ({ fault: { code, message: 'it is broken' }, cell: survivor().cell, ...more })
+const split = (view) => ({
+  fellows: [fellow('four')],
+  rivals: [{ ...named('four'), id: 'f', number: 1, hasLeader: true, ...view }],
+})
 const GONE = { status: 'revoked', seat: 'none' }
 
 describe('the diagnosis of kairos recover', () => {
@@ -164,8 +178,32 @@ describe('the diagnosis of kairos recover', () => {
     expect(kinds(planFor(old, { stolen: ['one'] }))).to.deep.equal(['rejoin'])
     expect(kinds(planFor(old, { lost: ['three'] }))).to.deep.equal(['rejoin', 'generation'])
     expect(kinds(planFor(old, { stolen: ['three'] }))).to.deep.equal(['generation', 'remove'])
-    const rival = survivor({ fellows: [fellow('four', { isOfLaterGeneration: true })] })
+    const rival = survivor(split({ isLater: true }))
     expect(kinds(planFor(rival))).to.deep.equal(['rejoin'])
+  })
+
+  it('chooses between two histories only as it is told', () => {
+    const both = household({ cell: split({ isLater: true }) })
+    expect(planFor(both)).to.deep.include({ steps: [], outlook: 'stuck' })
+    expect(planFor(survivor(split())).steps).to.deep.equal([])
+    expect(kinds(planFor(both, { keep: 'two' }))).to.deep.equal(['keep'])
+    expect(planFor(both, { keep: 'four' }).steps[0].target).to.deep.equal({
+      generation: 'f',
+      members: ['four'],
+      withEpochs: true,
+    })
+    expect(planFor(both, { keep: 'nine' })).to.deep.include({ steps: [], outlook: 'wait' })
+    expect(kinds(planFor(stopped('E_CELL_SUPERSEDED'), { keep: 'two' }))).to.deep.equal(['generation'])
+  })
+
+  it('names the folders that lose their only owner, and the members that a stolen key has admitted', () => {
+    const folders = [
+      { id: 'alone', owners: ['one'] },
+      { id: 'shared', owners: ['one', TWO] },
+    ]
+    expect(planFor(survivor({ folders }), { lost: ['one'] }).losses.join()).to.include('folders: alone.')
+    const facts = household({ members: { three: { inviter: 'one' } } })
+    expect(planFor(facts, { stolen: ['one'] }).advice.join()).to.include('admitted by one: three.')
   })
 
   it('sets aside only the store of the chain that is damaged or wrong', () => {
@@ -262,6 +300,45 @@ describe('the diagnosis of kairos recover', () => {
       expect(() => planFor(mesh(), { accept: [line] })).to.throw('gamma is connected')
       expect(() => planFor(mesh(), accept({ without: ['home'] }))).to.throw('this operator is gone')
       expect(planFor(mesh({ chain: { recoveredAt: 21 } }), accept({})).steps).to.deep.equal([])
+    })
+
+    it('stores the trust in a sender first, unless its key is revoked or it displaces signers that are not named', () => {
+      const flags = accept({
+        generation: 1,
+        members: ['heir'],
+        contact: { key: 'heir', addresses: ['/ip6/::1/tcp/1'] },
+      })
+      expect(actions(planFor(mesh({ away: ['beta'], cell: { leader: null } }), flags))).to.deep.equal([
+        { kind: 'trust', peerId: 'heir', cell: 'beta', addresses: ['/ip6/::1/tcp/1'] },
+      ])
+      expect(() => planFor(mesh(), flags)).to.throw('still answer: beta')
+      expect(kinds(planFor(mesh(), { ...flags, displace: ['beta'] }))).to.deep.equal(['trust'])
+      expect(() => planFor(mesh({ chain: { revoked: [{ peerId: 'heir', cell: 'beta' }] } }), flags)).to.throw(
+        'no line revives',
+      )
+    })
+
+    it('takes no operator that refuses this node for absent', () => {
+      const refusal = { ...named('gamma'), cell: 'gamma', side: 'remote', code: 'E_CERT_REVOKED', isKnown: true }
+      const refused = (isRevoked) =>
+        mesh({ away: ['gamma'], chain: { problem: HALT }, refusals: [{ ...refusal, isRevoked }] })
+      const plan = planFor(refused(false))
+      expect(plan.steps).to.deep.equal([])
+      expect(plan.advice.join()).not.to.include('--lost')
+      expect(readLine('mesh', plan.introduction).contact.key).to.equal(TWO)
+      expect(() => planFor(refused(false), { lost: ['gamma'] })).to.throw('gamma runs')
+      expect(planFor(refused(true)).advice.join()).to.include('--new-key')
+      expect(kinds(planFor(refused(true), { newKey: true }))).to.deep.equal(['new-key'])
+      expect(planFor(mesh(), { newKey: true }).steps).to.deep.equal([])
+    })
+
+    it('offers to withdraw a recovery without an operator who is back, and finishes one that it has signed', () => {
+      const pledged = (hasSigned) =>
+        mesh({ chain: { problem: HALT, underWay: { without: ['gamma'], hasSigned, waiting: [] } } })
+      expect(planFor(pledged(false))).to.deep.include({ steps: [], line: null, outlook: 'stuck' })
+      expect(kinds(planFor(pledged(false), { cancel: true }))).to.deep.equal(['withdraw'])
+      expect(() => planFor(pledged(true), { cancel: true })).to.throw('can only be finished')
+      expect(actions(planFor(pledged(true)))).to.deep.equal([{ kind: 'recover-chain', without: [], accept: [] }])
     })
 
     it('follows a recovery that it has missed, after giving up epochs beyond it', () => {

@@ -4,6 +4,7 @@ import { LearnedEntries, MAX_LEARNED } from '../../../../node/mesh/membership/ro
 import { MeshRevocations } from '../../../../node/mesh/membership/roster/revocations.ts'
 import { signatureOf } from '../../../../node/mesh/membership/roster/short-entry.ts'
 import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
+import { until } from '../../../helpers/until.ts'
 import { certify, codeThrownBy, helloOf, identity, membership, MemoryStore, mesh, NOW } from './fixtures.ts'
 
 const entryOf = (certificate, change = {}) => {
@@ -117,7 +118,9 @@ describe('admission: the roster of another cell', () => {
     expect(await verdict(guest, intruder)).to.equal('none')
 
     says.set(gamma.id, {})
-    const witness = await start(record({ height: 1, operators: record().operators.slice(0, 1) }), { store: new MemoryStore() })
+    const witness = await start(record({ height: 1, operators: record().operators.slice(0, 1) }), {
+      store: new MemoryStore(),
+    })
     witness.beta.noteRecord(record({ height: 2 }))
     expect(await witness.verdict(guest, intruder), 'invited before the vote').to.equal('none')
     expect(await witness.verdict(guest, [await first(guest, NOW + 2)])).to.equal('E_CERT_CROSSES_CELLS')
@@ -154,6 +157,43 @@ describe('admission: the roster of another cell', () => {
     const { verdict } = await start()
     const invited = async (issued) => verdict(guest, [await certify(m, m.alpha, guest, { cell: 'delta', issued })])
     expect([await invited(NOW), await invited(NOW + 9)]).to.deep.equal(['none', 'E_MEMBER_LEFT'])
+  })
+
+  it('remembers a sleeper that it has met, when its inviter is revoked and nobody answers', async () => {
+    const { m, one, guest, says, withoutFounder, start } = await scene()
+    const chain = [await certify(m, m.alpha, guest)]
+    says.set(one.id, { [guest.id]: entryOf(chain[0]), isProven: true })
+    const { beta, verdict } = await start()
+    await verdict(guest, chain)
+    await until(() => beta.verifier.findEntry('alpha', guest.id) !== undefined)
+    says.clear()
+    expect(await (await start(withoutFounder)).verdict(guest, chain)).to.equal('none')
+  })
+
+  it('outweighs the date of a light node’s certificate from a revoked issuer, also for a connected node', async () => {
+    const { m, one, guest, says, withoutFounder, start } = await scene()
+    const chain = [await certify(m, m.alpha, guest, { role: 'light' })]
+    const { beta, verdict } = await start(withoutFounder)
+    expect([await verdict(guest, chain), beta.isUnchecked(guest.id)]).to.deep.equal(['none', true])
+    const founder = { [m.alpha.id]: { role: 'full', rights: [], status: 'revoked', since: NOW + 1 } }
+    says.set(one.id, founder)
+    expect(await codeThrownBy(() => beta.review(guest.peerId, 'alpha'))).to.equal('E_CERT_REVOKED')
+    says.set(one.id, { ...founder, [guest.id]: entryOf(chain[0]) })
+    expect(await verdict(guest, chain)).to.equal('none')
+  })
+
+  it('gives way to a carried line only for the named cell, with a limit until the vote, and never for a revoked key', async () => {
+    const { m, guest, withoutFounder, start } = await scene()
+    const chain = [await certify(m, guest, guest)]
+    const { carried } = (await start(withoutFounder)).beta.verifier
+    for (const { id } of [guest, m.alpha]) await carried.add({ peerId: id, cell: 'alpha', addresses: [], since: 0 })
+    const { beta, verdict } = await start(withoutFounder)
+    expect(await verdict(m.alpha, [])).to.equal('E_CERT_REVOKED')
+    expect(await verdict(guest, [await certify(m, guest, guest, { cell: 'beta' })])).to.equal('E_CERT_NOT_FROM_GENESIS')
+    expect([await verdict(guest, chain), beta.awaitsVote(guest.id)]).to.deep.equal(['none', true])
+    beta.noteRecord({ ...withoutFounder, operators: [{ cell: 'alpha', members: [strictKeyFrom(guest.id)] }] })
+    expect([await verdict(guest, chain), beta.awaitsVote(guest.id)]).to.deep.equal(['none', false])
+    expect(beta.verifier.carried.all).to.deep.equal([])
   })
 
   it('decides nothing before the chain is loaded', async () => {

@@ -1,4 +1,4 @@
-# The other operator refuses a sleeper whose inviter was replaced.
+# The other operator must admit a sleeper whose inviter was replaced.
 ash founds a mesh
 bay joins ash as a new operator
 cob joins ash as a sleeper

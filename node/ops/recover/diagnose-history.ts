@@ -1,0 +1,152 @@
+// Two histories of one cell. Only a person chooses between them, and whoever yields keeps its work in an export.
+import { counted, someOf } from '../../base/cli/text.ts'
+import { peerIdNamed } from '../../mesh/membership/index.ts'
+import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck, WITHDRAW } from './plan.ts'
+import type { Plan, Request } from './plan.ts'
+import type { CellFacts, ExportFacts, RunningFacts } from './routes.ts'
+
+type Rival = CellFacts['rivals'][number]
+
+export const YIELDED =
+  'Changes that only this node has, apart from its pins, names and keys, which it keeps in an export. Its removals of pins and names are not kept.'
+
+function listLedRivals({ rivals }: CellFacts, { stolen }: Request): Rival[] {
+  return rivals.filter((one) => one.hasLeader && !isAmong(stolen, one))
+}
+
+/** Carries out `--keep`. @returns undefined if this node has the history that is to be kept */
+export function choicePlan(facts: RunningFacts, cell: CellFacts, request: Request): Plan | undefined {
+  const { keep, isFollowUp } = request
+  if (keep === undefined) return undefined
+  const peerId = peerIdNamed([facts.self, ...cell.fellows], keep)
+  const chosen = cell.rivals.find((one) => one.peerId === peerId)
+  if (chosen?.hasLeader === true) return yieldPlan(facts, cell, chosen, request)
+  if (chosen !== undefined)
+    return stuck(
+      `The history of ${chosen.name} has no leader.`,
+      { elsewhere: `Start its voters, or run \`kairos recover --keep ${chosen.name}\` there.` },
+      'wait',
+    )
+  if (peerId === undefined && !isFollowUp) {
+    const named = cell.members.filter((one) => one.name === keep || one.peerId === keep)
+    if (named.length > 0 && named.every(({ status }) => status === 'revoked'))
+      throw refusal(
+        `this node has revoked ${keep}, which is final`,
+        'that node first takes another key, with `recover --new-key`',
+      )
+    const advice =
+      'Check the name, and start that node. If it runs, run `kairos recover --line` there, and accept its line here.'
+    return stuck(`No full node of this cell that is called ${keep} is connected.`, { elsewhere: advice }, 'wait')
+  }
+  const open = listLedRivals(cell, request).filter(({ isOverruled }) => !isOverruled)
+  if (open.length === 0 || cell.leader === null) return undefined
+  return planOf({
+    problems: [describeSplit(cell, open)],
+    steps: [{ kind: 'keep', text: 'Keep the history of this node, and let it write again.' }],
+    advice: ['Other members of this history stay paused until you do the same there, or the other one has yielded.'],
+  })
+}
+
+/** A member without a leader follows a later generation, because a person has started that to continue the cell. */
+export function leaderlessPlan(facts: RunningFacts, cell: CellFacts, request: Request): Plan | undefined {
+  const rivals = listLedRivals(cell, request)
+  const [first] = rivals
+  if (first === undefined || request.keep !== undefined) return undefined
+  if (first.isLater && rivals.every(({ id }) => id === first.id)) return yieldPlan(facts, cell, first, request)
+  return namesNobody({ ...request, accept: [] }) ? askForChoice(facts, cell, rivals) : undefined
+}
+
+/** With other operators, a generation that they have not accepted asks for their vote instead. */
+export function rivalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Plan | undefined {
+  const isAlone = facts.chain.operators.length === 1
+  const rivals = listLedRivals(cell, request).filter((one) => !one.isOverruled && (isAlone || one.isLater))
+  if (rivals.length === 0) return undefined
+  return isAlone || (facts.chain.unaccepted === null && namesNobody(request))
+    ? askForChoice(facts, cell, rivals)
+    : undefined
+}
+
+function describeSplit({ generation }: CellFacts, rivals: readonly Rival[]): string {
+  const others = [...Map.groupBy(rivals, ({ id }) => id).values()].map(
+    (same) => `generation ${same[0]!.number} on ${namesIn(same)}`,
+  )
+  const paused = rivals.some(({ pausesWrites }) => pausesWrites) ? ' Writes are paused until you choose one.' : ''
+  return `The cell has more than one history: generation ${generation} here, and ${others.join(', and ')}.${paused}`
+}
+
+function askForChoice({ self, chain }: RunningFacts, cell: CellFacts, rivals: readonly Rival[]): Plan {
+  const vote = chain.operators.length > 1 ? ' Keep the one that the other operators have accepted.' : ''
+  return stuck(describeSplit(cell, rivals), {
+    elsewhere: `To keep this history, run \`kairos recover --keep ${self.name}\` on ${namesIn(rivals)}. To keep the other, run \`kairos recover --keep ${rivals[0]!.name}\` here.${vote} Whoever yields keeps its differing pins, names and keys in an export. If that node is stolen, run \`kairos recover --stolen NAME\`.`,
+  })
+}
+
+function yieldPlan({ chain }: RunningFacts, cell: CellFacts, { id, name }: Rival, { stolen }: Request): Plan {
+  const [only, ...others] = chain.operators
+  // Each generation of a lone operator continues the chain by itself.
+  const withEpochs = others.length === 0 && (cell.leader !== null || only!.generation > 0)
+  const members = cell.rivals.filter((one) => one.id === id && !isAmong(stolen, one))
+  const text = `Set this node’s copy of the cell’s state${withEpochs ? ' and its epochs' : ''} aside, and join the history of ${name}.`
+  const behind = cell.members.filter((one) => /voter|learner/.test(one.seat) && !one.isSelf && !isAmong(members, one))
+  const isPledged = others.length > 0 && chain.underWay?.hasSigned === false
+  return planOf({
+    problems: [describeSplit(cell, members)],
+    steps: [
+      ...(isPledged ? [WITHDRAW] : []),
+      { kind: 'rejoin', target: { generation: id, members: members.map(({ peerId }) => peerId), withEpochs }, text },
+    ],
+    losses: [
+      YIELDED,
+      ...(cell.leader !== null && behind.length > 0 ? [`The work of ${namesIn(behind)}, which must yield too.`] : []),
+      ...(cell.leader === null ? [`If you did not recover the cell there, name ${name} with --stolen instead.`] : []),
+    ],
+  })
+}
+
+export function describeExport({
+  file,
+  counts: { pin, name, key, blocks, revocation, gap },
+  isDamaged,
+}: ExportFacts): string {
+  const parts = Object.entries({ pin, name, key, revocation }).flatMap(([noun, count]) =>
+    count ? counted(count, noun) : [],
+  )
+  if (blocks > 0) parts.push('blocks of folders or other features')
+  if (gap > 0) parts.push('perhaps more, which damage has made unreadable')
+  return `the export ${file} ${isDamaged ? 'has a damaged line' : `has changes that the cell lacks: ${parts.join(', ') || 'none'}`}`
+}
+
+export function adviseOnExport({ counts: { pin, name, key }, revoked, isDamaged }: ExportFacts): string {
+  const discard = 'give them up with `kairos recover --discard`'
+  if (isDamaged || pin + name + key > 0) return `run \`kairos recover --import\` to bring them into the cell, or ${discard}`
+  if (revoked.length === 0) return `when your devices have sent their files again and nothing is missing, ${discard}`
+  return `revoke ${someOf(revoked)} with \`kairos member rm NAME\` (\`kairos recover --import\` revokes those that the cell does not know), or ${discard}`
+}
+
+/** Carries out `--import` and `--discard`. */
+export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish, isFollowUp }: Request): Plan {
+  const problems = exports.map((one) => sentence(describeExport(one)))
+  if (isFollowUp) return planOf({ problems, advice: exports.map((one) => sentence(adviseOnExport(one))) })
+  if (isExportDue) problems.push('An export is not written yet, because this node has not caught up with its cell.')
+  if (wish === 'import' && cell?.leader === null)
+    return stuck('The cell has no leader.', 'Run `kairos recover` first.', 'wait')
+  if (wish === 'import' && isExportDue) return stuck(problems.at(-1)!, 'Run the command again later.', 'wait')
+  if (problems.length === 0) return planOf({})
+  const [conflicts, revoked] = [exports.flatMap((one) => one.conflicts), exports.flatMap((one) => one.revoked)]
+  const ifRevoked = (text: string): string[] => (revoked.length > 0 ? [text] : [])
+  if (wish === 'discard')
+    return planOf({
+      problems,
+      steps: [{ kind: 'discard', text: 'Delete the export.' }],
+      losses: ['These changes, and their blocks.', ...ifRevoked(`The revocation of ${someOf(revoked)}.`)],
+    })
+  const replaced = `The cell’s values of ${someOf(conflicts)}, which both histories have changed. To keep one, delete its line in the export.`
+  return planOf({
+    problems,
+    steps: [{ kind: 'import', text: 'Bring the pins, names and keys of the export into the cell.' }],
+    losses: [
+      ...(conflicts.length > 0 ? [replaced] : []),
+      ...ifRevoked(`The other history had revoked ${someOf(revoked)}. Those that are no members here are revoked for good.`),
+    ],
+  })
+}

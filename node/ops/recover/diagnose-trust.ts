@@ -1,0 +1,247 @@
+// Nodes that refuse each other, and the carried line that ends that. A line never revives a revoked key.
+import { describeRefusal } from '../../mesh/membership/index.ts'
+import { lineOf, type Terms } from './line.ts'
+import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck, UNTIL_CONNECTED_MS, VOID, WITHDRAW } from './plan.ts'
+import type { Advice, Plan, Request, Step } from './plan.ts'
+import type { RunningFacts, StoredCell } from './routes.ts'
+
+export const CAUTION =
+  'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
+const HEARSAY = 'Another node says that the key of this node is revoked, but no epoch here confirms that.'
+const NEW_KEY = 'run `kairos recover --new-key`, which continues the cell from this node under another key'
+
+/** The line that only says who and where this node is. */
+export function introduce({ meshId, self, chain, contact, cell }: RunningFacts): string | null {
+  return cell && lineOf(meshId, { cell: self.cell, epoch: chain.height, contact, only: 'key' })
+}
+
+function listSenders({ self }: RunningFacts, { accept }: Request) {
+  return accept.flatMap(({ cell, contact }) => (contact && contact.key !== self.peerId ? { ...contact, cell } : []))
+}
+
+/** The first plan of `--accept`. It needs no certificate, connection or quorum. */
+export function trustPlan(facts: RunningFacts, request: Request): Plan | undefined {
+  if (request.isTrusted) return undefined
+  for (const terms of request.accept) requireAcceptable(facts, request, terms)
+  const senders = listSenders(facts, request).filter(({ key }) => !facts.connected.includes(key))
+  if (senders.length === 0) return undefined
+  return planOf({
+    problems: ['The sender of the line is not connected.'],
+    steps: senders.map(({ key: peerId, cell, addresses }): Step => {
+      const limit =
+        cell === facts.self.cell ? '' : ' On the line alone it gets only epochs, until the operators have voted.'
+      return {
+        kind: 'trust',
+        peerId,
+        cell,
+        addresses,
+        text: `Admit ${peerId} as a full node of the cell ${cell}, and dial it.${limit}`,
+      }
+    }),
+    losses: [CAUTION],
+  })
+}
+
+function requireAcceptable(
+  { chain, connected, awaitingVote, self }: RunningFacts,
+  { displace }: Request,
+  terms: Terms,
+): void {
+  const { cell, contact, members = [], generation } = terms
+  const operator = chain.operators.find((one) => one.cell === cell)
+  const isOpen = generation === undefined || generation > (operator?.generation ?? 0)
+  const keys = [...(contact ? [contact.key] : []), ...(isOpen ? members : [])]
+  const revoked = chain.revoked.find((one) => one.cell === cell && keys.includes(one.peerId))
+  if (revoked !== undefined) throw revokedKey(revoked.peerId)
+  if (operator === undefined && terms.only === undefined)
+    throw refusal(`the line is from ${cell}, which is no operator`, '`kairos validators` lists the operators')
+  // A sender that is admitted without its line was accepted without further flags in earlier releases too.
+  const restsOnLine = members.some((key) => !connected.includes(key) || awaitingVote.includes(key))
+  if (!restsOnLine || !isOpen || cell === self.cell) return
+  const answering =
+    operator?.members.filter(({ peerId, isConnected }) => isConnected && !members.includes(peerId)) ?? []
+  const unnamed = answering.filter(({ name, peerId }) => !displace.includes(name) && !displace.includes(peerId))
+  if (unnamed.length > 0)
+    throw refusal(
+      `the line would displace signers of the cell ${cell} that still answer: ${namesIn(unnamed)}`,
+      `ask their operator; if they are to go, add --displace ${answering.map(({ peerId }) => peerId).join(' ')}`,
+    )
+}
+
+export function revokedKey(peerId: string): Error {
+  return refusal(
+    `the key ${peerId} is revoked, and no line revives it`,
+    'its operator runs `recover --new-key` on that node, and sends you the new line',
+  )
+}
+
+/** Follows up on an accepted line whose sender is to bring this node up to date. */
+export function introductionPlan(facts: RunningFacts, request: Request): Plan | undefined {
+  const { chain, connected, self } = facts
+  const senders = listSenders(facts, {
+    ...request,
+    accept: request.accept.filter((terms) => !asksForVote(facts, terms)),
+  })
+  const absent = senders.find(({ key }) => !connected.includes(key))
+  if (absent !== undefined)
+    return stuck(
+      `This node admits ${absent.key} now, but is not connected to it.`,
+      'Start that node. If it has another address by now, use `kairos peer connect ADDRESS`.',
+      'wait',
+    )
+  if (facts.forgottenOperator && !request.isFollowUp && namesNobody({ ...request, accept: [] }))
+    return planOf({
+      problems: [`This node has continued the chain alone, because it did not know of the operator ${facts.forgottenOperator}.`],
+      steps: [
+        {
+          kind: 'set-aside',
+          store: 'mesh',
+          text: 'Set the epochs and the votes of this node aside, and fetch those of the mesh.',
+        },
+      ],
+      losses: ['The epochs that this cell has made alone. If that cell was never an operator, use --cancel instead.'],
+      advice: ['Run `kairos recover` again when this node runs, which prints the line for the other operators.'],
+    })
+  const { cell, checkpoint } = senders.find((one) => one.cell !== self.cell) ?? {}
+  if (checkpoint === undefined || Number.parseInt(checkpoint) <= chain.height) return undefined
+  return planOf({
+    problems: [`The cell ${cell} has later epochs than this node.`],
+    steps: [{ kind: 'follow', checkpoint, text: `Catch up from the checkpoint ${checkpoint}.` }],
+  })
+}
+
+/** Any other node takes from a line only who its sender is. */
+export function asksForVote({ cell, self }: RunningFacts, { only, contact, ...terms }: Terms): boolean {
+  if (contact === undefined || only !== undefined) return only === undefined
+  if (cell === null || terms.cell !== self.cell) return cell !== null
+  return (
+    cell.leader !== null &&
+    (terms.generation ?? cell.generation) === cell.generation &&
+    !isAmong(cell.rivals, { peerId: contact.key })
+  )
+}
+
+/** A node that refuses, or is refused, runs. So neither it nor its operator is lost. */
+export function requireSilent({ refusals }: RunningFacts, { lost, without, isFollowUp }: Request): void {
+  const alive = refusals.find((one) => one.isKnown && (isAmong(lost, one) || without.includes(one.cell)))
+  if (alive !== undefined && !isFollowUp)
+    throw refusal(
+      `${alive.name} runs, so it is not lost: ${describeRefusal(alive)}`,
+      'run `kairos recover` without --lost; if that node is in the wrong hands, name it with --stolen',
+    )
+}
+
+export function withRefusals(plan: Plan, facts: RunningFacts, request: Request): Plan {
+  const { self, cell, chain, refusals } = facts
+  if (plan.steps.length > 0) return plan
+  const remote = refusals.filter(({ side }) => side === 'remote')
+  const local = refusals.filter(
+    ({ side, isRevoked, code }) => side === 'local' && !isRevoked && code !== 'E_MEMBER_LEFT',
+  )
+  const advice: Advice[] = [
+    ...plan.advice,
+    ...local.slice(-3).map((one) => ({
+      elsewhere: `${sentence(describeRefusal(one))} If that node is genuine, run \`kairos recover --line\` there, and accept its line here.`,
+    })),
+  ]
+  const isListed = chain.revoked.some((one) => one.peerId === self.peerId && one.cell === self.cell)
+  if (remote.length === 0 && !isListed) {
+    // Distrust can be mutual, so a sender that has not connected gets a line in return.
+    const isUnanswered = listSenders(facts, request).some(({ key }) => !facts.connected.includes(key))
+    return { ...plan, advice, introduction: isUnanswered ? introduce(facts) : plan.introduction }
+  }
+  const refused = remote.slice(0, 3).map((one) => sentence(describeRefusal(one)))
+  const problems = [...plan.problems, ...refused]
+  if (cell === null)
+    return {
+      ...plan,
+      problems,
+      advice: [
+        ...advice,
+        'Stop this node, and run `kairos join TICKET` with a new ticket. If its key is revoked, use an empty directory.',
+      ],
+      outlook: 'stuck',
+    }
+  if (cell.expelled !== null && cell.leader === null) return { ...plan, advice }
+  const mistaken = remote.filter((one) => one.cell === self.cell)
+  const removal =
+    mistaken.length > 0 && cell.leader !== null
+      ? [`If you do not need ${namesIn(mistaken)} any more, run \`kairos member rm NAME\` instead.`]
+      : []
+  if (isListed || remote.some(({ isRevoked }) => isRevoked))
+    return planOf({
+      problems: [isListed ? 'The key of this node is revoked, which is final.' : HEARSAY, ...refused],
+      advice: [
+        ...(isListed ? [] : ['Check that with its operator first. If that node is stolen, its cell names it with --stolen.']),
+        `If the other machines of the cell are lost, or this node has work that they lack, ${NEW_KEY}. Otherwise join with a new ticket in an empty directory.`,
+        ...removal,
+      ],
+      outlook: 'stuck',
+    })
+  const carry = `Have the line below accepted on ${namesIn(remote)}. If that node answers that the key is revoked, ${NEW_KEY}.`
+  const outlook = plan.outlook === 'wait' && facts.uptimeMs < UNTIL_CONNECTED_MS ? 'wait' : 'stuck'
+  return {
+    ...plan,
+    problems,
+    advice: [...advice, carry, ...removal],
+    introduction: plan.line === null ? introduce(facts) : null,
+    outlook,
+  }
+}
+
+/** Carries out `--new-key`. @param running - undefined for a node that does not start */
+export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Plan {
+  if (cell === null || cell.appliedIndex === 0)
+    throw refusal(
+      'only a full node with the state of its cell can take a new key',
+      'join with a new ticket in an empty directory',
+    )
+  if (running?.hasFormerKey === true)
+    throw refusal(
+      'some folders still have the former key of this node',
+      'run `kairos recover` to finish that, or `kairos recover --cancel`',
+    )
+  const { leader, generation } = running?.cell ?? {}
+  const isInUse = leader && (leader.peerId !== running!.self.peerId || generation === 0)
+  if (isInUse && !running!.refusals.some(({ side }) => side === 'remote'))
+    return stuck(
+      'The cell works, and no member refuses this node.',
+      'To move to another key, use `kairos member replace NAME`.',
+      'wait',
+    )
+  const others = cell.members.filter(({ seat, isSelf }) => seat !== 'none' && !isSelf)
+  return planOf({
+    problems: [isInUse ? HEARSAY : 'This node needs another key.'],
+    steps: [
+      {
+        kind: 'new-key',
+        text: 'Make a new key, and revoke the old one. Start a new generation of the cell, with this node as its only voter.',
+      },
+    ],
+    losses: [
+      `Every change that the cell made without this node after ${cell.changed}.`,
+      ...(others.length > 0 ? [`The votes of ${namesIn(others)}, and their later work unless they export it.`] : []),
+      'This node’s journal, and its part in folders that it does not own or that other cells keep.',
+      VOID,
+    ],
+    advice: ['Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.'],
+  })
+}
+
+/** Carries out `--cancel`. */
+export function cancelPlan({ chain: { underWay, operators }, carried, hasFormerKey }: RunningFacts): Plan {
+  if (underWay?.hasSigned === true)
+    throw refusal('this cell has signed the recovery of the chain, so it can only be finished', 'run `kairos recover`')
+  const forget: Step = {
+    kind: 'forget',
+    text: 'Forget the accepted lines, and the former key of this node if it has one.',
+  }
+  const steps = [
+    ...(underWay !== null && operators.length > 1 ? [WITHDRAW] : []),
+    ...(carried.length > 0 || hasFormerKey ? [forget] : []),
+  ]
+  const losses = hasFormerKey
+    ? ['The folders that only the former key opens, unless you have their recovery keys.']
+    : []
+  return planOf(steps.length === 0 ? {} : { problems: ['A recovery is not finished.'], steps, losses })
+}

@@ -1,0 +1,119 @@
+// Finds the work that only a yielded history has. An entry that is merely older than the cell's is no work, and is left out
+// where the two states prove that. In doubt it is kept.
+import { isDeepStrictEqual } from 'node:util'
+import { z } from 'zod'
+import { findFork, pinOf, pins, revocations, rosterEntry } from '../../../../consensus/cell-state/index.ts'
+import type { AgreedPin, Origin, Tree } from '../../../../consensus/cell-state/index.ts'
+import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/index.ts'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { agreedNames } from '../../../files/names/index.ts'
+import { claimsOn, exportRowOf, pinExportRow } from '../../../files/pins/index.ts'
+
+const ALL_KEYS = { from: '', to: undefined }
+/** Other claims belong to records of features, which are not brought over. */
+const OF_PEOPLE = /^(owner|glyph|name:|token:)/
+const base64 = z.string().nullable()
+
+/** `was` is what the cell had at the time of the export. `isConflict` says that the cell may have changed it too. */
+export const exportRow = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('pin'), pin: pinExportRow }),
+  z.object({ type: z.literal('blocks'), cid: z.string(), of: z.string() }),
+  z.object({
+    type: z.literal('name'),
+    name: z.string(),
+    cid: z.string(),
+    was: z.string().nullable(),
+    isConflict: z.boolean(),
+  }),
+  z.object({
+    type: z.literal('key'),
+    key: z.string(),
+    value: base64,
+    expires: z.number(),
+    was: base64,
+    isConflict: z.boolean(),
+  }),
+  z.object({ type: z.literal('revocation'), peerId: z.string(), name: z.string() }),
+  z.object({ type: z.literal('gap'), part: z.string() }),
+])
+export type ExportRow = z.output<typeof exportRow>
+
+type Rows = Generator<ExportRow | undefined>
+
+export const isDamage = (error: unknown): boolean => /_(CORRUPT|MISSING|DIVERGED|FOREIGN)$/.test(codeOf(error))
+
+/** Yields undefined for each entry that it passes over, so that the caller can let other work run. */
+export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin): Rows {
+  yield* despiteDamage('revocations', compareRevocations(yielded, kept, origin))
+  const { sharedIndex, isContained } = findFork(yielded, kept)
+  if (isContained) return
+  yield* despiteDamage('pins', comparePins(yielded, kept, sharedIndex))
+  yield* despiteDamage('names', compareNames(yielded, kept))
+  yield* despiteDamage('keys', compareKeys(new KeyView(yielded), new KeyView(kept)))
+}
+
+function* despiteDamage(part: string, rows: Rows): Rows {
+  try {
+    yield* rows
+  } catch (error) {
+    if (!isDamage(error)) throw error
+    yield { type: 'gap', part }
+  }
+}
+
+function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin): Rows {
+  const known = new Set(Array.from(revocations(kept), ({ peerId }) => peerId))
+  for (const { peerId } of revocations(yielded)) {
+    if (known.has(peerId)) continue
+    const entry = rosterEntry(kept, origin, peerId) ?? rosterEntry(yielded, origin, peerId)
+    yield { type: 'revocation', peerId, name: entry?.name || peerId }
+  }
+}
+
+function* comparePins(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
+  for (const pin of pins(yielded)) yield pin.revision > sharedIndex ? comparePin(pin, yielded, kept) : undefined
+}
+
+function* compareNames(yielded: Tree, kept: Tree): Rows {
+  for (const [name, versions] of agreedNames.entries(yielded)) {
+    const [own, theirs] = [versions[0]!, agreedNames.get(kept, name) ?? []]
+    const [was = null] = theirs[0] ?? []
+    const isKnown = was === own[0] || theirs.some((one) => isDeepStrictEqual(one, own))
+    const isConflict = was !== null && !versions.some((one) => isDeepStrictEqual(one, theirs[0]))
+    yield isKnown ? undefined : { type: 'name', name, cid: own[0], was, isConflict }
+  }
+}
+
+function comparePin(pin: AgreedPin, yielded: Tree, kept: Tree): ExportRow | undefined {
+  if (pin.metadata['kind'] === 'epochs' && /^epochs \d+-\d+$/.test(pin.name)) return undefined
+  const describe = (tree: Tree, one: AgreedPin) => {
+    const claims = claimsOn(tree, one).filter(({ by }) => OF_PEOPLE.test(by))
+    return claims.length === 0 ? undefined : exportRowOf({ ...one, allocations: [], created: pin.created }, claims)
+  }
+  const [own, theirs] = [describe(yielded, pin), pinOf(kept, pin.cid)]
+  if (own === undefined) return theirs ? undefined : { type: 'blocks', cid: pin.cid, of: claimsOn(yielded, pin)[0]!.by }
+  return theirs && isDeepStrictEqual(own, describe(kept, theirs)) ? undefined : { type: 'pin', pin: own }
+}
+
+/** A key with a lease is left out, because its holder has lost the lease with the generation. */
+function* compareKeys(yielded: KeyView, kept: KeyView): Rows {
+  // Each generation begins at a revision of its own, so a record that both histories have had lies before the fork.
+  let shared = 0
+  const note = (one: KeyRecord | null, other: KeyRecord | undefined): undefined => {
+    if (one !== null && one[1] === other?.[1] && one[0] === other[0]) shared = Math.max(shared, one[1])
+  }
+  for (const [key, record] of yielded.records(ALL_KEYS)) yield note(record, kept.record(key))
+  for (const { key, before } of kept.changes(0, ALL_KEYS)) yield note(before, yielded.record(key))
+  for (const { key, before } of yielded.changes(0, ALL_KEYS)) yield note(before, kept.record(key))
+  const read = (view: KeyView, record?: KeyRecord) =>
+    record ? Buffer.from(view.value(record)).toString('base64') : null
+  const compare = (name: string, own?: KeyRecord, theirs?: KeyRecord): ExportRow | undefined => {
+    const [key, value, was] = [Buffer.from(bytesOfKey(name)).toString('base64'), read(yielded, own), read(kept, theirs)]
+    if (value === was || (own ?? theirs)![3] !== '') return undefined
+    return { type: 'key', key, value, expires: own?.[4] ?? 0, was, isConflict: (theirs?.[1] ?? 0) > shared }
+  }
+  for (const [key, own] of yielded.records(ALL_KEYS))
+    yield own[1] > shared ? compare(key, own, kept.record(key)) : undefined
+  for (const [key, theirs] of kept.records(ALL_KEYS))
+    yield theirs[1] <= shared && yielded.record(key) === undefined ? compare(key, undefined, theirs) : undefined
+}

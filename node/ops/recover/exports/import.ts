@@ -1,0 +1,93 @@
+import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { counted } from '../../../base/cli/text.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { OWNER } from '../../../base/http/caller.ts'
+import { agreedNames, nameSet } from '../../../files/names/index.ts'
+import { kv } from '../../../state/kv/index.ts'
+import type { ExportRow } from './differences.ts'
+
+const AT_ONCE = 16
+
+type Row<Type> = Extract<ExportRow, { type: Type }>
+
+export function labelRow(row: Row<'name' | 'key'>): string {
+  return row.type === 'name' ? `@${row.name}` : Buffer.from(row.key, 'base64').toString('utf8', 0, 100)
+}
+
+/** A name or key that was written after the export stays as it is. @returns notes for the operator */
+export async function importRows(node: NodeContext, read: () => AsyncIterable<ExportRow>, signal: AbortSignal) {
+  // A damaged line must end the import before it has changed anything.
+  for await (const _ of read()) continue
+  await node.cellState!.read()
+  for await (const row of read()) if (row.type === 'revocation') await revokeStranger(node, row)
+  const passed = { count: 0, first: '' }
+  const batch: Row<'name' | 'key'>[] = []
+  const send = async (row: Row<'name' | 'key'>): Promise<void> => {
+    signal.throwIfAborted()
+    if (await (row.type === 'name' ? setName(node, row) : setKey(node, row))) return
+    if (passed.count++ === 0) passed.first = labelRow(row)
+  }
+  for await (const row of read())
+    if ('was' in row && batch.push(row) === AT_ONCE) await Promise.all(batch.splice(0).map(send))
+  await Promise.all(batch.map(send))
+  await importPins(node, read(), signal)
+  if (passed.count === 0) return []
+  return [
+    `The import has passed over ${counted(passed.count, 'value')} that changed after the export, such as ${passed.first}.`,
+  ]
+}
+
+/** A member that the cell knows may have been taken for lost by mistake, so only `member rm` revokes it. */
+async function revokeStranger({ cellState, membership }: NodeContext, { peerId }: Row<'revocation'>): Promise<void> {
+  if (membership.verifier.findEntry(membership.self.cell, peerId)?.status === 'active') return
+  const reason = 'revoked in another history'
+  await cellState!.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
+}
+
+async function setName({ cellState, membership }: NodeContext, { name, cid, was }: Row<'name'>): Promise<boolean> {
+  try {
+    await cellState!.submit(requestOf(nameSet, { name, cid, was, by: membership.self.peerId }))
+  } catch (error) {
+    if (codeOf(error) !== 'E_NAME_CHANGED') throw error
+  }
+  return agreedNames.get(cellState!.tree, name)?.[0]?.[0] === cid
+}
+
+async function setKey(node: NodeContext, { value, was, expires, ...row }: Row<'key'>): Promise<boolean> {
+  const [store, key] = [await node.load(kv), Buffer.from(row.key, 'base64')]
+  const [present] = (await store.range(OWNER, { key })).kvs
+  const found = present === undefined ? null : Buffer.from(present.value).toString('base64')
+  const ttl = expires === 0 ? undefined : Math.ceil((expires - node.clock.earliest()) / 1000)
+  if (found === value || (ttl ?? 1) <= 0) return true
+  if (found !== was) return false
+  const { succeeded } = await store.txn(OWNER, {
+    compare: [{ key, target: 'mod', result: 'equal', number: present?.modRevision ?? 0 }],
+    success: [
+      value === null
+        ? { type: 'deleteRange', key }
+        : { type: 'put', key, value: Buffer.from(value, 'base64'), ...(ttl && { ttl }) },
+    ],
+    failure: [],
+  })
+  return succeeded
+}
+
+/** This node gets a copy of each pin, because it may have the only one. */
+async function importPins(
+  { operations, membership }: NodeContext,
+  rows: AsyncIterable<ExportRow>,
+  signal: AbortSignal,
+) {
+  async function* listLines() {
+    let line = 0
+    for await (const row of rows) if (row.type === 'pin') yield { ...row, line: ++line }
+  }
+  let refusal: CodedError | undefined
+  for await (const row of operations.pins.import(listLines(), { allocations: [membership.self.peerId] }, signal))
+    if (row.type === 'refused')
+      refusal ??= new CodedError(row.code, `the pin ${row.cid} was not imported: ${row.message}`, {
+        hint: 'the export stays; remove the cause or that line of the export, and run the command again',
+      })
+  if (refusal !== undefined) throw refusal
+}

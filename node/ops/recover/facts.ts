@@ -1,0 +1,182 @@
+import { existsSync } from 'node:fs'
+import { z } from 'zod'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { isAway, namesOf } from '../../mesh/cell/index.ts'
+import { changeToAccept } from '../../mesh/chain/index.ts'
+import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
+import { givenFound, listRefusals, rankOf } from '../../mesh/membership/index.ts'
+import { scopeOf } from '../../mesh/network/index.ts'
+import { formerKeyFile } from './exports/files.ts'
+import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
+import type { CellFacts, ChainFacts, RunningFacts } from './routes.ts'
+import { storedCell } from './stored-cell.ts'
+import { listUnfinished } from './unfinished-facts.ts'
+
+const ASK_TIMEOUT_MS = 5_000
+const fellowStatus = z.object({
+  cells: z.array(z.object({ leader: z.string().max(128).nullable(), appliedIndex: z.int().min(0) })),
+})
+
+export async function gatherFacts(node: NodeContext, exports: Pick<RunningFacts, 'exports' | 'isExportDue'>): Promise<RunningFacts> {
+  const { membership, network, clock, operations } = node
+  const { peerId, name, cell: cellName } = membership.self
+  // A status may be half a minute old, and the command looks again before it acts.
+  if (isAbandoned(node)) network.refreshStatus()
+  const [cell, chain] = [await cellFacts(node), await chainFacts(node)]
+  const twins = [...(network.ownTwinSeenBy.length > 0 ? [peerId] : []), ...network.twins]
+  const isCellInFuture = cell !== null && Date.parse(cell.changed) > clock.system() + TOLERATED_AHEAD_MS
+  const connected = network.libp2p
+    .getPeers()
+    .map(String)
+    .filter((one) => membership.member(one)?.role === 'full')
+  return {
+    meshId: membership.meshId,
+    self: { peerId, name, cell: cellName },
+    uptimeMs: 1000 * (await operations.status()).uptimeSeconds,
+    clock: {
+      system: new Date(clock.system()).toISOString(),
+      isUnconfirmed: clock.jumpMs > 0,
+      isBehindRecords: isCellInFuture || chain.isInFuture,
+    },
+    unfinished: listUnfinished(node),
+    twins: twins.map((one) => named(node, one)),
+    cell,
+    chain,
+    contact: { key: peerId, addresses: listOwnAddresses(node), checkpoint: await node.chain.trust.checkpoint() },
+    connected,
+    awaitingVote: connected.filter((one) => membership.awaitsVote(one)),
+    carried: membership.verifier.carried.all.map((key) => key.peerId),
+    refusals: listRefusals(node),
+    ...exports,
+    forgottenOperator: await findForgottenOperator(node),
+    hasFormerKey: existsSync(formerKeyFile(node.paths)),
+  }
+}
+
+/** A node that was restored from before another operator joined takes itself for alone, and continues the chain. */
+export async function findForgottenOperator(node: NodeContext): Promise<string | null> {
+  const { chain, membership, network } = node
+  const { operators, recovery } = chain.state
+  if (operators.length > 1 || operators[0]!.cell !== membership.self.cell || !recovery) return null
+  const senders = membership.verifier.carried.all.filter(
+    ({ peerId, cell }) => cell !== membership.self.cell && !isAway(node, peerId) && network.status(peerId),
+  )
+  const removed = senders.length === 0 ? [] : (await chain.recovery.status()).recoveries.flatMap((one) => one.removed)
+  return senders.find(({ cell }) => !removed.includes(cell))?.cell ?? null
+}
+
+function listOwnAddresses({ network, membership }: NodeContext): string[] {
+  return network.libp2p
+    .getMultiaddrs()
+    .toSorted((a, b) => rankOf(scopeOf(a)) - rankOf(scopeOf(b)))
+    .map((address) => address.toString().replace(`/p2p/${membership.self.peerId}`, ''))
+    .filter((address) => lineAddress.safeParse(address).success)
+    .slice(0, MAX_LINE_ADDRESSES)
+}
+
+/** Each history of a lone operator recovers the chain, and this node may have followed one that has yielded since. */
+function isAbandoned(node: NodeContext): boolean {
+  const { chain, cell, membership, network } = node
+  const { operators, recovery } = chain.state
+  const fellows = connectedFullNodes(node, membership.self.cell).filter((peerId) => peerId !== membership.self.peerId)
+  const heights = fellows
+    .filter((peerId) => cell === undefined || peerId === cell.status.leader)
+    .map((peerId) => Number.parseInt(network.status(peerId)?.heads['mesh'] ?? ''))
+  return operators.length === 1 && heights.length > 0 && heights.every((height) => height < (recovery?.height ?? 0))
+}
+
+function named(node: NodeContext, peerId: string): { peerId: string; name: string } {
+  return { peerId, name: namesOf(node)(peerId) }
+}
+
+function connectedFullNodes(node: NodeContext, cell: string): string[] {
+  const full = node.membership.members().filter((member) => member.cell === cell && member.role === 'full')
+  return full.map(({ peerId }) => peerId).filter((peerId) => !isAway(node, peerId))
+}
+
+async function cellFacts(node: NodeContext): Promise<CellFacts | null> {
+  const { cell, cellState, membership, refusals } = node
+  if (cell === undefined || cellState === undefined) return null
+  const { leader: last, problem, voters } = cell.status
+  // A member without a vote starts no election, so it remembers a leader that has gone.
+  const leader = last === null || isAway(node, last) ? null : last
+  const others = connectedFullNodes(node, membership.self.cell).filter((peerId) => peerId !== membership.self.peerId)
+  const rivals = cell.generations.list()
+  const fellows = others.map(async (peerId) => ({
+    ...named(node, peerId),
+    isOfLaterGeneration: rivals.some((one) => one.peerId === peerId && one.isLater),
+    leader: null,
+    appliedIndex: 0,
+    ...(leader === null && (await viewOf(node, peerId))),
+  }))
+  const { code, peerId: by } =
+    refusals
+      .ofThisNode()
+      .find(
+        ({ code, peerId = '' }) => code === 'E_MEMBER_LEFT' || (code === 'E_CERT_REVOKED' && voters.includes(peerId)),
+      ) ?? {}
+  return {
+    ...storedCell(cellState.tree, membership, (peerId) => !isAway(node, peerId)),
+    leader: leader === null ? null : named(node, leader),
+    problem,
+    fellows: await Promise.all(fellows),
+    rivals,
+    expelled: by === undefined ? null : { ...named(node, by), status: code === 'E_MEMBER_LEFT' ? 'left' : 'revoked' },
+    hasMetUnknownFellow: membership.verifier.hasMetUnknownFellow && membership.verifier.isCutOff(),
+  }
+}
+
+/** Asks another member how it sees the cell, because it may reach a leader that this node does not. */
+async function viewOf({ operations }: NodeContext, peer: string) {
+  try {
+    for await (const { data } of operations.query('status', { peer }, AbortSignal.timeout(ASK_TIMEOUT_MS)))
+      return fellowStatus.safeParse(data).data?.cells[0]
+  } catch {
+    // A member that does not answer reports no leader.
+  }
+  return undefined
+}
+
+async function chainFacts(node: NodeContext): Promise<ChainFacts> {
+  const { chain, membership, cellState, operations, clock } = node
+  const { cell, peerId: self } = membership.self
+  const { height, problem, without, hasSigned, waiting, offered, recoveries } = await chain.recovery.status()
+  const { operators } = await chain.validators()
+  const motions = await operations.mesh.motions()
+  const { state } = chain
+  const hasVoted = (id: string): boolean =>
+    state.motions.some((one) => Buffer.from(one.id).toString('hex') === id && one.yes.map(peerIdOf).includes(self))
+  const told = offered.at(-1)
+  return {
+    height,
+    behind: chain.summary().behind,
+    problem,
+    operators: operators.map((one) => ({
+      cell: one.cell,
+      generation: state.operators.find((operator) => operator.cell === one.cell)?.generation ?? 0,
+      hasStopped: chain.recovery.pledgedCells().includes(one.cell),
+      isPresent: one.cell === cell || connectedFullNodes(node, one.cell).length > 0,
+      members: one.members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => {
+        return {
+          peerId,
+          name: name || peerId,
+          power: isValidator ? power : 0,
+          isSelf,
+          isConnected: isSelf || isConnected,
+        }
+      }),
+      found: givenFound(one.cell, state.resolutions) ?? null,
+    })),
+    motions: motions.map(({ id, change, state: is }) => ({ id, change, needsOwnVote: is === 'open' && !hasVoted(id) })),
+    unaccepted: (cellState && changeToAccept(cell, cellState.tree, state)) ?? null,
+    healsItself: chain.participation.facts.ownRecovery === 'due',
+    underWay: without && { without, hasSigned, waiting: waiting.map(({ kind, text }) => ({ kind, text })) },
+    offered: told === undefined ? null : { height: told.height, checkpoint: told.checkpoint, by: told.by.name },
+    recoveredAt: recoveries.at(-1)?.height ?? 0,
+    isContradicted: (await chain.trust.confidence()) === 'contradicted',
+    isAbandoned: isAbandoned(node),
+    revoked: state.revoked.map((one) => ({ peerId: peerIdOf(one.subject), cell: one.cell })),
+    isInFuture: state.time > clock.system() + TOLERATED_AHEAD_MS,
+  }
+}
