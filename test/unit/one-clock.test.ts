@@ -15,6 +15,7 @@ const OUTSIDE_A_NODE = [
   'node/state/kv/transfer/copy.ts',
   'node/state/kv/transfer/types.ts',
   'node/ops/maintenance/api-source.ts',
+  'node/ops/recover/new-key.ts',
   'node/ops/status/doctor/bundle.ts',
   'protocols/admission/genesis.ts',
   'protocols/admission/join-host.ts',

@@ -118,7 +118,8 @@ export function describeExport({
 
 export function adviseOnExport({ counts: { pin, name, key }, revoked, isDamaged }: ExportFacts): string {
   const discard = 'give them up with `kairos recover --discard`'
-  if (isDamaged || pin + name + key > 0) return `run \`kairos recover --import\` to bring them into the cell, or ${discard}`
+  if (isDamaged || pin + name + key > 0)
+    return `run \`kairos recover --import\` to bring them into the cell, or ${discard}`
   if (revoked.length === 0) return `when your devices have sent their files again and nothing is missing, ${discard}`
   return `revoke ${someOf(revoked)} with \`kairos member rm NAME\` (\`kairos recover --import\` revokes those that the cell does not know), or ${discard}`
 }
@@ -146,7 +147,9 @@ export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish,
     steps: [{ kind: 'import', text: 'Bring the pins, names and keys of the export into the cell.' }],
     losses: [
       ...(conflicts.length > 0 ? [replaced] : []),
-      ...ifRevoked(`The other history had revoked ${someOf(revoked)}. Those that are no members here are revoked for good.`),
+      ...ifRevoked(
+        `The other history had revoked ${someOf(revoked)}. Those that are no members here are revoked for good.`,
+      ),
     ],
   })
 }

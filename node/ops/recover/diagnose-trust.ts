@@ -1,7 +1,18 @@
 // Nodes that refuse each other, and the carried line that ends that. A line never revives a revoked key.
 import { describeRefusal } from '../../mesh/membership/index.ts'
 import { lineOf, type Terms } from './line.ts'
-import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck, UNTIL_CONNECTED_MS, VOID, WITHDRAW } from './plan.ts'
+import {
+  isAmong,
+  namesIn,
+  namesNobody,
+  planOf,
+  refusal,
+  sentence,
+  stuck,
+  UNTIL_CONNECTED_MS,
+  VOID,
+  WITHDRAW,
+} from './plan.ts'
 import type { Advice, Plan, Request, Step } from './plan.ts'
 import type { RunningFacts, StoredCell } from './routes.ts'
 
@@ -91,7 +102,9 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
     )
   if (facts.forgottenOperator && !request.isFollowUp && namesNobody({ ...request, accept: [] }))
     return planOf({
-      problems: [`This node has continued the chain alone, because it did not know of the operator ${facts.forgottenOperator}.`],
+      problems: [
+        `This node has continued the chain alone, because it did not know of the operator ${facts.forgottenOperator}.`,
+      ],
       steps: [
         {
           kind: 'set-aside',
@@ -172,7 +185,9 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
     return planOf({
       problems: [isListed ? 'The key of this node is revoked, which is final.' : HEARSAY, ...refused],
       advice: [
-        ...(isListed ? [] : ['Check that with its operator first. If that node is stolen, its cell names it with --stolen.']),
+        ...(isListed
+          ? []
+          : ['Check that with its operator first. If that node is stolen, its cell names it with --stolen.']),
         `If the other machines of the cell are lost, or this node has work that they lack, ${NEW_KEY}. Otherwise join with a new ticket in an empty directory.`,
         ...removal,
       ],

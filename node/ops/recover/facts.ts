@@ -18,7 +18,10 @@ const fellowStatus = z.object({
   cells: z.array(z.object({ leader: z.string().max(128).nullable(), appliedIndex: z.int().min(0) })),
 })
 
-export async function gatherFacts(node: NodeContext, exports: Pick<RunningFacts, 'exports' | 'isExportDue'>): Promise<RunningFacts> {
+export async function gatherFacts(
+  node: NodeContext,
+  exports: Pick<RunningFacts, 'exports' | 'isExportDue'>,
+): Promise<RunningFacts> {
   const { membership, network, clock, operations } = node
   const { peerId, name, cell: cellName } = membership.self
   // A status may be half a minute old, and the command looks again before it acts.

@@ -41,7 +41,9 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: async () => [
       ...(await exports.describe()).exports.map((one) => warning('export', describeExport(one), adviseOnExport(one))),
-      ...((await findForgottenOperator(node)) === null ? [] : [warning('accepted line', 'this node’s chain lacks the sender’s cell', 'run `kairos recover`')]),
+      ...((await findForgottenOperator(node)) === null
+        ? []
+        : [warning('accepted line', 'this node’s chain lacks the sender’s cell', 'run `kairos recover`')]),
       ...(existsSync(formerKeyFile(node.paths))
         ? [warning('former key', 'some folders still have the former key of this node', 'run `kairos recover`')]
         : []),

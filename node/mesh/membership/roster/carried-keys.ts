@@ -7,9 +7,13 @@ const KEY = 'roster/carried'
 const MAX_CARRIED = 64
 
 const schema = z.object({
- peerId: z.string(), cell: z.string(), addresses: z.array(z.string()), 
-/** The `since` of the key's roster entry when the line was accepted. */
-since: z.number(), briefFrom: z.number().exactOptional() })
+  peerId: z.string(),
+  cell: z.string(),
+  addresses: z.array(z.string()),
+  /** The `since` of the key's roster entry when the line was accepted. */
+  since: z.number(),
+  briefFrom: z.number().exactOptional(),
+})
 export type CarriedKey = z.infer<typeof schema>
 const codec = defineCodec('carried keys', 262_144, z.array(schema).max(MAX_CARRIED))
 

@@ -26,7 +26,7 @@ function household({ away = [], members = {}, cell = {}, chain = {}, powers = { 
     clock: { system: 'noon', isUnconfirmed: false, isBehindRecords: false },
     twins: [],
     contact: { key: TWO, addresses: ['/ip6/::1/tcp/1'] },
-    connected: [],
+    connected: ['heir'],
     awaitingVote: [],
     carried: [],
     refusals: [],
@@ -305,15 +305,16 @@ describe('the diagnosis of kairos recover', () => {
     it('stores the trust in a sender first, unless its key is revoked or it displaces signers that are not named', () => {
       const flags = accept({
         generation: 1,
-        members: ['heir'],
-        contact: { key: 'heir', addresses: ['/ip6/::1/tcp/1'] },
+        members: ['stranger'],
+        contact: { key: 'stranger', addresses: ['/ip6/::1/tcp/1'] },
       })
       expect(actions(planFor(mesh({ away: ['beta'], cell: { leader: null } }), flags))).to.deep.equal([
-        { kind: 'trust', peerId: 'heir', cell: 'beta', addresses: ['/ip6/::1/tcp/1'] },
+        { kind: 'trust', peerId: 'stranger', cell: 'beta', addresses: ['/ip6/::1/tcp/1'] },
       ])
       expect(() => planFor(mesh(), flags)).to.throw('still answer: beta')
+      expect(() => planFor(mesh(), accept({ generation: 1, members: ['stranger'] }))).to.throw('still answer: beta')
       expect(kinds(planFor(mesh(), { ...flags, displace: ['beta'] }))).to.deep.equal(['trust'])
-      expect(() => planFor(mesh({ chain: { revoked: [{ peerId: 'heir', cell: 'beta' }] } }), flags)).to.throw(
+      expect(() => planFor(mesh({ chain: { revoked: [{ peerId: 'stranger', cell: 'beta' }] } }), flags)).to.throw(
         'no line revives',
       )
     })
