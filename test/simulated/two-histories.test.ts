@@ -1,4 +1,5 @@
 import { appendFile, readFile, writeFile } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'chai'
 import { Household } from '../helpers/cell/household.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -16,7 +17,9 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     mesh = await Household.open()
     await mesh.found('desk')
     await mesh.join('laptop', 'desk', '--sleeps')
+    await put('laptop', 'deleted')
     unpinned = await add('desk', 'old')
+    await sleep(10_000) // The cell allocates the second copy.
     await put('desk', 'stale', 'dropped')
     await put('laptop', 'deleted')
     await mesh.end('laptop')

@@ -2,7 +2,14 @@
 // where the two states prove that. In doubt it is kept.
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { findFork, pinOf, pins, revocations, rosterEntry } from '../../../../consensus/cell-state/index.ts'
+import {
+  findFork,
+  pinOf,
+  pins,
+  revocations,
+  rosterEntry,
+  versionOfPin,
+} from '../../../../consensus/cell-state/index.ts'
 import type { AgreedPin, Origin, Tree } from '../../../../consensus/cell-state/index.ts'
 import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
@@ -70,8 +77,10 @@ function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin): Rows {
   }
 }
 
+/** A pin whose copies have moved since the fork counts as changed, because the state does not tell the two apart. */
 function* comparePins(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
-  for (const pin of pins(yielded)) yield pin.revision > sharedIndex ? comparePin(pin, yielded, kept) : undefined
+  for (const pin of pins(yielded))
+    yield versionOfPin(yielded, pin.cid)! > sharedIndex ? comparePin(pin, yielded, kept) : undefined
 }
 
 function* compareNames(yielded: Tree, kept: Tree): Rows {
