@@ -11,7 +11,14 @@ export { readMemory } from './recovery/memory-file.ts'
 export { changeToAccept } from './recovery/own-cell.ts'
 export { cancelRecovery, followRecovery, recoverChain } from './recovery/routes.ts'
 export { exportEpoch, listMotions, moveMotion, showValidators, voteOnMotion } from './routes.ts'
-export { chainSummary, changeDocument, signedEvent, type ChainSummary, type ValidatorsDocument } from './schemas.ts'
+export {
+  chainSummary,
+  changeDocument,
+  participationDocument,
+  signedEvent,
+  type ChainSummary,
+  type ValidatorsDocument,
+} from './schemas.ts'
 export { chainText, dissentersText, formatEvent, formatSplit, hertzText } from './text.ts'
 export { damagedWal } from './wal.ts'
 export { factsOf } from './attestation-proposer.ts'

@@ -29,7 +29,9 @@ function missingValidators({ chain, self, cell }: RunningFacts): Operator['membe
 
 /** A quiet chain shows no halt for a long time, so the missing power counts too. */
 export function isHalted(facts: RunningFacts): boolean {
-  const { problem, operators } = facts.chain
+  const { duty, problem, operators } = facts.chain
+  if (duty === 'pledged' || duty === 'signed' || duty === 'undecided') return true
+  // A node of an earlier release names no duty, and absent validators show only as a problem.
   if (/^E_(MESH_(NO_QUORUM|HALTED|WAL_AHEAD)|CHAIN_RECOVERING)$/.test(problem?.code ?? '')) return true
   return 3 * powerOf(missingValidators(facts)) >= powerOf(operators.flatMap(({ members }) => members))
 }

@@ -173,6 +173,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     })),
     motions: motions.map(({ id, change, state: is }) => ({ id, change, needsOwnVote: is === 'open' && !hasVoted(id) })),
     unaccepted: (cellState && changeToAccept(cell, cellState.tree, state)) ?? null,
+    duty: chain.participation.state.duty,
     healsItself: chain.participation.facts.ownRecovery === 'due',
     underWay: without && { without, hasSigned, waiting: waiting.map(({ kind, text }) => ({ kind, text })) },
     offered: told === undefined ? null : { height: told.height, checkpoint: told.checkpoint, by: told.by.name },

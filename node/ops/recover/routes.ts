@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
-import { changeDocument } from '../../mesh/chain/index.ts'
+import { changeDocument, participationDocument } from '../../mesh/chain/index.ts'
 import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
 
 const named = z.object({ peerId: z.string(), name: z.string() })
@@ -75,6 +75,7 @@ const chain = z.object({
   ),
   motions: z.array(z.object({ id: z.string(), change: changeDocument, needsOwnVote: z.boolean() })),
   unaccepted: changeDocument.nullable().describe('The change of this cell that the other operators must accept'),
+  duty: participationDocument.shape.duty.exactOptional(),
   healsItself: z.boolean().describe('Whether this cell is the only operator, and is about to recover the chain'),
   underWay: z
     .object({
