@@ -27,6 +27,8 @@ const MAX_AHEAD_S = 2
 const MAX_EARLY_S = 0.25
 /** A larger step of the counted times would cost the lock for minutes, which is longer than a new warm-up. */
 const MAX_STEP_RAD = 0.4
+/** The quick Emissary could take a larger step for a disturbance. */
+const MAX_UNSEEN_STEP_RAD = 0.05
 /** If the count and the clock disagree for this long, the rate is wrong. */
 const OFF_RATE_S = 5
 /** A bad reading is shown as the signal's problem for this long. */
@@ -341,6 +343,7 @@ export class NamedSignal implements OwnSignal {
     const [shift, last] = [(this.#counted.offsetAt(from) ?? NaN) + toMesh, this.#lastShift]
     this.#lastShift = (this.#counted.offsetAt(to) ?? NaN) + toMesh
     const omega = this.series.omega ?? 0
+    if (omega * Math.abs(shift - last) > MAX_UNSEEN_STEP_RAD) this.emissary?.excuseStep(from + shift)
     const hasNoLag = this.settings.delayMs === undefined && areClocksTooCoarse(omega, ASSUMED_ERROR_MS)
     if (hasNoLag && omega * Math.abs(shift - last) > MAX_STEP_RAD)
       this.#firstAfterStep = Math.ceil((1e6 * (from + shift)) / this.series.slotUs) + 1

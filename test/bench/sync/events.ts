@@ -15,7 +15,8 @@ import { usageOf } from '../chain/scale-fed.ts'
 import type { Figure } from '../figure.ts'
 import { watch } from './oscillators.ts'
 
-const WARM_UP_MS = 20_000
+/** By then the windows of both meshes are full, so their comparisons cost what they will go on costing. */
+const WARM_UP_MS = 85_000
 const MEASURED_MS = 40_000
 const RATE_HZ = 1000
 const BATCH = 20

@@ -32,6 +32,7 @@ export class QuickEmissary {
   readonly #blocks: Block[] = []
   readonly #seenAtMs = { voltage: -Infinity, jump: -Infinity, frequency: -Infinity }
   #expected: Expected | undefined
+  #stepS = -Infinity
 
   constructor(announce: (disturbance: Disturbance) => void) {
     this.#announce = announce
@@ -54,12 +55,18 @@ export class QuickEmissary {
     this.#expected = expected
   }
 
+  /** The node itself has corrected the times of the readings at this time, which moves their phase. */
+  excuseStep(timeS: number): void {
+    this.#stepS = timeS
+  }
+
   take(block: Block): void {
     const isSetBack = block.timeS < (this.#blocks.at(-1)?.timeS ?? 0)
     if (isSetBack || block.timeS > (this.#expected?.untilS ?? 0)) this.#expected = undefined
     if (this.#blocks.push(block) > BLOCKS) this.#blocks.shift()
     const found = this.#expected && this.#blocks.length === BLOCKS && findDisturbance(this.#blocks, this.#expected)
     if (!found) return
+    if (found.kind !== 'voltage' && this.#stepS >= this.#blocks[0]!.timeS && this.#stepS <= block.timeS) return
     const timeMs = Math.round(1000 * block.timeS)
     const isNew = Math.abs(timeMs - this.#seenAtMs[found.kind]) > CALM_MS[found.kind]
     this.#seenAtMs[found.kind] = timeMs

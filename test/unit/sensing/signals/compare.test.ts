@@ -125,8 +125,9 @@ describe('the times of readings', () => {
   })
 
   it('lets a site warm up again after its times were corrected, instead of comparing across the step', () => {
-    const { series } = counted({ startS: 100, ppm: 50, isDelayKnown: false, slowUntil: 106 }).signal
+    const { series, emissary } = counted({ startS: 100, ppm: 50, isDelayKnown: false, slowUntil: 106 }).signal
     const others = [{ weight: 0.5, offers: [reference.signal.series] }]
+    expect(emissary!.last).to.equal(undefined)
     expect(Math.min(...series.slots.keys())).to.be.above(START_S + 106)
     expect(readingOf(series, { ownWeight: 0.5, others }).master).to.be.above(0.99)
   })
