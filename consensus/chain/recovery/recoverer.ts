@@ -107,14 +107,15 @@ export class Recoverer {
   #votedBeforeSigning: number | undefined
   /** False until the engine has stopped in this process. */
   #hasStopped = false
-  /** The request as this node has renewed it last. */
-  #renewed: RecoveryRequest | null = null
+  /** The request as this node has renewed it last. The disk does not record a renewal, so a stored request counts as one. */
+  #renewed: RecoveryRequest | null
   readonly #turn = new Semaphore(1)
   readonly #writes = new Semaphore(1)
 
   constructor(ports: RecovererPorts, memory: RecoveryMemory) {
     this.#ports = ports
     this.#memory = memory
+    this.#renewed = memory.request?.futureTime === undefined ? memory.request : null
   }
 
   /** What is on the disk. */

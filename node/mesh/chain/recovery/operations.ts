@@ -245,7 +245,7 @@ export class RecoveryOperations {
 
   /** Whether this cell's open request for a recovery lets the node speak for another cell. */
   accepts(peerId: string): boolean {
-    return this.#init.recovery.recoverer.standing.request?.accept.some((key) => peerIdOf(key) === peerId) === true
+    return findRequest(this.#facts)?.accept.some((key) => peerIdOf(key) === peerId) === true
   }
 
   /** The cells in which a node has stopped voting for a recovery, apart from this node. */

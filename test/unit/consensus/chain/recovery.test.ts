@@ -87,11 +87,11 @@ describe('the statement of a recovery', () => {
     expect(timeWith({ time: now, rewinds: true }, { time: 0, rewinds: true })).to.equal(now - 3_600_000)
   })
 
-  function recovererOf(node: TestNode, ports = {}) {
+  function recovererOf(node: TestNode, ports = {}, memory = NO_RECOVERY) {
     const idle = { now: () => mesh.state.time, elapsed: () => 0, isDue: () => false, votedHeight: () => 0 }
     const disk = { async save() {}, async resumeVoting() {}, isCurrent: async () => true }
     const own = { self: node, epochs: mesh.ports, followed: () => [], state: () => mesh.state, generation: () => 0 }
-    return new Recoverer({ ...idle, ...disk, ...own, speaksForCell: () => true, ...ports }, NO_RECOVERY)
+    return new Recoverer({ ...idle, ...disk, ...own, speaksForCell: () => true, ...ports }, memory)
   }
 
   it('does not pull a member away from a live chain when one node of its cell has signed it alone', async () => {
@@ -247,8 +247,10 @@ describe('the statement of a recovery', () => {
     await recoverer.renew(8)
     mesh.advanceTo(8)
     expect([recoverer.without, recoverer.standing.request]).to.deep.equal([['c'], null])
+    const restarted = recovererOf(mesh.cell('b')[0], { isStalled: () => isStalled }, recoverer.memory)
+    expect(restarted.standing.request).to.equal(null)
     isStalled = true
-    expect(recoverer.standing.request).to.include({ at: 8 })
+    for (const { standing } of [recoverer, restarted]) expect(standing.request).to.include({ at: 8 })
   })
 
   it('ignores a request that is dated so late that nobody could withdraw it, or that would never lapse', async () => {
