@@ -189,5 +189,6 @@ export const takeStep = defineRoute({
   summary:
     'Takes a step of `kairos recover`: keeps this history, settles an export, or finishes or forgets a change of keys.',
   params: z.strictObject({ step: z.enum(['keep', 'import', 'discard', 'folders', 'forget']) }),
+  subject: ['step'],
   answers: { document: notes },
 })
