@@ -1,7 +1,8 @@
 import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
 import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, LockStatus } from './schemas.ts'
 import { rhythmText } from './slots/text.ts'
-import { explainUnknown, type UnknownReason } from './tracking/unknown.ts'
+import { explainUnknown } from './tracking/text.ts'
+import type { UnknownReason } from './tracking/unknown.ts'
 
 /** A lock beside a lower |T|² needs an explanation. */
 const LOW_POWER = 0.9

@@ -13,6 +13,7 @@ import { isExcluded, missing, problem, problemOfPart, Room } from '../../room.ts
 import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
 import './forecast.ts'
+import './frequency.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
 import './readings.ts'

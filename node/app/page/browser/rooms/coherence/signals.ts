@@ -6,7 +6,6 @@ import { decimal } from '../../format.ts'
 import { lockStatusOf } from '../../lock-status.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
-import './frequency.ts'
 
 const STATES = {
   running: t('sends readings'),
