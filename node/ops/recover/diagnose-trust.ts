@@ -115,6 +115,9 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
       losses: ['The epochs that this cell has made alone. If that cell was never an operator, use --cancel instead.'],
       advice: ['Run `kairos recover` again when this node runs, which prints the line for the other operators.'],
     })
+  // The sender may have continued the chain alone, and a signer that followed it would lose its seat without a vote.
+  if (chain.operators.length > 1 && chain.operators.some(({ members }) => members.some(({ isSelf }) => isSelf)))
+    return undefined
   const { cell, checkpoint } = senders.find((one) => one.cell !== self.cell) ?? {}
   if (checkpoint === undefined || Number.parseInt(checkpoint) <= chain.height) return undefined
   return planOf({
