@@ -1,5 +1,6 @@
 import { refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { NOBODY } from '../../base/host/member-limit.ts'
 
 /** The key of a successor's note in its store (aftermath.ts). */
 export const NOTE_KEY = 'note'
@@ -19,6 +20,7 @@ export const replace = defineFeature({
   },
   queries: {
     'hand-over': {
+      need: NOBODY,
       columns: [
         ['KIND', 8, 'kind'],
         ['ID', 0, 'id'],
