@@ -150,7 +150,9 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
   const { state } = chain
   const hasVoted = (id: string): boolean =>
     state.motions.some((one) => Buffer.from(one.id).toString('hex') === id && one.yes.map(peerIdOf).includes(self))
-  const told = offered.at(-1)
+  // A line alone must not lead a signer onto a chain that its sender has continued without the other operators.
+  const isSigner = operators.length > 1 && membership.verifier.signersOf(cell).includes(self)
+  const told = offered.findLast(({ by }) => !(isSigner && membership.awaitsVote(by.peerId)))
   return {
     height,
     behind: chain.summary().behind,
