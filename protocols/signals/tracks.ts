@@ -1,6 +1,8 @@
 /** Why a site does not know its frequency in a slot. */
 export const DOUBTS = ['outside-band', 'noisy', 'sparse', 'no-signal'] as const
 export type Doubt = (typeof DOUBTS)[number]
+/** Why a frequency is unknown. */
+export type UnknownReason = 'warming' | 'unsteady' | 'outside-band' | 'noisy' | 'sparse' | 'no-signal'
 /** `exact` follows each cycle, `rough` only tells the whole turns between slots, and `held` repeats an earlier frequency. */
 const STATES = ['exact', 'rough', 'held', ...DOUBTS] as const
 const CLOCKS = ['host', 'count', 'utc'] as const

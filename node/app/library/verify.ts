@@ -52,10 +52,10 @@ export { trustingMsIn } from '../../../consensus/light/trusting-period.ts'
 export { verifyStrict, type Verifier } from '../../../consensus/light/strict.ts'
 export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../../consensus/light/text.ts'
 export { verifyExport, type ExportTrust, type VerifiedExport } from '../../../consensus/light/verify-export.ts'
-export type { UnknownReason } from '../../sensing/coherence/tracking/unknown.ts'
+export type { UnknownReason } from '../../../protocols/signals/tracks.ts'
 export type { Columns } from '../../sensing/readings/format/columns.ts'
 export type { Unzstd } from '../../sensing/readings/format/segment.ts'
-export type { ComparedSite, PastComparison } from '../../sensing/readings/past/compare.ts'
+export type { ComparedSite, PastComparison } from '../../sensing/readings/past/comparison.ts'
 export type { Gap, SiteStatistics } from '../../sensing/readings/past/statistics.ts'
 export {
   MAX_READINGS_PROOF_BYTES,

@@ -1,8 +1,7 @@
-import { DOUBTS, type Track } from '../../../../protocols/signals/tracks.ts'
+import { DOUBTS, type Track, type UnknownReason } from '../../../../protocols/signals/tracks.ts'
 
 export const UNKNOWN_REASONS = ['warming', 'unsteady', ...DOUBTS] as const
-/** Why a frequency is unknown. */
-export type UnknownReason = 'warming' | 'unsteady' | 'outside-band' | 'noisy' | 'sparse' | 'no-signal'
+export type { UnknownReason }
 
 /** @param count - returns the number of slots in a state */
 export function findCommonDoubt(count: (state: Track['state']) => number): UnknownReason | undefined {

@@ -1,7 +1,7 @@
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { counted, printable } from '../../../base/cli/text.ts'
 import { ASSUMED_ERROR_MS, referenceFrequencyText, spanText, tenths, withPoint } from '../../coherence/index.ts'
-import type { ComparedSite, PastComparison } from './compare.ts'
+import type { ComparedSite, PastComparison } from './comparison.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
 const DOUBTFUL = 1e-3

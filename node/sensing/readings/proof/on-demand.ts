@@ -2,7 +2,7 @@
 import type { ExportTrust, VerifiedExport } from '../../../../consensus/light/verify-export.ts'
 import type { Columns } from '../format/columns.ts'
 import type { Unzstd } from '../format/segment.ts'
-import type { ComparedSite, PastComparison } from '../past/compare.ts'
+import type { ComparedSite, PastComparison } from '../past/comparison.ts'
 
 /** The largest proof of readings, 128 MiB. */
 export const MAX_READINGS_PROOF_BYTES = 134_217_728
