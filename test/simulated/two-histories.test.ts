@@ -77,3 +77,36 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     expect((await mesh.json('desk', 'recover', '--import', '--yes')).done).to.deep.equal([])
   })
 })
+
+describe('a recovered laptop that yields to the desktop', function () {
+  this.timeout(300_000)
+
+  it('brings over its revocation of a token, and leaves the other tokens alone', async () => {
+    const mesh = await Household.open()
+    try {
+      await mesh.found('desk')
+      await mesh.join('laptop', 'desk', '--sleeps')
+      await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
+      const create = async (name) => (await mesh.json('desk', 'token', 'create', name, '--allow', 'kv.read')).token
+      const [leaked, sound] = [await create('leaked'), await create('sound')]
+      await mesh.succeeds('laptop', 'kv', 'put', 'key', '2')
+      for (const name of ['laptop', 'desk']) await mesh.end(name)
+      await mesh.did('laptop', 'cell', 'recover', '--yes')
+      await mesh.run('laptop')
+      await mesh.succeeds('laptop', 'token', 'revoke', 'leaked')
+      await mesh.run('desk')
+      await mesh.did('laptop', 'recover', '--keep', 'desk', '--yes')
+      await mesh.run('laptop')
+      const { problems } = await mesh.json('laptop', 'recover', '--import', '--dry-run')
+      expect(problems[0]).to.include('lacks: 1 token revocation.')
+      const read = (token) => mesh.kairos('laptop', 'kv', 'get', 'key', '--token', token)
+      expect((await read(leaked)).code).to.equal(0)
+      await mesh.did('laptop', 'recover', '--import', '--yes')
+      expect((await read(leaked)).stderr).to.include('the token was revoked')
+      expect((await read(sound)).code).to.equal(0)
+      expect((await mesh.json('laptop', 'recover', '--import', '--yes')).done).to.deep.equal([])
+    } finally {
+      await mesh.close()
+    }
+  })
+})

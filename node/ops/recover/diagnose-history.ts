@@ -8,7 +8,7 @@ import type { CellFacts, ExportFacts, RunningFacts } from './routes.ts'
 type Rival = CellFacts['rivals'][number]
 
 export const YIELDED =
-  'Changes that only this node has, apart from its pins, names and keys, which it keeps in an export. Its removals of pins and names are not kept.'
+  'Changes that only this node has, apart from its pins, names, keys and revocations, which it keeps in an export. Its removals of pins and names, its new tokens, and its changes to the policy and to the sharing of folders are not kept.'
 
 function listLedRivals({ rivals }: CellFacts, { stolen }: Request): Rival[] {
   return rivals.filter((one) => one.hasLeader && !isAmong(stolen, one))
@@ -105,10 +105,10 @@ function yieldPlan({ chain }: RunningFacts, cell: CellFacts, { id, name }: Rival
 
 export function describeExport({
   file,
-  counts: { pin, name, key, blocks, revocation, gap },
+  counts: { pin, name, key, blocks, revocation, token, gap },
   isDamaged,
 }: ExportFacts): string {
-  const parts = Object.entries({ pin, name, key, revocation }).flatMap(([noun, count]) =>
+  const parts = Object.entries({ pin, name, key, revocation, 'token revocation': token }).flatMap(([noun, count]) =>
     count ? counted(count, noun) : [],
   )
   if (blocks > 0) parts.push('blocks of folders or other features')
@@ -116,9 +116,9 @@ export function describeExport({
   return `the export ${file} ${isDamaged ? 'has a damaged line' : `has changes that the cell lacks: ${parts.join(', ') || 'none'}`}`
 }
 
-export function adviseOnExport({ counts: { pin, name, key }, revoked, isDamaged }: ExportFacts): string {
+export function adviseOnExport({ counts: { pin, name, key, token }, revoked, isDamaged }: ExportFacts): string {
   const discard = 'give them up with `kairos recover --discard`'
-  if (isDamaged || pin + name + key > 0)
+  if (isDamaged || pin + name + key + token > 0)
     return `run \`kairos recover --import\` to bring them into the cell, or ${discard}`
   if (revoked.length === 0) return `when your devices have sent their files again and nothing is missing, ${discard}`
   return `revoke ${someOf(revoked)} with \`kairos member rm NAME\` (\`kairos recover --import\` revokes those that the cell does not know), or ${discard}`
@@ -135,18 +135,28 @@ export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish,
   if (problems.length === 0) return planOf({})
   const [conflicts, revoked] = [exports.flatMap((one) => one.conflicts), exports.flatMap((one) => one.revoked)]
   const ifRevoked = (text: string): string[] => (revoked.length > 0 ? [text] : [])
+  const ifAny = (type: 'pin' | 'token', text: string): string[] =>
+    exports.some(({ counts }) => counts[type] > 0) ? [text] : []
   if (wish === 'discard')
     return planOf({
       problems,
       steps: [{ kind: 'discard', text: 'Delete the export.' }],
-      losses: ['These changes, and their blocks.', ...ifRevoked(`The revocation of ${someOf(revoked)}.`)],
+      losses: [
+        'These changes, and their blocks.',
+        ...ifRevoked(`The revocation of ${someOf(revoked)}.`),
+        ...ifAny('token', 'The revocations of tokens, so those tokens go on working.'),
+      ],
     })
   const replaced = `The cell’s values of ${someOf(conflicts)}, which both histories have changed. To keep one, delete its line in the export.`
   return planOf({
     problems,
-    steps: [{ kind: 'import', text: 'Bring the pins, names and keys of the export into the cell.' }],
+    steps: [{ kind: 'import', text: 'Bring the pins, names, keys and revocations of the export into the cell.' }],
     losses: [
       ...(conflicts.length > 0 ? [replaced] : []),
+      ...ifAny(
+        'pin',
+        'The cell’s removals and changes of the pins in the export. To keep one, delete the line of that pin.',
+      ),
       ...ifRevoked(
         `The other history had revoked ${someOf(revoked)}. Those that are no members here are revoked for good.`,
       ),

@@ -51,6 +51,14 @@ export function withdrawalOf(tree: Tree, name: string, signer: string | undefine
   return end && REASONS[end]
 }
 
+/** Yields the tokens that a person has revoked in one history of the cell, and that still work in another. */
+export function* listLostRevocations(yielded: Tree, kept: Tree): Generator<string> {
+  for (const [name, record] of records.entries(kept)) {
+    if (endOf(kept, record) !== undefined) continue
+    if (records.get(yielded, name)?.isRevoked === true) yield name
+  }
+}
+
 /** The recorded tokens that a subject had at an index of the cell's log. */
 export function tokensAt(tree: Tree, subject: string, index: number): string[] {
   return [...records.entries(tree, undefined, `${subject}/`)]

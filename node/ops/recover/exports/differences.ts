@@ -15,6 +15,7 @@ import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/in
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { agreedNames } from '../../../files/names/index.ts'
 import { claimsOn, exportRowOf, pinExportRow } from '../../../files/pins/index.ts'
+import { listLostRevocations } from '../../../state/tokens/index.ts'
 
 const ALL_KEYS = { from: '', to: undefined }
 /** Other claims belong to records of features, which are not brought over. */
@@ -41,6 +42,7 @@ export const exportRow = z.discriminatedUnion('type', [
     isConflict: z.boolean(),
   }),
   z.object({ type: z.literal('revocation'), peerId: z.string(), name: z.string() }),
+  z.object({ type: z.literal('token'), revoked: z.string().regex(/^[a-z0-9._-]{1,64}\/[0-9a-f]{16}$/) }),
   z.object({ type: z.literal('gap'), part: z.string() }),
 ])
 export type ExportRow = z.output<typeof exportRow>
@@ -75,6 +77,7 @@ function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin): Rows {
     const entry = rosterEntry(kept, origin, peerId) ?? rosterEntry(yielded, origin, peerId)
     yield { type: 'revocation', peerId, name: entry?.name || peerId }
   }
+  for (const revoked of listLostRevocations(yielded, kept)) yield { type: 'token', revoked }
 }
 
 /** A pin whose copies have moved since the fork counts as changed, because the state does not tell the two apart. */

@@ -37,7 +37,7 @@ export class Exports {
       for await (const row of readRows(file)) {
         if (row.type === 'gap')
           throw refusal(`this node frees no blocks, because ${file} is incomplete`, 'run `kairos recover`')
-        if (row.type !== 'key' && row.type !== 'revocation') yield row.type === 'pin' ? row.pin.cid : row.cid
+        if (row.type === 'pin' || 'cid' in row) yield row.type === 'pin' ? row.pin.cid : row.cid
       }
   }
 
@@ -55,7 +55,7 @@ export class Exports {
       for (const file of await listExportFiles(this.#node.paths)) {
         notes.push(...(await importRows(this.#node, () => this.#readOpenRows(file), signal)))
         if (!existsSync(`${file}.imported`)) await writeRows(`${file}.imported`, readRows(file))
-        await writeRows(file, this.#readOpenRows(file, ['pin', 'name', 'key']))
+        await writeRows(file, this.#readOpenRows(file, ['pin', 'name', 'key', 'token']))
       }
       return notes
     })
@@ -153,7 +153,7 @@ async function* readRows(file: string): AsyncGenerator<ExportRow> {
 }
 
 async function describeFile(file: string, rows: AsyncIterable<ExportRow>): Promise<ExportFacts> {
-  const counts = { pin: 0, blocks: 0, name: 0, key: 0, revocation: 0, gap: 0 }
+  const counts = { pin: 0, blocks: 0, name: 0, key: 0, revocation: 0, token: 0, gap: 0 }
   const found: ExportFacts = { file, counts, conflicts: [], revoked: [], isDamaged: false }
   try {
     for await (const row of rows) {

@@ -5,6 +5,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
 import { agreedNames, nameSet } from '../../../files/names/index.ts'
 import { kv } from '../../../state/kv/index.ts'
+import { tokenRevoke } from '../../../state/tokens/index.ts'
 import type { ExportRow } from './differences.ts'
 
 const AT_ONCE = 16
@@ -20,7 +21,10 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
   // A damaged line must end the import before it has changed anything.
   for await (const _ of read()) continue
   await node.cellState!.read()
-  for await (const row of read()) if (row.type === 'revocation') await revokeStranger(node, row)
+  for await (const row of read()) {
+    if (row.type === 'revocation') await revokeStranger(node, row)
+    if (row.type === 'token') await revokeToken(node, row)
+  }
   const passed = { count: 0, first: '' }
   const batch: Row<'name' | 'key'>[] = []
   const send = async (row: Row<'name' | 'key'>): Promise<void> => {
@@ -43,6 +47,15 @@ async function revokeStranger({ cellState, membership }: NodeContext, { peerId }
   if (membership.verifier.findEntry(membership.self.cell, peerId)?.status === 'active') return
   const reason = 'revoked in another history'
   await cellState!.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
+}
+
+async function revokeToken({ cellState }: NodeContext, { revoked }: Row<'token'>): Promise<void> {
+  try {
+    await cellState!.submit(requestOf(tokenRevoke, { start: revoked }))
+  } catch (error) {
+    // The cell forgets a token that has expired.
+    if (codeOf(error) !== 'E_TOKEN_UNKNOWN') throw error
+  }
 }
 
 async function setName({ cellState, membership }: NodeContext, { name, cid, was }: Row<'name'>): Promise<boolean> {
