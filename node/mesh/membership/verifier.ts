@@ -202,7 +202,9 @@ export class Verifier implements Facts {
   isCarried(peerId: string, cell: string): boolean {
     const [entry, key] = [this.findEntry(cell, peerId), this.carried.all.find((one) => one.peerId === peerId)]
     if (key !== undefined) return key.cell === cell && (entry?.status !== 'left' || entry.since <= key.since)
-    // A fellow's request for a recovery names no cell, so the key cannot stand for one whose signers answer.
+    // A fellow's request for a recovery names no cell, so the key can stand only for the one other operator, and
+    // only while its signers are silent. With more operators, each validator accepts the line itself.
+    if (this.#view?.operators.length !== 2) return false
     if (cell === this.self.cell || !this.isOperator(cell) || !this.isAcceptedByCell(peerId)) return false
     return !this.#network?.peers.connected().some((one) => this.signersOf(cell).includes(one))
   }

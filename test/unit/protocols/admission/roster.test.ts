@@ -196,6 +196,19 @@ describe('admission: the roster of another cell', () => {
     expect(beta.verifier.carried.all).to.deep.equal([])
   })
 
+  it('lets a key that the cell has accepted choose none of several other operators', async () => {
+    const { m, guest, withoutFounder, start } = await scene()
+    const chain = [await certify(m, guest, guest)]
+    const { beta, verdict } = await start(withoutFounder)
+    const list = (...cells) =>
+      beta.noteRecord({ ...withoutFounder, operators: cells.map((cell) => ({ cell, members: [] })) })
+    beta.verifier.isAcceptedByCell = () => true
+    list('alpha', 'beta', 'gamma')
+    expect(await verdict(guest, chain)).to.equal('E_CERT_NOT_FROM_GENESIS')
+    list('alpha', 'beta')
+    expect(await verdict(guest, chain)).to.equal('none')
+  })
+
   it('decides nothing before the chain is loaded', async () => {
     const { m, guest, withoutFounder, start } = await scene()
     const chain = [await certify(m, m.alpha, guest)]
