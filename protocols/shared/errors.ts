@@ -2,6 +2,7 @@
 export type ErrorCase =
   | 'damaged-database'
   | 'epochs-missing'
+  | 'operator-forgotten'
   | 'invalid-parameter'
   | 'limited-node'
   | 'missing-keys'

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
-import { CAUTION } from './diagnose-trust.ts'
+import { CAUTION, introduce } from './diagnose-trust.ts'
 import { lineOf, type Terms } from './line.ts'
 import { mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Change, Plan, Request, Step } from './plan.ts'
@@ -11,6 +11,8 @@ import type { ChainFacts, RunningFacts } from './routes.ts'
 type Operator = ChainFacts['operators'][number]
 
 const BREAK = 'Open motions are dropped, and verifiers show a break in the chain. No final epoch is lost.'
+const BRING_BACK =
+  'Have the line below accepted on that node. It then gives up the epochs that it has made alone, and asks for your vote.'
 const REFETCH: Step = { kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them again.' }
 
 function powerOf(members: Operator['members']): number {
@@ -54,6 +56,8 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
     throw refusal('only a full node of an operator can decide that', 'run the command on such a node')
   if (chain.healsItself) return stuck(problem, 'The cell recovers the chain by itself while this node runs.', 'wait')
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
+  if (isOperator && request.without.length === 0 && chain.problem?.details?.kind === 'operator-forgotten')
+    return { ...stuck(problem, BRING_BACK), introduction: introduce(facts) }
   if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))
     return haltedPlan(facts, request, problem)
   if (isHalted(facts)) return stuck(problem, { elsewhere: 'Run `kairos recover` on a full node of an operator.' })
@@ -163,7 +167,9 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   const unknown = 'If operators have joined in epochs that this node lacks, the mesh is split.'
   const isUnsure = chain.operators.length === 1 && chain.problem?.code === 'E_MESH_HALTED'
   // A single operator gets here after its own accident only if a person must decide.
-  if (isUnsure && request.isFollowUp) return stuck(problem, 'If this lasts, run `kairos recover` again.', 'wait')
+  const isEnding = chain.operators.length === 1 && chain.problem === null && !isOwnAccident
+  if ((isUnsure || isEnding) && request.isFollowUp)
+    return stuck(problem, 'If this lasts, run `kairos recover` again.', 'wait')
   return { ...plan, problems, losses: [...plan.losses, ...(isUnsure ? [unknown] : [])], line }
 }
 

@@ -34,10 +34,15 @@ function listSenders({ self }: RunningFacts, { accept }: Request) {
 export function trustPlan(facts: RunningFacts, request: Request): Plan | undefined {
   if (request.isTrusted) return undefined
   for (const terms of request.accept) requireAcceptable(facts, request, terms)
-  const senders = listSenders(facts, request).filter(({ key }) => !facts.connected.includes(key))
+  const { chain, connected, self } = facts
+  // The stored line is also what tells a node that has recovered the chain alone of an operator that it has forgotten.
+  const isAlone = chain.recoveredAt > 0 && chain.operators.every(({ cell }) => cell === self.cell)
+  const senders = listSenders(facts, request).filter(
+    ({ key, cell }) => !connected.includes(key) || (isAlone && cell !== self.cell),
+  )
   if (senders.length === 0) return undefined
   return planOf({
-    problems: ['The sender of the line is not connected.'],
+    problems: ['The sender of the line is not connected, or the chain here lacks its cell.'],
     steps: senders.map(({ key: peerId, cell, addresses }): Step => {
       const limit =
         cell === facts.self.cell ? '' : ' On the line alone it gets only epochs, until the operators have voted.'
@@ -116,8 +121,9 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
       advice: ['Run `kairos recover` again when this node runs, which prints the line for the other operators.'],
     })
   // The sender may have continued the chain alone, and a signer that followed it would lose its seat without a vote.
-  if (chain.operators.length > 1 && chain.operators.some(({ members }) => members.some(({ isSelf }) => isSelf)))
-    return undefined
+  // The other nodes of its cell get their epochs from that signer.
+  const signers = chain.operators.find((one) => one.cell === self.cell)?.members ?? []
+  if (chain.operators.length > 1 && signers.some(({ isConnected }) => isConnected)) return undefined
   const { cell, checkpoint } = senders.find((one) => one.cell !== self.cell) ?? {}
   if (checkpoint === undefined || Number.parseInt(checkpoint) <= chain.height) return undefined
   return planOf({
@@ -221,9 +227,9 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
     )
   const { leader, generation } = running?.cell ?? {}
   const isInUse = leader && (leader.peerId !== running!.self.peerId || generation === 0)
-  if (isInUse && !running!.refusals.some(({ side }) => side === 'remote'))
+  if (isInUse && !running!.refusals.some(({ side, code }) => side === 'remote' && code === 'E_CERT_REVOKED'))
     return stuck(
-      'The cell works, and no member refuses this node.',
+      'The cell works, and no member refuses this node as revoked.',
       'To move to another key, use `kairos member replace NAME`.',
       'wait',
     )

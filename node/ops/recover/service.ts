@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -9,6 +10,7 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { openNodeKey } from '../../base/sealing/node-key.ts'
 import { folders } from '../../files/folders/index.ts'
+import { isAway } from '../../mesh/cell/index.ts'
 import { parsedAddress } from '../../mesh/network/index.ts'
 import { adviseOnExport, describeExport } from './diagnose-history.ts'
 import { revokedKey } from './diagnose-trust.ts'
@@ -18,6 +20,8 @@ import { findForgottenOperator, gatherFacts } from './facts.ts'
 import { showFacts, takeStep, trustKey } from './routes.ts'
 
 const DIAL_TIMEOUT_MS = 10_000
+const STATUS_TIMEOUT_MS = 3_000
+const POLL_MS = 100
 
 export function create(node: NodeContext): RunningFeature {
   const exports = new Exports(node)
@@ -59,6 +63,9 @@ async function trust(node: NodeContext, { peer, cell, addresses, isBrief }: Para
   await keepDialling(node, peerId, addresses)
   // The next diagnosis reports a sender that is away or refuses.
   await network.connect(peerId, AbortSignal.timeout(DIAL_TIMEOUT_MS)).catch(() => undefined)
+  // Only its status shows that the sender has admitted this node too.
+  const deadline = performance.now() + STATUS_TIMEOUT_MS
+  while (!isAway(node, peerId) && !network.status(peerId) && performance.now() < deadline) await delay(POLL_MS)
   return { notes: [] }
 }
 

@@ -31,6 +31,8 @@ import type { ChainRecovery } from './service.ts'
 /** How long a command waits for what the nodes can do by themselves. */
 const TIMEOUT_MS = 25_000
 const POLL_MS = 200
+/** A peer that withholds its recovery delays a status by no more than this. */
+const SPLITS_WAIT_MS = 5_000
 
 export interface RecoveryOperationsInit extends Pick<ChainServiceInit, 'membership' | 'cell' | 'now'> {
   participant: Participant
@@ -61,7 +63,7 @@ export class RecoveryOperations {
     const { recovery, naming } = this.#init
     const { told, accepted } = recovery.recoverer
     const without = findTerms(this.#facts)
-    const last = told.at(-1)
+    const last = told.findLast((one) => !recovery.splits.has(one))
     // Any member can claim a recovery, so a claim matters only while this node's own chain stands still.
     const isStill = isStalled(this.#facts) || (this.#state.height <= (last?.after ?? 0) + 1 && this.#lacksQuorum)
     if (last !== undefined && accepted.length === 0 && isStill) return problems.leftBehind(last, this.#state, naming)
@@ -70,6 +72,9 @@ export class RecoveryOperations {
         without,
         this.#waiting.map(({ text }) => text),
       )
+    const split = told.find((one) => recovery.splits.has(one) && naming.isConnected(one.by.key))
+    if (split !== undefined && (isStalled(this.#facts) || (isValidator(this.#facts) && this.#lacksQuorum)))
+      return problems.forgotten(split, naming)
     if (this.#init.participant.state.duty === 'undecided') return problems.undecided()
     return this.#withholdsQuorum ? problems.abstaining(this.#state) : undefined
   }
@@ -89,10 +94,13 @@ export class RecoveryOperations {
     const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
     const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
     const outdated = matters ? await recovery.survey() : []
+    if (recoverer.told.length > 0)
+      await Promise.race([recovery.splits.check(), rest(SPLITS_WAIT_MS, this.#init.signal)])
     const checkpoint = await this.#init.catchUp.trust.checkpointToShow()
     const problem = this.#init.problem()
     const { duty, route } = this.#init.participant.state
-    const offered = new Map(recoverer.told.map((told) => [problems.checkpointText(told), told]))
+    const followable = recoverer.told.filter((told) => !recovery.splits.has(told))
+    const offered = new Map(followable.map((told) => [problems.checkpointText(told), told]))
     return {
       state: stateOf(problem, recoverer.without),
       participation: { duty, route },

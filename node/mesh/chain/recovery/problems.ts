@@ -74,6 +74,14 @@ export function leftBehind(told: ReportedRecovery, { height }: MeshState, { name
   })
 }
 
+export function forgotten({ by, after }: ReportedRecovery, { named }: Naming): CodedError {
+  const message = `${named(by.key).name} of cell ${by.cell} has continued the chain from epoch ${after}, before this operator joined`
+  return new CodedError('E_CHAIN_RECOVERED', message, {
+    hint: 'do not follow that chain; run `kairos recover` on a full node, which prints the line that brings that node back',
+    details: { kind: 'operator-forgotten' },
+  })
+}
+
 /** @param without - the terms of the recovery that is under way */
 export function obstacleText(obstacle: Obstacle, own: string, without: readonly string[], { named }: Naming): string {
   if (obstacle.kind === 'catching-up') return 'this node is asking other nodes for later epochs'

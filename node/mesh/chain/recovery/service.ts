@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { generationOf, memberChangedBy, memberOf } from '../../../../consensus/cell-state/index.ts'
 import {
+  openRecovery,
   precommittedIn,
   Recoverer,
   type EpochPorts,
@@ -33,6 +34,7 @@ import type { ChainServiceInit } from '../types.ts'
 import { Task } from '../../../base/host/task.ts'
 import { writeMemory } from './memory-file.ts'
 import { entryOf } from './own-cell.ts'
+import { Splits } from './splits.ts'
 
 const PLEDGED_ROUND_MS = 500
 const TOLD_ROUND_MS = 1_000
@@ -48,6 +50,7 @@ export interface ChainRecoveryInit extends ChainServiceInit {
 /** Connects the `Recoverer` to this node's disk, cell and peers. It runs no timer while the chain needs no recovery. */
 export class ChainRecovery {
   readonly recoverer: Recoverer
+  readonly splits: Splits
   readonly #init: ChainRecoveryInit
   readonly #wire: RecoveryWire
   readonly #cell: string
@@ -63,6 +66,16 @@ export class ChainRecovery {
     this.#cell = membership.self.cell
     this.recoverer = new Recoverer(this.#ports(), init.memory)
     const { recoverer } = this
+    this.splits = new Splits({
+      cell: this.#cell,
+      state: () => localChain.state,
+      told: () => recoverer.told,
+      fetch: async ({ by, height }) => {
+        const peer = peerOf(by.key)
+        const bytes = libp2p.getConnections(peer).length > 0 ? await this.#wire.fetch(peer, height) : undefined
+        return bytes && openRecovery(localChain.state.mesh, bytes, init.epochs)?.statement.state
+      },
+    })
     this.#rounds = new Task(
       {
         name: 'recover the chain',
@@ -159,6 +172,7 @@ export class ChainRecovery {
     if (member?.role !== 'full' && member?.role !== 'witness') return
     const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }
     this.recoverer.hear({ key: strictKeyOf(peer), cell: member.cell }, told)
+    this.splits.check().catch(this.#init.onFatal)
     this.wake()
   }
 

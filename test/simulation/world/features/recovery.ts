@@ -8,6 +8,7 @@ import { explain, isFull, isRunning, type World } from '../world.ts'
 const REFUSED = 4
 /** Once the faults have ended, no node needs more commands that change something, apart from votes for other cells. */
 const MAX_COMMANDS = 5
+const TOLD_REVOKED = /key of this node is revoked.*--new-key/
 
 export function createFeature(world: World): Feature {
   /** The generation of each cell at the last checks. */
@@ -66,6 +67,8 @@ export function createFeature(world: World): Feature {
     const answer = await recover(to, '--accept', printed.json.introduction)
     if (/no line revives/.test(explain(answer)) && !(await findLeader(from.cell, from)))
       return recover(from, '--new-key')
+    if (TOLD_REVOKED.test(explain(answer)) && !to.mayBeOut && world.fullNodes(to.cell).length === 1)
+      return recover(to, '--new-key')
     if (!answer.json.introduction) return answer
     const reply = await recover(from, '--accept', answer.json.introduction)
     return /no line revives/.test(explain(reply)) && !(await findLeader(to.cell, to)) ? recover(to, '--new-key') : reply
@@ -327,7 +330,14 @@ export function createFeature(world: World): Feature {
         },
       },
       {
-        advice: /key of this node is revoked.*--new-key/,
+        advice: /before this operator joined.*Have the line below accepted/,
+        async follow({ node, text }) {
+          const cell = world.liveCells().find(({ name }) => text.includes(`of cell ${name} has continued`))
+          return cell && introduce(node, (await findLeader(cell)) ?? world.fullNodes(cell)[0])
+        },
+      },
+      {
+        advice: TOLD_REVOKED,
         applies: ({ node }) => !node.mayBeOut,
         follow: ({ node }) => recover(node, '--new-key'),
       },

@@ -331,6 +331,15 @@ describe('the diagnosis of kairos recover', () => {
       expect(planFor(refused(true)).advice.join()).to.include('--new-key')
       expect(kinds(planFor(refused(true), { newKey: true }))).to.deep.equal(['new-key'])
       expect(planFor(mesh(), { newKey: true }).steps).to.deep.equal([])
+      const unproven = mesh({ refusals: [{ ...refusal, code: 'E_CERT_NOT_FROM_GENESIS' }] })
+      expect(planFor(unproven, { newKey: true }).steps).to.deep.equal([])
+    })
+
+    it('prints its line for a node that has continued the chain from before this operator joined', () => {
+      const problem = { code: 'E_CHAIN_RECOVERED', message: 'beta went on', details: { kind: 'operator-forgotten' } }
+      const plan = planFor(mesh({ chain: { problem } }))
+      expect(plan).to.deep.include({ steps: [], outlook: 'stuck' })
+      expect(readLine('mesh', plan.introduction).contact.key).to.equal(TWO)
     })
 
     it('offers to withdraw a recovery without an operator who is back, and finishes one that it has signed', () => {
