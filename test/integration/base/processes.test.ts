@@ -275,12 +275,13 @@ describe('nodes that a person runs', () => {
     afterEach(() => {
       if (existsSync(join(disk(), 'n'))) execFileSync('umount', ['-l', disk()])
     })
-    const add = (text: string) => stage.kairos('disk/n', ['add', '-Q', '-', '--json'], { input: text })
+    const add = (text: string, ...flags: string[]) =>
+      stage.kairos('disk/n', ['add', '-Q', '-', '--json', ...flags], { input: text })
     const cidOf = ({ stdout }: { stdout: string }) => lines<{ cid: string }>(stdout)[0]!.cid
 
-    it('content is refused with its own code, and what was there is kept', async () => {
+    it('content is refused with its own code, and what was pinned is kept', async () => {
       const node = await stage.run('disk/n')
-      const small = cidOf(await add('small'))
+      const small = cidOf(await add('small', '--pin'))
       const refused = await add(randomBytes(FILE_BYTES).toString('hex'))
       expect([refused.code, codeIn(refused.stderr)]).to.deep.equal([6, 'E_DISK_FULL'])
       expect(await stage.did('disk/n', ['cat', small])).to.equal('small')
