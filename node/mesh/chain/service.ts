@@ -48,6 +48,7 @@ export class NodeChain implements ChainService {
   recovery!: RecoveryOperations
   readonly pace: ChainPace
   readonly directSummaries: DirectSummaries
+  startHeight = 0
   readonly #init: ChainServiceInit
   readonly #log
   readonly #mesh: Uint8Array
@@ -122,6 +123,7 @@ export class NodeChain implements ChainService {
       log: this.#log,
     })
     this.#localChain = localChain
+    this.startHeight = localChain.state.height
     const whole = new WholeEpochs(syncClient(libp2p), () => epochSources(this.#init))
     this.#reader = new EpochReader({ localChain, genesis, naming: this.#naming, whole })
     const head = await localChain.final(localChain.state.height)
@@ -307,6 +309,7 @@ export class NodeChain implements ChainService {
   }
 
   readonly cidAt: ChainService['cidAt'] = (height) => this.#localChain.chain.valueAt(height)
+  readonly findHeader: ChainService['findHeader'] = async (at) => (await this.#localChain.final(at))?.block.header
   readonly wholeEpoch: ChainService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
   readonly summary = (): ChainSummary => ({

@@ -4,7 +4,7 @@ import type { Scheduled } from '../../base/host/task.ts'
 import type { Gaps } from './gaps.ts'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { SignedSummary } from '../../../consensus/chain/summaries/summary.ts'
-import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
+import type { Change, EpochHeader, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
@@ -41,6 +41,10 @@ export interface ChainService extends Service, MeshOperations {
   readonly directSummaries: Pick<DirectSummaries, 'send' | 'listen'>
   /** Returns a final epoch with all its lists. @throws {CodedError} E_EPOCH_UNKNOWN, E_EPOCH_THIN */
   wholeEpoch(height: number): Promise<FinalEpoch>
+  /** Returns the header of an epoch in the chain's store; undefined if it was pruned or skipped. */
+  findHeader(height: number): Promise<EpochHeader | undefined>
+  /** The height at which the store was opened. Later epochs may become final before a feature listens. */
+  readonly startHeight: number
   /** Returns the CID of a final epoch; undefined if it is not kept. */
   cidAt(height: number): Promise<Uint8Array | undefined>
   readonly gaps: Gaps

@@ -33,6 +33,10 @@ export class SiteEngine {
     return reading === undefined ? this.transducers.own : this.#judge(reading).own
   }
 
+  get slip(): MeshReading['slip'] {
+    return this.#decidingReading?.slip
+  }
+
   document(): ReturnType<Engine['document']> {
     const reading = this.#decidingReading
     if (reading === undefined) return this.transducers.document()

@@ -311,7 +311,16 @@ export const listSignalEvents = defineRoute({
       feedsChain: z.boolean().describe('Whether the signal feeds the chain at a site that this node hears'),
       isSigning: z.boolean().describe('Whether the chain signs events now'),
       hasMore: z.boolean(),
-      events: z.array(signedEvent.extend({ height: count.describe('The epoch that proves the event') })),
+      completeSince: z
+        .object({ height: count, time: z.string() })
+        .exactOptional()
+        .describe('Events before this epoch may be missing on this node'),
+      events: z.array(
+        signedEvent.extend({
+          height: count.describe('The epoch that proves the event'),
+          isPruned: z.literal(true).exactOptional().describe('This node no longer keeps that epoch'),
+        }),
+      ),
     }),
   },
 })

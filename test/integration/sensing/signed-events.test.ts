@@ -90,7 +90,8 @@ describe('the events of a new mesh that began with a site of release 0.6.0', fun
       const rows = (await did('north', `signal export mains --site north --step 1s${flags}`)).trim().split('\n')
       return rows.slice(1).map((row) => Date.parse(row.split(',')[0]) / 1000)
     }
-    const [all, locked] = [await listTimes(''), await listTimes(' --only-locked')]
+    const token = (await did('north', 'token create reader --allow readings.read:mains -q')).trim()
+    const [all, locked] = [await listTimes(''), await listTimes(` --only-locked --token ${token}`)]
     expect(locked[0]! - all[0]!).to.be.within(30, 36)
     expect([locked.at(-1)! < at.split + 3, all.at(-1)! > at.split + 6]).to.eql([true, true])
   })

@@ -178,7 +178,7 @@ export class ReportPublisher implements Service {
     if (this.#isByEpoch) this.#speak(false)
   }
 
-  /** Called when this site's lock has changed, so that it asks for an epoch without waiting for its next period. */
+  /** Called when this site's lock or slip has changed, so that it asks for an epoch without waiting for its next period. */
   changed(): void {
     if (this.#isByEpoch && this.#timer !== undefined) this.#speak(true)
   }

@@ -1,7 +1,7 @@
 import { isQuiet, moveJudge, valueJudge } from '../../../../consensus/chain/pace.ts'
 import { nextReference } from '../../../../consensus/chain/reference.ts'
 import { hasSummaries } from '../../../../consensus/chain/sites.ts'
-import type { Reference } from '../../../../consensus/chain/types.ts'
+import type { Reference, Slip } from '../../../../consensus/chain/types.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import { ROLES } from '../../../base/host/roles.ts'
@@ -36,7 +36,7 @@ export interface Reporting {
   /** The latest report of each member. */
   pool: ReportPool
   history: History
-  signedEvents: Pick<SignedEvents, 'list'>
+  signedEvents: Pick<SignedEvents, 'list' | 'findCoverage'>
   coherenceNow(): CoherenceDocument
   /** Lets `coherenceNow` say why other sites are not phase-locked. */
   hearSites(sites: HeardSites): void
@@ -72,7 +72,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const signedEvents = new SignedEvents(node, () => coherence.feed?.name ?? sites?.signal())
   const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
-  history.onLock(() => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
+  onNews(coherence, history, () => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
   return {
     provides: {
       coherence,
@@ -113,6 +113,18 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await coherence.stop()
     },
   }
+}
+
+/** Calls `listener` when the site's lock or its slip changes. */
+function onNews(coherence: CoherenceService, history: History, listener: () => void): void {
+  let last: Slip | undefined
+  history.onLock(listener)
+  coherence.onChange(() => {
+    const { slip } = coherence.engine
+    if (slip === last) return
+    last = slip
+    listener()
+  })
 }
 
 function createPool(node: EarlyContext): ReportPool {

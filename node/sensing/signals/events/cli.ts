@@ -15,7 +15,7 @@ export function registerEvents(signal: Command, io: Io): void {
     examples: ['kairos signal events mains'],
     flags: { limit: { short: '-n' } },
     isTable: true,
-    text: formatEvents,
+    text: (listed, width) => [formatEvents(listed, width).trimEnd(), ...listNotes(listed)].join('\n'),
     cut: ({ hasMore }) => (hasMore ? 'There are earlier events; raise --limit.' : undefined),
   })
 }
@@ -26,20 +26,31 @@ function formatEvents(
 ): string {
   if (events.length === 0) {
     if (!feedsChain) return `Epochs sign no events of ${name}, because it was not added with --chain.`
-    if (isSigning) return `The epochs that this node has followed have no event of ${name}.`
+    if (isSigning) return `This node knows no signed event of ${name}.`
     return 'Epochs sign no events yet. That needs two sites and the policy events=on; `kairos doctor` says what is missing.'
   }
   const format = (value: number | undefined, unit: string): string =>
     value === undefined ? '-' : `${value.toFixed(3)} ${unit}`
-  const rows = events.map(({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, untracked, height }) => [
-    start,
-    end === undefined ? 'no end signed' : humanDuration(Math.max(0.1, (Date.parse(end) - Date.parse(start)) / 1000)),
-    untracked ? 'unknown' : format(lowestHz, 'Hz'),
-    untracked ? 'unknown' : format(highestHz, 'Hz'),
-    format(greatestRateHzPerS, 'Hz/s'),
-    voltageLost === undefined ? '-' : 'lost',
-    String(height),
-  ])
-  const why = events.some(({ untracked }) => untracked) ? 'unknown: the frequency left the band of --rhythm\n' : ''
-  return narrowTable(HEADER, rows, width, { drop: ['LASTED', 'GREATEST RATE'] }) + why
+  const rows = events.map(
+    ({ start, end, lowestHz, highestHz, greatestRateHzPerS, voltageLost, untracked, height, isPruned }) => [
+      start,
+      end === undefined ? 'no end signed' : humanDuration(Math.max(0.1, (Date.parse(end) - Date.parse(start)) / 1000)),
+      untracked ? 'unknown' : format(lowestHz, 'Hz'),
+      untracked ? 'unknown' : format(highestHz, 'Hz'),
+      format(greatestRateHzPerS, 'Hz/s'),
+      voltageLost === undefined ? '-' : 'lost',
+      isPruned ? `${height} (pruned)` : String(height),
+    ],
+  )
+  return narrowTable(HEADER, rows, width, { drop: ['LASTED', 'GREATEST RATE'] })
+}
+
+function listNotes({ events, completeSince: since }: DocumentOf<typeof listSignalEvents>): string[] {
+  return [
+    events.some(({ untracked }) => untracked) && 'unknown: the frequency left the band of --rhythm',
+    events.some(({ isPruned }) => isPruned) &&
+      'pruned: this node no longer keeps that epoch; an export needs a pin of it, or a node that keeps more',
+    since &&
+      `Events before epoch ${since.height} (${since.time}) may be missing; ask a node that has followed the chain for longer.`,
+  ].filter((note) => typeof note === 'string')
 }

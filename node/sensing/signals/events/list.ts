@@ -16,17 +16,21 @@ export async function listEvents(
   const hasRhythm = (hz: number): boolean =>
     feeding.some(({ omega }) => Math.abs((omega ?? 0) / (2 * Math.PI * hz) - 1) < 1e-6)
   const events = []
-  for await (const { signal, event, height } of node.signedEvents.list()) {
-    if (signal === undefined ? hasRhythm(event.nominalHz) : signal === name)
-      events.push({ height, ...describeEvent(event) })
+  for await (const { signal, event, height, timeMs } of node.signedEvents.list()) {
+    if (signal === undefined ? !hasRhythm(event.nominalHz) : signal !== name) continue
+    // After a rewind, another epoch may have the same height.
+    const isKept = (await node.chain.findHeader(height))?.time === timeMs
+    events.push({ height, ...describeEvent(event), ...(!isKept && { isPruned: true as const }) })
     if (events.length > limit) break
   }
+  const since = await node.signedEvents.findCoverage()
   const isSigning = node.chain.state.policy.events === true && node.reference() === 'mesh'
   return {
     name,
     feedsChain: feeding.length > 0,
     isSigning,
     hasMore: events.length > limit,
+    ...(since && { completeSince: { height: since.height, time: new Date(since.timeMs).toISOString() } }),
     events: events.slice(0, limit),
   }
 }

@@ -5,20 +5,33 @@ import { DeepMaster } from '../../../../node/sensing/signals/reference/deep-mast
 import { changedSettings, checkSettings } from '../../../../node/sensing/signals/settings.ts'
 
 describe('the list of signed events', () => {
-  async function follow(events: object[]): Promise<{ heights: number[]; stored: number }> {
-    const stored = new Map()
+  async function follow(events: object[], order = [...events.keys()], fetched: number[] = []) {
+    const [stored, others] = [new Map(), new Map()]
     const store = {
-      entries: ({ limit }) => [...stored].toReversed().slice(0, limit),
+      entries: ({ limit, reverse }) => (reverse ? [...stored].toReversed() : [...stored]).slice(0, limit),
+      get: (key) => others.get(key),
+      put: (key, value) => others.set(key, value),
       batch: async (writes) => writes.map(({ key, value }) => (value ? stored.set(key, value) : stored.delete(key))),
     }
     let listener
-    const list = new SignedEvents(
-      { store: () => store, chain: { onFinal: (one) => (listener = one) } } as never,
-      () => 'mains',
-    )
-    for (const [height, event] of events.entries())
-      listener({ block: { header: { height, time: 10_000 * (height + 0.5), event: { nominalHz: 50, ...event } } } })
-    return { heights: await Array.fromAsync(list.list(), ({ height }) => height), stored: stored.size }
+    const makeHeader = (height: number) => ({
+      height,
+      time: 10_000 * (height + 0.5),
+      event: { nominalHz: 50, ...events[height] },
+    })
+    const chain = {
+      startHeight: 0,
+      state: { height: fetched.at(-1) ?? 0 },
+      findHeader: (height: number) => (fetched.includes(height) ? makeHeader(height) : undefined),
+      onFinal: (one) => (listener = one),
+    }
+    const list = new SignedEvents({ store: () => store, chain } as never, () => 'mains')
+    for (const height of order) listener({ block: { header: makeHeader(height) } })
+    return {
+      heights: await Array.fromAsync(list.list(), ({ height }) => height),
+      stored: stored.size,
+      since: (await list.findCoverage())?.height,
+    }
   }
 
   it('names one epoch for each event, and never a later one that says less', async () => {
@@ -41,9 +54,23 @@ describe('the list of signed events', () => {
     expect(heights).to.eql([2, 1, 0])
   })
 
+  it('says from which epoch it is complete, and lists nothing twice if epochs come again', async () => {
+    const events = [49, 49.5, 49.6, 49.7].map((lowestHz, at) => ({ startMs: 10_000 * at, lowestHz }))
+    expect(await follow(events, [0, 1, 0, 1])).to.deep.include({ heights: [1, 0], since: undefined })
+    expect(await follow(events, [0, 2, 3])).to.deep.include({ heights: [3, 2, 0], since: 2 })
+  })
+
+  it('has the epochs that arrived while the node was starting', async () => {
+    const events = [0, 1, 2, 3].map((at) => ({ startMs: 10_000 * at }))
+    expect(await follow(events, [3], [1, 2])).to.deep.include({ heights: [3, 2, 1], since: undefined })
+    expect(await follow(events, [], [2, 3])).to.deep.include({ heights: [3, 2], since: 2 })
+  })
+
   it('keeps the newest 10,000', async () => {
-    const { heights, stored } = await follow(Array.from({ length: 10_003 }, (_, at) => ({ startMs: 10_000 * at })))
-    expect([heights[0], heights.at(-1), stored]).to.eql([10_002, 3, 10_000])
+    const { heights, stored, since } = await follow(
+      Array.from({ length: 10_003 }, (_, at) => ({ startMs: 10_000 * at })),
+    )
+    expect([heights[0], heights.at(-1), stored, since]).to.eql([10_002, 3, 10_000, 3])
   })
 })
 

@@ -6,6 +6,7 @@ export const deCoherence = {
     'Die Linien von Standorten im Gleichtakt verdecken einander. Signierte Ereignisse sind schattiert.',
   'Signed events': 'Signierte Ereignisse',
   Beginning: 'Beginn',
+  'Epoch {0} (pruned)': 'Epoche {0} (nicht mehr gespeichert)',
   'Proved by': 'Belegt durch',
   'Group at {0}': 'Gruppe bei {0}',
   'lowest {0}': 'Tiefstwert {0}',

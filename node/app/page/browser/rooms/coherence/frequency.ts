@@ -62,7 +62,7 @@ class FrequencyPlot extends PlotElement {
       date(event.start),
       describeEvent(event),
       html`<button @click=${() => this.querySelector<EpochDialog>('epoch-dialog')!.show(event.height)}>
-        ${t('Epoch {0}', count(event.height))}
+        ${event.isPruned ? t('Epoch {0} (pruned)', count(event.height)) : t('Epoch {0}', count(event.height))}
       </button>`,
     ])
     const key = lines.map(
