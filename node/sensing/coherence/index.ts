@@ -53,6 +53,6 @@ export { chooseBand, chooseNominalHz, isNarrow, isSlow, MAX_SLOW_CYCLES, WIDEST 
 export { DISTURBANCES, type Disturbance } from './tracking/quick-emissary.ts'
 export { Tracker } from './tracking/tracker.ts'
 export { countTurns, DEGREE, median, multiplySlots, toTurns, wrap, type TrackedSlot } from './tracking/turns.ts'
-export type { Finding } from './tracking/types.ts'
+export { doubt, type Finding } from './tracking/types.ts'
 export { explainUnknown } from './tracking/text.ts'
 export { findCommonDoubt, UNKNOWN_REASONS, type UnknownReason } from './tracking/unknown.ts'

@@ -20,6 +20,7 @@ import { pipeHeader } from './pipe-header.ts'
 import type { Resumption } from './resumption.ts'
 import { engineInit, sampleShapeOf, signalConfig, type SampleShape } from './settings.ts'
 import { SiteEngine } from './site-engine.ts'
+import { AliasCheck } from './tracking/alias-check.ts'
 import type { Sample } from './transducer.ts'
 
 /** This many bad samples of a stream are reported individually. Later ones are only counted. */
@@ -82,6 +83,7 @@ export class CoherenceService implements Service {
   readonly #init: CoherenceInit
   readonly #abort = new AbortController()
   readonly #listeners: ((samples: readonly Sample[]) => void)[] = []
+  #aliases: AliasCheck | undefined
   #staleAfterMs = 0
   #attachedAt = 0
   #lastSample = NEVER
@@ -117,6 +119,11 @@ export class CoherenceService implements Service {
   /** The source is open, but its samples are overdue. */
   get isStalled(): boolean {
     return this.signal.state === 'running' && !this.isLive && performance.now() - this.#attachedAt > this.#staleAfterMs
+  }
+
+  /** Whether the wave of `default` is so far from its nominal frequency that its blocks show another one. */
+  get isAliased(): boolean {
+    return this.#aliases?.isAliased === true
   }
 
   /** The transducers start from T = 0, or from their saved state. The caller makes sure that no other signal is attached. */
@@ -171,7 +178,9 @@ export class CoherenceService implements Service {
 
   /** @returns null if the signal is silent */
   standing(): LockStatus | null {
-    const standing = this.isLive ? this.engine.standing() : null
+    let standing = this.isLive ? this.engine.standing() : null
+    if (standing?.frequencyHz && this.#aliases?.confirms(standing.frequencyHz) === false)
+      standing = { ...standing, frequencyHz: null }
     return standing?.leftS ? { ...standing, leftS: standing.leftS / (this.feed?.speed ?? 1) } : standing
   }
 
@@ -208,7 +217,15 @@ export class CoherenceService implements Service {
     signal.state = 'running'
     try {
       const deps = { signal: this.#abort.signal, onEvent, header: headerOf(init), ...depsOf(init) }
-      for await (const batch of createIngest(signalConfig(init.config), deps)) this.advance(batch)
+      const config = signalConfig(init.config)
+      if (config.block !== undefined) this.#aliases = new AliasCheck(this.feed!.omega, config.block)
+      for await (const batch of createIngest(config, {
+        ...deps,
+        onReadings: (all) => this.#aliases?.takeReadings(all),
+      })) {
+        this.#aliases?.takeBlocks(batch)
+        this.advance(batch)
+      }
       signal.state = 'ended'
     } catch (error) {
       noteFailure(init, signal, error)

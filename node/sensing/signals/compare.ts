@@ -1,5 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
+import { DEFAULT_SIGNAL, isMeasured } from '../../../protocols/signals/index.ts'
 import { areClocksTooCoarse, hasSteadyAngle, type LockStatus } from '../coherence/index.ts'
 import { findUnknownReason, meanFrequency, presentFrequency } from './frequency.ts'
 import { compareLevels, compareRhythms, type Pair, type Series } from './pairs.ts'
@@ -48,7 +48,7 @@ export function compareSites(name: string, sites: readonly Site[], wanted?: stri
   const pairs = found.map(({ pair }) => pair!).toSorted((a, b) => a.inStep - b.inStep)
   const [lower, upper] = [pairs[(pairs.length - 1) >> 1], pairs[pairs.length >> 1]]
   // A site without tracks leaves its whole turns open, so it is taken to be near a site that has counted them.
-  const tracked = running.find(({ newest }) => newest?.track !== undefined)
+  const tracked = running.find(({ newest }) => isMeasured(newest?.track))
   const nearHz = tracked && presentFrequency(tracked)?.hz
   const frequencyHz = reference.isStalled
     ? null

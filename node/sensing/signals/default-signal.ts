@@ -1,5 +1,17 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import { ASSUMED_ERROR_MS, SlotMaker, signalConfig, signalOmega, signalStep, type Sample } from '../coherence/index.ts'
+import {
+  ASSUMED_ERROR_MS,
+  doubt,
+  inner,
+  SlotMaker,
+  toTurns,
+  unit,
+  wrap,
+  signalConfig,
+  signalOmega,
+  signalStep,
+  type Sample,
+} from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { keepSlot, type OwnSignal } from './own-signal.ts'
 import { SlotSeries } from './sites.ts'
@@ -7,6 +19,30 @@ import { SlotSeries } from './sites.ts'
 /** A slot that is further than this from now belongs to a recording. */
 const LIVE_WITHIN_S = 3600
 const MAX_SLOT_S = 1e8
+/** The mean phasor of a slot is shorter than this if the rhythm is over half a turn a slot from its nominal frequency. */
+const AMBIGUOUS_LENGTH = 0.45
+const MAX_KEPT_SAMPLES = 4096
+
+/** Slots tell a frequency only up to whole turns. This checks that the samples hold the one that is nearest to `nearHz`. */
+function holdsFrequency(
+  samples: readonly Sample[],
+  [last, slot]: [Slot, Slot],
+  slotS: number,
+  nearHz: number,
+): boolean {
+  const turns = nearHz * slotS + wrap(toTurns(inner(last, slot)) - nearHz * slotS)
+  const sum = { re: 0, im: 0, weight: 0 }
+  for (const sample of samples) {
+    const place = sample.time / slotS - slot.number
+    const weight = 1 - Math.abs(place)
+    if (weight <= 0 || !sample.valid) continue
+    const { re, im } = inner(unit(2 * Math.PI * turns * place), sample)
+    sum.re += weight * re
+    sum.im += weight * im
+    sum.weight += weight
+  }
+  return Math.hypot(sum.re, sum.im) >= (sum.weight * slot.value) / 2
+}
 
 /** Makes slots of the samples that feed the transducers. @returns undefined if the node has no such signal */
 export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): OwnSignal | undefined {
@@ -40,17 +76,30 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
       return { source: config.source, times, readings: samples, dropped, bad: badSamples, problem } as const
     },
   }
+  const sign = signalOmega(config) < 0 ? -1 : 1
+  const recent: Sample[] = []
+  function addDoubt(slot: Slot): Slot {
+    if (coherence.isAliased) return { ...slot, ...doubt('outside-band') }
+    const last = series.slots.get(slot.number - 1)
+    if (sign < 0 || !last?.value || slot.value === 0 || slot.value > AMBIGUOUS_LENGTH) return slot
+    const nearHz = coherence.standing()?.frequencyHz ?? omega / (2 * Math.PI)
+    return holdsFrequency(recent, [last, slot], slotS, nearHz) ? slot : { ...slot, ...doubt('noisy') }
+  }
   const maker = new SlotMaker(series, true, (number, measured) => {
     isLive = config.source === 'stdin' && Math.abs(number * slotS - meshTime.now() / 1000) < LIVE_WITHIN_S + slotS
-    const slot = { number, ...measured, boundMs: isLive && config.times !== 'utc' ? meshTime.boundMs() + latencyMs : 0 }
+    const boundMs = isLive && config.times !== 'utc' ? meshTime.boundMs() + latencyMs : 0
+    const slot = addDoubt({ number, ...measured, boundMs })
+    recent.splice(0, 1 + recent.findLastIndex(({ time }) => time < number * slotS))
     keepSlot(signal, slot)
     onSlot(slot)
   })
-  const sign = signalOmega(config) < 0 ? -1 : 1
   coherence.onSamples((samples: readonly Sample[]) => {
     if (samples[0] !== undefined) maker.startOverIfAfter(samples[0].time + step / 2)
-    for (const { time, re, im, valid } of samples)
+    for (const sample of samples) {
+      const { time, re, im, valid } = sample
+      if (recent.push(sample) > 2 * MAX_KEPT_SAMPLES) recent.splice(0, MAX_KEPT_SAMPLES)
       if (Math.abs(time) < 1e12) maker.add(time, valid ? sign * Math.atan2(im, re) : NaN, time + step / 2)
+    }
   })
   return signal
 }

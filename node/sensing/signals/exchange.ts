@@ -20,6 +20,7 @@ import type { OwnSignal } from './own-signal.ts'
 import type { MeshReference } from './reference/reference.ts'
 import { SITE_MS } from './reference/steady.ts'
 import type { PeerSites } from './sites.ts'
+import type { SlotEvent } from './types.ts'
 
 export const TICK_MS = 1000
 /** The pause between messages if no slot is due sooner. Recordings are also sent at this pace. */
@@ -137,6 +138,21 @@ export function sendSlots(
   }
 }
 
+/** A steady site that has lost the mesh may be an island, so its new slot does not wait for the next tick. */
+export function hurrySlots(node: NodeContext, send: () => Promise<void>): (event: SlotEvent) => void {
+  let lookedAt = -Infinity
+  async function look(): Promise<void> {
+    if (node.reference() === 'mesh' && node.coherence.standing()?.state === 'off-rhythm') await send()
+  }
+  return ({ isOwn, signal }) => {
+    if (!isOwn || signal !== node.coherence.feed?.name || node.network.isLarge) return
+    if (performance.now() - lookedAt < TICK_MS / 2) return
+    lookedAt = performance.now()
+    // The next tick reports a failure that lasts.
+    queueMicrotask(() => void look().catch(() => undefined))
+  }
+}
+
 /** @returns undefined unless this signal feeds the chain now */
 export function lockStatusOf({ coherence }: NodeContext, name: string): LockStatus | undefined {
   return (coherence.feed?.name === name && coherence.standing()) || undefined
@@ -149,7 +165,7 @@ function newsOf(name: string, signal: OwnSignal, chain: LockStatus | undefined, 
     isStalled,
   } = signal
   // The newest slots matter most, so a backlog that does not fit loses its oldest ones.
-  const hasTracks = unsent[0]?.track !== undefined
+  const hasTracks = unsent.some(({ track }) => track !== undefined)
   const slots = unsent
     .splice(0)
     .slice(name === DEFAULT_SIGNAL || feed !== undefined ? -MAX_SLOTS : hasTracks ? -TRACKED_SLOTS : -NAMED_SLOTS)

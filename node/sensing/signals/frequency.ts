@@ -27,10 +27,25 @@ function hasPhase({ re, im }: Slot): boolean {
   return re !== 0 || im !== 0
 }
 
-/** Whether a site's own signal is a rhythm. A slow one may show that at its own or at its nominal frequency. */
-export function isRhythm(series: Series): boolean {
-  return isSmooth(series, false) || (isSlow(series.omega) && isSmooth(series, true))
+/** Remembers a result until the series gets another slot. A site reads its series again after each message of a peer. */
+export function oncePerSlot<Given extends Series, Result>(
+  compute: (series: Given) => Result,
+): (series: Given) => Result {
+  const known = new WeakMap<object, { newest: Slot | undefined; size: number; result: Result }>()
+  return (series) => {
+    const { slots, newest } = series
+    const last = known.get(slots)
+    if (last !== undefined && last.newest === newest && last.size === slots.size) return last.result
+    const result = compute(series)
+    known.set(slots, { newest, size: slots.size, result })
+    return result
+  }
 }
+
+/** Whether a site's own signal is a rhythm. A slow one may show that at its own or at its nominal frequency. */
+export const isRhythm = oncePerSlot(
+  (series: Series): boolean => isSmooth(series, false) || (isSlow(series.omega) && isSmooth(series, true)),
+)
 
 /** The bend is the second difference of the phase. A lost slot is skipped, and a slot without a phase counts as bent. */
 function isSmooth({ slots, newest }: Series, isFixed: boolean): boolean {
@@ -103,7 +118,7 @@ function measureFrequency(series: Series & Shape, span: number, nearHz?: number 
   const recent = listRecent(series, span).filter(({ track }) => !isTracked || isMeasured(track))
   const found = recent.filter(({ track }) => track?.state !== 'held')
   if (found.length < Math.max(2, MIN_MEASURED * span) || newest.number - recent[0]!.number > 1) return null
-  if (!isTracked && !recent.every(hasPhase)) return null
+  if (!isTracked && !recent.every((slot) => hasPhase(slot) && slot.track === undefined)) return null
   const phases = isTracked ? followTracks(recent, series) : unwrapped(recent, (nearHz ?? omega / TURN) * slotS)
   if (phases === undefined) return null
   const places = recent.map(({ number }) => number - recent[0]!.number)

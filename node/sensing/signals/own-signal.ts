@@ -343,7 +343,8 @@ export class NamedSignal implements OwnSignal {
     const [shift, last] = [(this.#counted.offsetAt(from) ?? NaN) + toMesh, this.#lastShift]
     this.#lastShift = (this.#counted.offsetAt(to) ?? NaN) + toMesh
     const omega = this.series.omega ?? 0
-    if (omega * Math.abs(shift - last) > MAX_UNSEEN_STEP_RAD) this.emissary?.excuseStep(from + shift)
+    if (omega * Math.abs(shift - last) > MAX_UNSEEN_STEP_RAD) this.emissary?.excuseStep(from + Math.max(shift, last))
+    this.#maker.doubtRate(this.#counted.rateDoubt)
     const hasNoLag = this.settings.delayMs === undefined && areClocksTooCoarse(omega, ASSUMED_ERROR_MS)
     if (hasNoLag && omega * Math.abs(shift - last) > MAX_STEP_RAD)
       this.#firstAfterStep = Math.ceil((1e6 * (from + shift)) / this.series.slotUs) + 1

@@ -13,7 +13,7 @@ import { Acting } from './acting/acting.ts'
 import type { SensorSignals } from './acting/view.ts'
 import { compareSites, type Site } from './compare.ts'
 import { listEvents } from './events/list.ts'
-import { authorNames, hearSlots, sendSlots, lockStatusOf, TICK_MS } from './exchange.ts'
+import { authorNames, hearSlots, hurrySlots, sendSlots, lockStatusOf, TICK_MS } from './exchange.ts'
 import { traceFrequency } from './frequency.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { NamedSignal } from './own-signal.ts'
@@ -99,10 +99,15 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
   }
 }
 
-function createTasks(node: NodeContext, { registry, reference, acting }: Parts): NonNullable<RunningFeature['tasks']> {
+function createTasks(
+  node: NodeContext,
+  { registry, reference, acting, signals }: Parts,
+): NonNullable<RunningFeature['tasks']> {
+  const send = sendSlots(node, registry.own, reference)
+  signals.onSlot(hurrySlots(node, send))
   const asking = { name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }
   return [
-    { name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own, reference) },
+    { name: 'send slots', everyMs: TICK_MS, run: send },
     { name: 'follow locks', everyMs: TICK_MS, run: () => acting.tick() },
     ...(node.membership.self.role === 'light' ? [asking] : []),
   ]
@@ -224,7 +229,7 @@ interface Parts {
   acting: Acting
   registry: Registry
   reference: MeshReference
-  signals: SensorSignals
+  signals: Signals & SensorSignals
 }
 
 /** Adds what only the view of a single signal has. */

@@ -83,6 +83,16 @@ describe('the frequency of a tracked rhythm', () => {
       for (const found of [...all, beatHz]) expect(found).to.be.closeTo(hz, tolerance)
     })
 
+  it('is not doubled for a pulse at half its nominal rate', () => {
+    const noise = makeNoise(1)
+    const site = new ReplayedSite((t) => Math.exp(3 * Math.cos(Math.PI * t)) + noise() / 2, {
+      rateHz: 50,
+      jitter: 0.5,
+      settings: { rhythmHz: 1 },
+    })
+    for (let t = 3; t < 30; t++) expect(presentFrequency(site.hearUntil(t).signal.series)).to.equal(null)
+  })
+
   for (const [title, reason, wave, options] of [
     ...[43.7, 60, 98.5].map((hz) => [`${hz} Hz`, 'outside-band', (t) => Math.cos(TURN * hz * t)]),
     ['a breath of 42 a minute', 'outside-band', tone(0.7), slow(0.2)],

@@ -28,6 +28,8 @@ interface Arrival {
  * is the line that touches the earliest arrivals from below. All times are in seconds.
  */
 export class CountedTimes {
+  /** The share by which the fitted rate has just changed, or which the scatter of the arrivals could explain. */
+  rateDoubt = 0
   /** The earliest arrival of each bucket. */
   #arrivals: Arrival[] = []
   #bucketEnd = -Infinity
@@ -75,7 +77,12 @@ export class CountedTimes {
     if (recent.length === LATE_BUCKETS && recent.every(isLate)) this.#arrivals = recent
     // Late arrivals at the end would tilt the line, so they wait until it is clear what they mean.
     const arrivals = this.#arrivals === recent ? recent : this.#arrivals.filter((one) => !isLate(one))
-    if (arrivals.length > 0) this.#line = lineBelow(arrivals)
+    if (arrivals.length === 0) return
+    const lastSlope = this.#line?.slope ?? 0
+    const { slope } = (this.#line = lineBelow(arrivals))
+    const misses = arrivals.map(({ time, offset }) => offset - this.offsetAt(time)!).sort((a, b) => a - b)
+    const scatter = (2 * misses[(3 * misses.length) >> 2]!) / (arrivals.at(-1)!.time - arrivals[0]!.time)
+    this.rateDoubt = Math.max(Math.abs(slope - lastSlope), Math.min(Math.abs(slope), Math.abs(scatter) || 0))
   }
 }
 

@@ -44,6 +44,8 @@ export interface IngestDeps {
   readonly stdin?: AsyncIterable<Uint8Array>
   /** Readings that are already decoded, in place of those of the configured source. */
   readonly readings?: AsyncIterable<Reading[]>
+  /** Is called with each batch of readings, before they become samples. */
+  readonly onReadings?: (readings: readonly Reading[]) => void
   readonly header?: HeaderMemory | undefined
   /**
    * How many characters of stdin to read ahead to detect the format. The default is 0, because a stream may be slow.

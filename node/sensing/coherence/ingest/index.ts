@@ -31,7 +31,10 @@ export function createIngest(config: SignalConfig, deps: IngestDeps): AsyncItera
   const { signal, onEvent = () => undefined, clock = systemClock, stdin = process.stdin } = deps
   const { kernels = kernelSource() } = deps
   let count = 0
-  const counted = tap((length) => void (count += length))
+  const counted = tap((batch) => {
+    count += batch.length
+    deps.onReadings?.(batch)
+  })
   const { ahead, onElapsed, header } = deps
   const meshTime = config.source === 'stdin' ? deps.meshTime : undefined
   const drops = meshTime && wrongTimes(config, meshTime, (text) => onEvent({ type: 'dropped', text }))

@@ -110,11 +110,11 @@ function blockSamples(blocks: BlockState, batch: readonly Reading[], units: Unit
   return samples
 }
 
-/** Counts what passes. */
-export function tap(onBatch: (length: number) => void): Transform<Reading, Reading> {
+/** Shows each batch to a listener. */
+export function tap(onBatch: (batch: readonly Reading[]) => void): Transform<Reading, Reading> {
   return async function* (source) {
     for await (const batch of source) {
-      onBatch(batch.length)
+      onBatch(batch)
       yield batch
     }
   }

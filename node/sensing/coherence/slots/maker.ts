@@ -162,12 +162,19 @@ export class SlotMaker {
 /** Fits x = a·cos ωt + b·sin ωt + mean by weighted least squares. */
 export function fitWave(sums: Sums): Measured {
   const { weight } = sums
-  const [x, c, s] = [sums.x / weight, sums.c / weight, sums.s / weight]
-  const [cc, cs, ss] = [sums.cc / weight - c * c, sums.cs / weight - c * s, 1 - sums.cc / weight - s * s]
-  const [xc, xs, variance] = [sums.xc / weight - x * c, sums.xs / weight - x * s, sums.xx / weight - x * x]
+  const x = sums.x / weight
+  const c = sums.c / weight
+  const s = sums.s / weight
+  const cc = sums.cc / weight - c * c
+  const cs = sums.cs / weight - c * s
+  const ss = 1 - sums.cc / weight - s * s
+  const xc = sums.xc / weight - x * c
+  const xs = sums.xs / weight - x * s
+  const variance = sums.xx / weight - x * x
   const determinant = cc * ss - cs * cs
   if (!(determinant > 1e-3 && variance > 0)) return NO_RHYTHM
-  const [a, b] = [(xc * ss - xs * cs) / determinant, (xs * cc - xc * cs) / determinant]
+  const a = (xc * ss - xs * cs) / determinant
+  const b = (xs * cc - xc * cs) / determinant
   return phasorOf(a, -b, Math.sqrt(2 * MIN_POWER * variance))
 }
 

@@ -36,7 +36,7 @@ export class BlockTracker {
     this.#emissary = emissary
     this.#blockS = slotS / Math.min(MAX_BLOCKS, Math.ceil(blocksHz * slotS - 1e-6))
     const shape = { omega: TURN * nominalHz, slotUs: 1e6 * this.#blockS }
-    this.#maker = new SlotMaker(shape, arePhases, (...block) => this.#take(...block))
+    this.#maker = new SlotMaker(shape, arePhases, this.#take.bind(this))
   }
 
   add(timeS: number, value: number, magnitude?: number): void {

@@ -28,6 +28,8 @@ const CALM_MS = { voltage: 1000, jump: 1000, frequency: 3000 }
 /** Compares the last ten cycles with the last steady slot, and announces a disturbance at once. It never decides a lock. */
 export class QuickEmissary {
   last: Disturbance | undefined
+  /** How far the times of the readings may move their frequency. */
+  doubtHz = 0
   readonly #announce: (disturbance: Disturbance) => void
   readonly #blocks: Block[] = []
   readonly #seenAtMs = { voltage: -Infinity, jump: -Infinity, frequency: -Infinity }
@@ -57,21 +59,33 @@ export class QuickEmissary {
 
   /** The node itself has corrected the times of the readings at this time, which moves their phase. */
   excuseStep(timeS: number): void {
-    this.#stepS = timeS
+    this.#stepS = Math.max(timeS, this.#blocks.at(-1)?.timeS ?? 0)
   }
 
   take(block: Block): void {
     const isSetBack = block.timeS < (this.#blocks.at(-1)?.timeS ?? 0)
+    if (isSetBack) this.#stepS = block.timeS
     if (isSetBack || block.timeS > (this.#expected?.untilS ?? 0)) this.#expected = undefined
     if (this.#blocks.push(block) > BLOCKS) this.#blocks.shift()
-    const found = this.#expected && this.#blocks.length === BLOCKS && findDisturbance(this.#blocks, this.#expected)
-    if (!found) return
-    if (found.kind !== 'voltage' && this.#stepS >= this.#blocks[0]!.timeS && this.#stepS <= block.timeS) return
+    if (this.#expected === undefined || this.#blocks.length < BLOCKS || isCalm(this.#blocks, this.#expected)) return
+    const found = findDisturbance(this.#blocks, this.#expected)
+    if (!found || (found.kind === 'frequency' && Math.abs(found.size) < MIN_CHANGE_HZ + 2 * this.doubtHz)) return
+    if (found.kind !== 'voltage' && this.#stepS >= this.#blocks[0]!.timeS) return
     const timeMs = Math.round(1000 * block.timeS)
     const isNew = Math.abs(timeMs - this.#seenAtMs[found.kind]) > CALM_MS[found.kind]
     this.#seenAtMs[found.kind] = timeMs
     if (isNew) this.#announce((this.last = { ...found, timeMs }))
   }
+}
+
+/** Spares nearly all blocks the search, which can find nothing while each step is close to the expected one. */
+function isCalm(blocks: readonly Block[], { hz, amplitude }: Expected): boolean {
+  for (let k = 1; k < BLOCKS; k++) {
+    const spanS = blocks[k]!.timeS - blocks[k - 1]!.timeS
+    const gain = Math.abs(wrap(blocks[k]!.turns - blocks[k - 1]!.turns - hz * spanS))
+    if (gain > MIN_CHANGE_HZ * spanS || gain > MIN_JUMP / BLOCKS) return false
+  }
+  return blocks[BLOCKS - 1]!.amplitude >= amplitude / 2
 }
 
 function findDisturbance(blocks: readonly Block[], expected: Expected): Omit<Disturbance, 'timeMs'> | undefined {

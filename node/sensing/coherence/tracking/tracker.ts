@@ -22,6 +22,11 @@ export interface TrackerInit {
   readonly onDisturbance?: (disturbance: Disturbance) => void
 }
 
+function addNoise(finding: Finding, hz: number): Finding {
+  if (hz === 0 || finding.moments === undefined) return finding
+  return { ...finding, moments: finding.moments.map((moment) => ({ ...moment, noiseHz: moment.noiseHz + hz })) }
+}
+
 /** Turns readings into slots, and follows the rhythm within its band (docs/features/events.md). Live and past comparisons share it. */
 export class Tracker {
   readonly emissary: QuickEmissary | undefined
@@ -30,6 +35,10 @@ export class Tracker {
   readonly #maker: SlotMaker
   #follower: BlockTracker | PeriodTracker | undefined
   #last: TrackedSlot | undefined
+  #lastShare = 0
+  /** How far the times may have moved the frequency in this slot and the three before it. */
+  #doubtsHz = [0, 0, 0, 0]
+  #doubtHz = 0
   #lastTimeS = -Infinity
 
   constructor(shape: Shape, init: TrackerInit) {
@@ -50,6 +59,13 @@ export class Tracker {
     this.#lastTimeS = Math.max(timeS, this.#lastTimeS)
     this.#follower?.add(timeS, value, magnitude)
     return this.#maker.add(timeS, value)
+  }
+
+  /** The rate of the following times may be off by this share, which must cause no disturbance and no event. */
+  doubtRate(share: number): void {
+    this.#doubtHz = share * this.#rhythm.nominalHz
+    this.#doubtsHz[0] = Math.max(this.#doubtsHz[0]!, this.#doubtHz)
+    if (this.emissary !== undefined) this.emissary.doubtHz = Math.max(...this.#doubtsHz)
   }
 
   /** As for `SlotMaker`. */
@@ -76,15 +92,17 @@ export class Tracker {
   #complete(number: number, measured: Measured, { variance }: Sums): void {
     const slot = { number, ...measured }
     if (this.#follower === undefined) return this.#init.onSlot(slot)
-    const finding = this.#follow(this.#follower, slot, variance)
+    const finding = addNoise(this.#follow(this.#follower, slot, variance), Math.max(...this.#doubtsHz))
+    this.#doubtsHz = [this.#doubtHz, ...this.#doubtsHz.slice(0, -1)]
     const { track, amplitude } = finding
     // The fit at the nominal frequency reads low beside it, and is otherwise the more exact one.
     const isBeside =
       this.#rhythm.arePhases || track.isLevel || Math.abs(track.offset) > (track.state === 'exact' ? 0.01 : 0.2)
-    const value =
-      this.#rhythm.arePhases && track.state === 'no-signal' ? 0 : isBeside ? (amplitude ?? slot.value) : slot.value
+    const value = isBeside ? (amplitude ?? slot.value) : slot.value
+    // A PMU goes on sending angles for a dead line.
+    const isDead = this.#rhythm.arePhases && track.state === 'no-signal'
     this.#last = slot
-    this.#init.onSlot({ ...slot, value, track }, finding)
+    this.#init.onSlot({ ...slot, value, ...(isDead && { re: 0, im: 0, value: 0 }), track }, finding)
   }
 
   /** Keeps the fit at the nominal frequency where it is evidently right. */
@@ -96,6 +114,9 @@ export class Tracker {
     const hz = nominalHz + offset / slotS
     const isNear =
       share >= (last ? NEAR_SHARE : AMPLE_SHARE) && Math.abs(offset) < NEAR_TURNS && hz >= band[0] && hz <= band[1]
+    // A pulse at half the nominal rate fits well in every second slot.
+    const isPassing = this.#lastShare < NEAR_SHARE
+    this.#lastShare = share
     const near = { track: makeRoughTrack(toTurns(slot), offset) }
     if (isNear && share >= AMPLE_SHARE && follower instanceof PeriodTracker) {
       follower.confirm(hz, share)
@@ -103,6 +124,7 @@ export class Tracker {
     }
     const finding = follower.measure(slot.number * slotS, variance)
     const { state, offset: found } = finding.track
+    if (isPassing && follower instanceof PeriodTracker && state !== 'sparse' && Math.abs(found) < 0.5) return finding
     const isBetter = state === 'exact' || state === 'no-signal' || (state === 'rough' && Math.abs(found) < 0.5)
     return isNear && !isBetter ? { ...finding, ...near, amplitude: slot.value } : finding
   }

@@ -1,6 +1,6 @@
 // The rules by which a site computes its T against the other sites (docs/features/signals.md, "The mesh as the reference").
 import { latchParams, MIN_EFFECTIVE_SAMPLES, type MeshReading, type Shape } from '../../coherence/index.ts'
-import { isRhythm, meanFrequency, presentFrequency } from '../frequency.ts'
+import { isRhythm, meanFrequency, oncePerSlot, presentFrequency } from '../frequency.ts'
 import { NO_WINDOWS, pairWindows, slotsWorth, type PairWindows, type Series } from '../pairs.ts'
 
 /** Two thirds are inclusive, so rounding must not decide. */
@@ -41,8 +41,13 @@ function lastTaken(ownWeight: number, values: readonly { weight: number; value: 
   return sorted.find(({ weight }) => (taken += weight) >= NEEDED_WEIGHT)?.value
 }
 
+const measureFrequencies = oncePerSlot((own: Series & Shape) => ({
+  frequency: meanFrequency(own),
+  present: presentFrequency(own),
+}))
+
 export function readingOf(own: Series & Shape, others: OtherSites, compare: Compare = pairWindows): MeshReading {
-  return { ...computeT(own, others, compare), frequency: meanFrequency(own), present: presentFrequency(own) }
+  return { ...computeT(own, others, compare), ...measureFrequencies(own) }
 }
 
 export function computeT(
