@@ -136,7 +136,7 @@ describe('the cell on the command line, with real nodes', () => {
       ok: false,
       message: 'cell home has no leader',
       remedy:
-        'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, run `kairos recover`',
+        'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they were replaced, run `kairos recover --line` on a new machine and accept its line here; if they are lost for good, run `kairos recover`',
     })
     await start('two')
     expect(Object.values((await cellOf('two'))!.names), 'a member that is away has its name').to.include('three')
