@@ -14,7 +14,7 @@ describe('kairos doctor on what would be lost with this machine', () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', ...PROFILE])
     await stage.run('one')
-    await stage.did('one', ['add', '-', '--pin', '--name', 'diary', '--rmin', '1', '--rmax', '1'], {
+    await stage.did('one', ['add', '-', '--pin', '--name', 'diary', '--rmin', '1', '--rmax', '1', '--wait'], {
       input: 'only here',
     })
   })
