@@ -1,4 +1,5 @@
 import { CodedError, codeOf, messageOf, type ErrorDetails } from '../../../protocols/shared/errors.ts'
+import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import type { ErrorKind, ErrorTable, ExitCode } from './error-kinds.ts'
 import { CORE_ERRORS } from './error-table.ts'
 
@@ -42,8 +43,10 @@ export function exitCodeOf(code: string): ExitCode {
 
 /** The one shape of an error that leaves the process: the API's body, the `--json` line on stderr. */
 export function errorBody(error: unknown): ErrorBody {
-  const { hint, details } = error instanceof CodedError ? error : {}
+  const { hint, details: own } = error instanceof CodedError ? error : {}
   const body = { code: ownCode(codeOf(error)), message: messageOf(error) }
+  // A peer's refusal arrives without details.
+  const details = own ?? readDetails(body)
   return { error: { ...body, ...(hint !== undefined && { hint }), ...(details && { details }) } }
 }
 

@@ -1,5 +1,4 @@
 import type { ErrorDetails } from '../../../../protocols/shared/errors.ts'
-import { readDetails } from '../../../../protocols/shared/released-texts.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../../../base/http/route.ts'
 import { FrameReader, FRAMES_HEADER } from '../../../base/http/frames.ts'
 import { addressOf } from './address.ts'
@@ -117,7 +116,7 @@ function isRefusal(value: unknown): value is Refusal {
 }
 
 function errorIn({ error }: Refusal): ApiError {
-  return new ApiError(error.code, error.message, error.hint, readDetails(error))
+  return new ApiError(error.code, error.message, error.hint, error.details)
 }
 
 export function queryOf(params: object): string {
