@@ -22,7 +22,12 @@ describe('npm run simulate -- world', () => {
   })
 
   it('shrinks a failure, and prints its commands', async () => {
-    const steps = ['ash founds a mesh', 'ash collects garbage', 'the cell of ash loses power']
+    const steps = [
+      'ash founds a mesh',
+      'ash collects garbage',
+      'ash writes 5 keys in a row',
+      'the cell of ash loses power',
+    ]
     const { code, stdout } = await play(steps, '--program', 'writes-not-synced', '--shrink')
     expect(code).to.equal(1)
     expect(stdout).to.include('ash$ kairos init').and.include('FAILED: ')
