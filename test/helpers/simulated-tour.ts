@@ -30,7 +30,7 @@ async function measureHeapAfterRestarts(restarts: number): Promise<number> {
     await bay.cutPower()
     await start(bay)
   }
-  globalThis.gc!()
+  globalThis.gc!({ type: 'major', execution: 'sync', flavor: 'last-resort' })
   return process.memoryUsage().heapUsed
 }
 
