@@ -1,12 +1,20 @@
 /** Times, sizes and rates as people write them: on the command line, in variables and in the configuration. */
 
-const SECONDS: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 }
+const SECONDS: Readonly<Record<string, number>> = {
+  ms: 0.001,
+  s: 1,
+  m: 60,
+  h: 3600,
+  d: 86_400,
+  w: 604_800,
+  y: 31_536_000,
+}
 const NUMBER = String.raw`(\d+(?:\.\d+)?)`
-const PART = new RegExp(`${NUMBER} *(ms|[smhdw])`, 'g')
-const DURATION = new RegExp(`^(?:${NUMBER} *(?:ms|[smhdw]) *)+$`)
+const PART = new RegExp(`${NUMBER} *(ms|[smhdwy])`, 'g')
+const DURATION = new RegExp(`^(?:${NUMBER} *(?:ms|[smhdwy]) *)+$`)
 
 /**
- * @param text - `90s`, `1.5h`, `1h30m`, `7d`; a number alone is no time
+ * @param text - `90s`, `1.5h`, `1h30m`, `7d`, `1y` (365 days); a number alone is no time
  * @returns seconds, > 0; undefined when it is not a duration
  */
 export function parseDuration(text: string): number | undefined {
@@ -69,7 +77,7 @@ const UNITS: readonly [ending: RegExp, unit: Unit][] = [
 
 /** Some keys allow 0, which is no duration on the command line. */
 function secondsIn(text: string): number | undefined {
-  return /^0 *(ms|[smhdw])$/.test(text.trim()) ? 0 : parseDuration(text)
+  return /^0 *(ms|[smhdwy])$/.test(text.trim()) ? 0 : parseDuration(text)
 }
 
 /** Rounds down, because the keys are limits in whole MiB. */

@@ -10,6 +10,8 @@ export interface Source {
   field?: string
   /** The ids within the messages. */
   device?: string
+  /** The ids that 0.6.0 did not know. A source that it has stored takes them from its next reading. */
+  channel?: string
   /** Another series has arrived between its readings, so a later one cannot be taken for its successor. */
   isShared?: true
   /** The names of the first voltages of a PMU's station, none of which can be the successor of another. */
@@ -76,8 +78,8 @@ export function sourceWith(source: Source, device = ''): Source | undefined {
   return counts.size < UNREPEATED_IDS ? source : { ...source, idNumbers: 'messages' }
 }
 
-export function sourceText({ series, field = '', device = '', idNumbers }: Source): string {
-  return [series, field, idNumbers === 'messages' ? '' : device].filter((part) => part !== '').join(' ')
+export function sourceText({ series, field = '', device = '', channel = '', idNumbers }: Source): string {
+  return [series, field, idNumbers === 'messages' ? '' : device, channel].filter((part) => part !== '').join(' ')
 }
 
 export function anotherSource(kind: string, refused: string, read: string, choice: string): string {

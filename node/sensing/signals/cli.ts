@@ -11,6 +11,7 @@ import {
   listArgument,
   longFlag,
   pairArgument,
+  repeatedArgument,
   type Register,
 } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
@@ -166,6 +167,11 @@ function settingFlags(command: Command): Command {
     .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)
     .option('--keep <duration>', 'keep the readings in the cell for this long, such as 365d', durationArgument)
     .option('--series', 'with --keep: keep every numeric field of every topic or set of tags apart')
+    .option(
+      '--exclude <tag=pattern>',
+      'with --series: leave out topics or fields, such as topic=cmnd/# or field=Wifi.*; repeatable',
+      repeatedArgument,
+    )
     .option('--with <cells>', 'have these other operators keep a copy of the readings', listArgument)
     .option('--phases', 'the readings are phases in rad instead of samples of a wave')
     .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
@@ -187,7 +193,7 @@ function settingFlags(command: Command): Command {
     )
     .option(
       '--id-fields <names>',
-      'the JSON fields that tell devices apart, or none; by default id, model and the like',
+      'the JSON fields that tell devices apart, or none; by default auto: id, model and the like',
       listArgument,
     )
 }

@@ -5,6 +5,8 @@ import type { SignalSettings } from './routes.ts'
 export interface Naming extends Pick<SignalSettings, 'idFields' | 'field' | 'timeField' | 'tag'> {
   /** See `NamedSignal.isOld`. */
   isOld?: boolean
+  /** Finds only the ids that 0.6.0 knew. */
+  skipsChannels?: boolean
 }
 
 /** The tags that tell a device from the others on its topic. */
@@ -18,6 +20,14 @@ const NUMBERED =
 const NAMED = /^(?:sensor|meter|probe|room|location|place|host|src|serial|model|name|type|unit|metric|measurement|n)$/
 /** These keys can also count or describe the messages of one device. */
 const DOUBTFUL = /^(?:idx?|uid|channel|location|host|src|serial|name|type|unit|n)$/
+/** These keys name a channel of a device, or hold its serial number. */
+const CHANNEL =
+  /^(?:endpoint|chan|subunit|imei|(?:house|unit)code|(?:endpoint|channel|unit|slave|house|remote|switch|socket|outlet|relay|port|circuit|zone|module|sender|transmitter|inverter|sensor|meter|device)(?:id|no|nr|num|number|index|addr|address|sn)|\w{0,12}serial(?:no|nr|num|number)|\w{1,12}serial)$/
+/** These keys do so in the messages of rtl_433, which all have a model. */
+const OF_RADIOS = /^(?:unit|group|zone|serial|e?sn)$/
+/** With a small whole number, these keys may name a channel or hold a reading. */
+const MAYBE_CHANNEL =
+  /^(?:ch|ep|phase|port|relay|outlet|socket|gang|circuit|input|line|index|zone|tariff|bus|meter|probe)$/
 /** Such an object describes the device that has sent the fields beside it. */
 const DESCRIPTION = /^(?:tags|device(?:info)?|sensor|meta(?:data)?|enddeviceids)$/
 /** Beside these keys, `id` numbers a request or an event. */
@@ -37,7 +47,8 @@ export function idsOf(
   path: readonly string[] = [],
   outer: Ids = new Map(),
 ): { ids: Ids; keys: string[] } {
-  if (!isObject(item) || (naming.idFields !== undefined && path.length > 0)) return { ids: outer, keys: [] }
+  const given = naming.idFields?.includes('auto') ? undefined : naming.idFields
+  if (!isObject(item) || (given !== undefined && path.length > 0)) return { ids: outer, keys: [] }
   const ids = new Map(outer)
   const add = (key: string, value: unknown): void => {
     if (!isScalar(value)) return
@@ -45,8 +56,8 @@ export function idsOf(
     while (/^(?:field|topic|series)$/.test(tag) || (ids.get(tag) ?? String(value)) !== String(value)) tag = `tag_${tag}`
     ids.set(tag, String(value))
   }
-  for (const field of naming.idFields ?? []) add(field, valueAt(item, field))
-  if (naming.idFields !== undefined || Array.isArray(item)) return { ids, keys: [] }
+  for (const field of given ?? []) add(field, valueAt(item, field))
+  if (given !== undefined || Array.isArray(item)) return { ids, keys: [] }
   const keys = namingKeys(item, naming, path)
   for (const key of keys) add(key, Reflect.get(item, key))
   for (const [key, child] of Object.entries(item)) {
@@ -59,11 +70,16 @@ export function idsOf(
   return { ids, keys }
 }
 
-function namingKeys(item: object, { field, timeField, isOld }: Naming, path: readonly string[]): string[] {
+function namingKeys(item: object, naming: Naming, path: readonly string[]): string[] {
+  const { field, timeField, isOld, idFields, skipsChannels } = naming
   return Object.keys(item).filter((key) => {
     const [word, value] = [plain(key), Reflect.get(item, key) as unknown]
-    if (!isScalar(value) || !(NUMBERED.test(word) || NAMED.test(word))) return false
+    if (!isScalar(value)) return false
+    if (idFields?.some((one) => one !== 'auto' && (one === key || one === [...path, key].join('.')))) return true
+    const isChannel = !skipsChannels && namesChannel(word, String(value), item, isOld)
+    if (!(isChannel || NUMBERED.test(word) || NAMED.test(word))) return false
     if ([field, timeField].includes([...path, key].join('.'))) return false
+    if (isChannel) return true
     if (isOld === true && DOUBTFUL.test(word) && !('model' in item)) return false
     if (word === 'id') return !OF_REQUESTS.some((one) => one in item)
     if (word === 'channel') return !Object.keys(item).some((one) => /ssid$/i.test(one))
@@ -71,6 +87,22 @@ function namingKeys(item: object, { field, timeField, isOld }: Naming, path: rea
     if (word === 'sensor' && /^\d\d?$/.test(String(value))) return Object.keys(item).length > 1
     return NUMBERED.test(word) || Number.isNaN(numberOf(value))
   })
+}
+
+function namesChannel(word: string, value: string, item: object, isOld = false): boolean {
+  if (CHANNEL.test(word) || (OF_RADIOS.test(word) && 'model' in item)) return true
+  if (isOld) return false
+  if (word === 'unit') return /^\d+$/.test(value) && Object.keys(item).length > 1
+  // A short serial number may count the messages.
+  if (word === 'serial' || word === 'sn') return !/^\d{1,5}$/.test(value)
+  return word === 'phase' && /^(?:L[123]|[ABC])$/i.test(value)
+}
+
+/** Tells whether a reading could as well be an id. Switches have 0 and 1, so those values raise no doubt. */
+export function mayBeId(field: string, value: number): boolean {
+  if (!Number.isInteger(value) || value < 2) return false
+  const word = plain(field.slice(field.lastIndexOf('.') + 1))
+  return word === 'serial' || word === 'sn' || (value < 10 && MAYBE_CHANNEL.test(word))
 }
 
 /** Returns the ids that hold for one field. */

@@ -5,6 +5,7 @@ const source = z.object({
   series: z.string(),
   field: z.string().exactOptional(),
   device: z.string().exactOptional(),
+  channel: z.string().exactOptional(),
   isShared: z.literal(true).exactOptional(),
   idNumbers: z.enum(['devices', 'messages']).exactOptional(),
 })

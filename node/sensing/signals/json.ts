@@ -4,6 +4,8 @@ import { MAX_READING } from './routes.ts'
 /** A string of JSON, or a word that C, Python or Arduino print for a failed measurement. */
 const STRING_OR_NAN = /"(?:[^"\\]|\\.)*"?|([+-]?\b(?:nan|inf|infinity|ovf|none|undefined)\b)/gi
 const SWITCH = /^(?:(on|true)|off|false)$/i
+/** A colour or an address such as 10E050 only looks like a number with an exponent. */
+const HEX_CODE = /^(?=.{6})\d+e\d+$/i
 
 export function isObject(item: unknown): item is object {
   return typeof item === 'object' && item !== null
@@ -13,6 +15,7 @@ export function isObject(item: unknown): item is object {
 export function jsonOf(payload: string): unknown {
   // Firmware in C may send the end of its string along.
   const text = (payload.endsWith('\0') ? payload.slice(0, -1) : payload).trim()
+  if (HEX_CODE.test(text)) return text
   try {
     return JSON.parse(text)
   } catch {
@@ -41,6 +44,9 @@ export function numberOf(sample: unknown): number {
   const state = typeof sample === 'string' ? SWITCH.exec(sample.trim()) : null
   if (state !== null) return state[1] === undefined ? 0 : 1
   const isNumber = typeof sample === 'number' || typeof sample === 'boolean'
-  const value = isNumber || (typeof sample === 'string' && DECIMAL.test(sample.trim())) ? Number(sample) : NaN
+  const value =
+    isNumber || (typeof sample === 'string' && DECIMAL.test(sample.trim()) && !HEX_CODE.test(sample.trim()))
+      ? Number(sample)
+      : NaN
   return Math.abs(value) <= MAX_READING ? value : NaN
 }

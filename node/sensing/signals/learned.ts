@@ -1,5 +1,6 @@
 import type { Source } from './binding.ts'
 import type { Gap } from './routes.ts'
+import type { TextKind } from './text-fields.ts'
 
 /** The pace of a sensor is the longest of this many pauses. At most one pause a second counts, so that a burst is one. */
 const PAUSES = 16
@@ -16,6 +17,8 @@ export interface Facts {
   /** Whether the broker then held messages while the node was away. */
   isHeld?: boolean
   gaps?: Gap[]
+  /** What the texts of a series have turned out to be, by the hash of its name. */
+  textKinds?: Record<string, TextKind>
 }
 
 export class Learned {

@@ -6,7 +6,8 @@ import { quoted } from './line-protocol.ts'
 import { GapFinder } from './mqtt-gaps.ts'
 import { brokerStream, type Message, type Receiver } from './mqtt-stream.ts'
 import type { NamedSignal } from './own-signal.ts'
-import { MAX_MESSAGE_BYTES, receive } from './payload.ts'
+import { EXCLUDED, MAX_MESSAGE_BYTES, receive } from './payload.ts'
+import { isExcluded } from './series-names.ts'
 import { brokerOf } from './settings.ts'
 
 const RETRY_MS = 1000
@@ -179,6 +180,7 @@ function receiveMessage(signal: NamedSignal, message: Message, zone: Zone | unde
   const { topic, payload, isRetained } = message
   // A retained message is old, although it arrives as if it were new.
   if (isRetained) return void (signal.retained += 1)
+  if (isExcluded([['topic', topic]], signal.settings.exclude)) return void signal.noteSkipped(EXCLUDED)
   if (
     signal.settings.series === true &&
     DESCRIPTIONS.test(topic) &&

@@ -16,6 +16,7 @@ import type { ReadingWriter } from './keep.ts'
 import { FIRST_PACE_MS, Learned } from './learned.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
 import { brokerOf, shapeOf } from './settings.ts'
+import { TextFields } from './text-fields.ts'
 import { SlotSeries } from './sites.ts'
 
 const STALLED_SLOTS = 3
@@ -108,6 +109,7 @@ export class NamedSignal implements OwnSignal {
   readonly unsent: Slot[] = []
   readonly isLive = true
   readonly learned: Learned
+  readonly texts: TextFields
   readonly clock = new PushedTimes()
   /** Release 0.5.0 or an earlier one added the signal. It goes on taking the inputs that those read correctly. */
   readonly isOld: boolean
@@ -148,6 +150,7 @@ export class NamedSignal implements OwnSignal {
     this.#init = init
     this.isOld = init.isOld === true
     this.learned = init.learned ?? new Learned()
+    this.texts = new TextFields(this.learned)
     this.series = new SlotSeries(shapeOf(settings))
     this.#heardAt = init.now()
     this.#times = settings.times ?? 'host'

@@ -2,14 +2,17 @@ import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
 import { anotherSource, sourceWith, readBound, type Bound, type Source } from './binding.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
-import { hasTags, idsAlong, idsOf, type Ids, type Naming } from './devices.ts'
+import { hasTags, idsAlong, idsOf, mayBeId, type Ids, type Naming } from './devices.ts'
 import { isObject, jsonOf, numberOf, valueAt } from './json.ts'
 import { quoted } from './line-protocol.ts'
 import type { NamedSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
 import { flagsOf, type Admit } from './selection.ts'
+import { isExcluded, nameSeries } from './series-names.ts'
+import type { TextFields } from './text-fields.ts'
 
-interface Selection extends Naming, Pick<SignalSettings, 'rateHz' | 'level' | 'times'> {
+interface Selection extends Naming, Pick<SignalSettings, 'rateHz' | 'level' | 'times' | 'exclude'> {
+  texts?: TextFields
   /** The zone of times that name none. */
   zone?: Zone | undefined
   /** When the message arrived. It decides between the two meanings of a local time in the hour that occurs twice. */
@@ -33,6 +36,7 @@ const NOT_FINITE = /^[+-]?(?:nan|inf|infinity|ovf)$/i
 const ALMOST_NUMBER = /^[+-]?\d+(?:,\d+|(?:[.,]\d+)? ?(?:%|°.?)|[.,]\d+ ?\p{L}+)$/u
 /** A line of a log, such as `[D][sensor]`, only looks like JSON. */
 const JSON_START = /^\{|^\[\s*[[{"\d-]/
+export const EXCLUDED = 'messages arrive, but --exclude leaves them out'
 const NEEDS_RATE = 'an array of samples needs a rate; add the signal with --rate'
 
 export interface ParsedPayload extends Bound {
@@ -41,6 +45,8 @@ export interface ParsedPayload extends Bound {
   lacksField?: true
   /** Why the message was not selected. */
   miss?: string
+  /** What the owner should check, although the readings were taken. */
+  doubt?: string
 }
 
 /**
@@ -59,13 +65,15 @@ export function receive(
     ...settings,
     zone,
     isOld,
+    texts: signal.texts,
     arrivedMs: signal.meshTimeMs,
     onWrongClock: readingWriter === undefined ? (problem) => signal.note(problem) : undefined,
     takesBare: isOld && topic !== undefined && !/[#+]/.test(settings.mqtt ?? ''),
   }
-  const { problems, lacksField, miss, ...batch } = readingWriter?.admit
+  const { problems, lacksField, miss, doubt, ...batch } = readingWriter?.admit
     ? parseSeries(message, selection, readingWriter.admit, topic!)
     : readBound(signal, (source) => parsePayload(message, selection, topic, source))
+  if (doubt !== undefined) signal.note(doubt)
   if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
   else if (batch.values.every(Number.isNaN))
     signal.noteSkipped(miss ?? (lacksField ? undefined : 'messages arrive, but hold no number'))
@@ -103,13 +111,25 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
   const ids = idsAlong(item, field, selection)
   if (!hasTags(item, ids, selection)) return void (parsed.miss = unmatched(selection))
   const samples: unknown[] = Array.isArray(found) ? found : [found]
-  const values = samples.map(numberOf)
+  // A serial line also carries noise and greetings, which say nothing about the readings after them.
+  const isText = typeof found === 'string' && topic !== ''
+  const read = isText
+    ? selection.texts?.read(found, isObject(item) ? field : topic, `${topic} ${field} ${seriesKey(ids)}`)
+    : undefined
+  const values = read === undefined ? samples.map(numberOf) : [typeof read === 'string' ? NaN : read]
   const hasNumber = !values.every(Number.isNaN)
-  const own: Source = { series: topic, ...(ids.size > 0 && { device: seriesKey(ids) }) }
+  const device = ids.size === 0 ? ids : idsAlong(item, field, { ...selection, skipsChannels: true })
+  const channel = seriesKey([...ids].filter(([tag]) => !device.has(tag)))
+  const own: Source = {
+    series: topic,
+    ...(device.size > 0 && { device: seriesKey(device) }),
+    ...(channel !== '' && { channel }),
+  }
   const { source = own } = parsed
   const isSure = source === own || (!hasNumber && own.device === undefined)
   const known = selection.idFields === undefined ? source : { ...source, idNumbers: 'devices' as const }
-  const learned = source.series !== topic ? undefined : isSure ? source : sourceWith(known, own.device)
+  const isOther = source.series !== topic || (channel !== '' && channel !== (source.channel ?? channel))
+  const learned = isOther ? undefined : isSure ? source : sourceWith(known, own.device)
   if (learned === undefined) {
     if (hasNumber) parsed.problems.push(anotherOrigin(own, source))
     parsed.hasOthers ||= hasNumber
@@ -120,8 +140,10 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
   if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
     return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field}.0`)
   if (hasNumber) parsed.source = learned === known ? source : learned
+  if (hasNumber && channel !== '' && source.channel === undefined) parsed.source = { ...parsed.source!, channel }
   for (const [k, sample] of samples.entries()) {
-    if (Number.isNaN(values[k]) && sample !== null)
+    if (typeof read === 'string') parsed.problems.push(read)
+    else if (Number.isNaN(values[k]) && sample !== null)
       parsed.problems.push(`${typeof sample === 'object' ? 'a nested value' : quoted(String(sample))} is not a number`)
     parsed.values.push(values[k]!)
     // The time of an array is that of its first sample.
@@ -132,7 +154,8 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
 function anotherOrigin(refused: Source, read: Source): string {
   if (refused.series !== read.series) return anotherSource('topic', refused.series, read.series, '--mqtt')
   const choice = '--tag, say with --id-fields what names a device'
-  return anotherSource('device', refused.device ?? '', read.device ?? '', choice)
+  const listIds = ({ device, channel }: Source): string => [device, channel].filter(Boolean).join()
+  return anotherSource('device', listIds(refused), listIds(read), choice)
 }
 
 function unmatched(selection: Selection): string {
@@ -144,7 +167,8 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
   const { field: wanted, timeField } = selection
   const series: string[] = []
   const parsed: ParsedPayload = { values: [], times: [], series, problems: [], source: undefined }
-  const [document, where] = [jsonOf(payload), ` of ${quoted(topic, 200)}`]
+  // Six bare digits may be a colour, so they are judged as a text.
+  const [document, where] = [/^\d{6}$/.test(payload) ? payload : jsonOf(payload), ` of ${quoted(topic, 200)}`]
   if (typeof document === 'string' && JSON_START.test(document))
     parsed.problems.push(`the message ${quoted(document)}${where} is not valid JSON`)
   if (typeof document === 'string' && ALMOST_NUMBER.test(document))
@@ -154,15 +178,28 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
   for (const item of isList ? document : [document]) {
     const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
     const seen = new Set<string>()
-    for (const { field, value, ids } of numbersIn(item, selection, [], new Map())) {
+    for (const { field, ids, ...leaf } of numbersIn(item, selection, [], new Map())) {
+      const tags = [['field', field], ['topic', topic], ...ids] as const
       if (field === timeField) continue
-      const name = seriesKey([['field', field], ['topic', topic], ...ids])
+      if (isExcluded(tags, selection.exclude)) {
+        parsed.miss = EXCLUDED
+        continue
+      }
+      const name = nameSeries(tags)
+      const value =
+        'text' in leaf ? selection.texts!.read(leaf.text, field === 'value' ? topic : field, name) : leaf.value
+      if (Number.isNaN(value)) continue
+      if (selection.idFields === undefined && typeof value === 'number' && mayBeId(field, value))
+        parsed.doubt = `the field ${quoted(field)}${where} may tell channels apart; if it does, give --id-fields auto,FIELD, and otherwise --id-fields auto`
       if (field !== (wanted ?? field)) parsed.lacksField = true
       else if (!hasTags(item, ids, selection)) parsed.miss = unmatched(selection)
       else if (typeof time === 'string') parsed.problems.push(`the field ${quoted(timeField!)}${where} ${time}`)
       else {
         const problem = typeof value === 'string' ? value : seen.has(name) ? 'it occurs twice' : admit(name)
-        if (problem !== undefined) parsed.problems.push(`the field ${quoted(field)}${where}: ${problem}`)
+        if (problem !== undefined)
+          parsed.problems.push(
+            `the field ${quoted(field)}${where}: ${problem}${'text' in leaf ? '; --exclude leaves a field out' : ''}`,
+          )
         else {
           parsed.values.push(value as number)
           parsed.times.push(time)
@@ -175,18 +212,18 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
   return parsed
 }
 
-/** Yields each path with its number, or with what is wrong with it. */
+/** Yields each path with its number or text, or with what is wrong with it. */
 function* numbersIn(
   item: unknown,
   naming: Naming,
   path: readonly string[],
   ids: Ids,
-): Generator<{ field: string; value: number | string; ids: Ids }> {
+): Generator<{ field: string; ids: Ids } & ({ value: number | string } | { text: string })> {
   const [field, value] = [path.length === 0 ? 'value' : path.join('.'), numberOf(item)]
-  if (naming.idFields?.includes(field)) return
-  if (!Number.isNaN(value)) yield { field, value, ids }
-  else if (typeof item === 'number' || (typeof item === 'string' && NOT_FINITE.test(item)))
-    yield { field, value: `${item} is not a reading`, ids }
+  if (field !== 'auto' && naming.idFields?.includes(field)) return
+  if (typeof item === 'string' && !NOT_FINITE.test(item)) yield { field, text: item, ids }
+  else if (!Number.isNaN(value)) yield { field, value, ids }
+  else if (typeof item === 'number' || typeof item === 'string') yield { field, value: `${item} is not a reading`, ids }
   else if (!isObject(item)) return
   else if (path.length === MAX_DEPTH) yield { field, value: 'it is nested too deeply', ids }
   else if (Array.isArray(item) && item.length > MAX_ELEMENTS)

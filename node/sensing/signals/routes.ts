@@ -74,7 +74,9 @@ const settings = z.strictObject({
     .array(lineOfText(200))
     .max(8)
     .exactOptional()
-    .describe('The JSON fields that tell devices apart; by default `id`, `model`, `device` and the like'),
+    .describe(
+      'The JSON fields that tell devices apart; by default `id`, `model`, `device` and the like, for which `auto` stands',
+    ),
   chain: flag('Feed the transducers, and through them the chain. It needs the action `signal.chain`'),
   windowS: z.number().min(1).max(1e10).exactOptional().describe('The least `tau_max` of the Master; by default 30 s'),
   keepS: z
@@ -84,6 +86,13 @@ const settings = z.strictObject({
     .exactOptional()
     .describe('Keep the readings for this long. It needs the action `signal.keep`'),
   series: flag('Keep every numeric field of every topic or set of tags as a series of its own. It needs `keepS`'),
+  exclude: z
+    .array(lineOfText(200).regex(/^[^=]+=./, 'write TAG=PATTERN, such as topic=cmnd/# or field=linkquality'))
+    .max(64)
+    .exactOptional()
+    .describe(
+      'Leave out the series that match a `TAG=PATTERN`. A pattern may have `*`, and that of a topic `+` and `#`',
+    ),
   with: z
     .array(cellName)
     .max(2)

@@ -1,4 +1,3 @@
-import { seriesKey } from '../../../protocols/readings/series.ts'
 import { anotherSource, MAX_NAME_CHARS, type Bound, type Source } from './binding.ts'
 import { PushedTimes } from './clocks.ts'
 import {
@@ -11,8 +10,9 @@ import {
   type Series,
 } from './line-protocol.ts'
 import type { SignalSettings } from './routes.ts'
+import { isExcluded, nameSeries } from './series-names.ts'
 
-interface Selection extends Pick<SignalSettings, 'field' | 'measurement' | 'tag'> {
+interface Selection extends Pick<SignalSettings, 'field' | 'measurement' | 'tag' | 'exclude'> {
   admit?: Admit | undefined
   clock?: PushedTimes
 }
@@ -62,7 +62,8 @@ export function parseLines(text: string, selection: Selection, precision: Precis
   else if (otherSeries !== undefined) {
     const example = quoted(otherSeries.series.key, MAX_NAME_CHARS)
     parsed.miss = { text: `lines such as ${example} arrive, but none matches ${flagsOf(selection)}`, lacksField: false }
-  } else if (names.size > 0) parsed.miss = { text: 'lines arrive, but their fields hold only texts', lacksField: false }
+  } else if (names.size > 0)
+    parsed.miss = { text: 'lines arrive, but their fields hold only texts or are excluded', lacksField: false }
   return parsed
 }
 
@@ -105,7 +106,8 @@ function readAllFields(
   const known = names.get(series) ?? names.set(series, new Map()).get(series)!
   for (const { 0: field, 1: text } of fields) {
     if (text.startsWith('"') || field !== (selection.field ?? field)) continue
-    const name = known.get(field) ?? known.set(field, nameOf(series, field)).get(field)!
+    const name = known.get(field) ?? known.set(field, nameOf(series, field, selection)).get(field)!
+    if (name === '') continue
     const value = fieldValue(text)
     const problem = typeof value === 'string' ? value : selection.admit!(name)
     if (problem !== undefined) refuse(parsed, point, `the field ${quoted(field)}: ${problem}`)
@@ -117,12 +119,13 @@ function readAllFields(
   }
 }
 
-/** A line's own tags called `field`, `measurement` or `series` make way. */
-function nameOf({ measurement, tags }: Series, field: string): string {
+/** A line's own tags called `field`, `measurement` or `series` make way. @returns '' if the series is excluded */
+function nameOf({ measurement, tags }: Series, field: string, { exclude }: Selection): string {
   const own = [...tags].map(
     ([tag, value]) => [tag.replace(/^(?:tag_)*(?:field|measurement|series)$/, 'tag_$&'), value] as const,
   )
-  return seriesKey([['measurement', measurement], ['field', field], ...own])
+  const all = [['measurement', measurement], ['field', field], ...own] as const
+  return isExcluded(all, exclude) ? '' : nameSeries(all)
 }
 
 function wrongTime(problem: string): string {

@@ -4,6 +4,7 @@ import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { Zone } from '../../base/host/time-zone.ts'
 import { isNarrow, MAX_SLOW_CYCLES, MIN_READINGS, WIDEST } from '../coherence/index.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
+import { matchesTopic } from './series-names.ts'
 import type { Shape } from './types.ts'
 
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */
@@ -68,6 +69,7 @@ export function checkSettings(settings: SignalSettings): void {
   need(serial !== undefined || settings.baud === undefined, 'only a serial port has a speed', 'leave out --baud')
   checkPmu(settings)
   if (settings.series === true) checkSeries(settings)
+  else need(settings.exclude === undefined, 'only series can be excluded', 'give --series, or leave out --exclude')
   need(
     settings.series === true || (rhythmHz !== undefined) !== level,
     'a signal is a rhythm or a level',
@@ -179,12 +181,7 @@ function checkPublish(address: string, input: string | undefined): void {
   need(isPlain, 'the topic of --publish is not valid', 'give a topic without + and #, and without $ or / at its ends')
   const source = input === undefined ? undefined : brokerOf(input)
   if (source?.url !== url) return
-  const filter = source.topic.split('/')
-  const isHeard = ['state', 'lag', 'beat', 'disturbance'].some((last) => {
-    const levels = [...topic.split('/'), last]
-    const isLongEnough = filter.at(-1) === '#' || filter.length === levels.length
-    return isLongEnough && filter.every((one, at) => one === '#' || one === '+' || one === levels[at])
-  })
+  const isHeard = ['state', 'lag', 'beat', 'disturbance'].some((last) => matchesTopic(`${topic}/${last}`, source.topic))
   need(!isHeard, 'the signal would read what it publishes', 'give --publish a topic that --mqtt does not cover')
 }
 

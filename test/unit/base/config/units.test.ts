@@ -4,10 +4,10 @@ import { KEYS, loadConfig, parseConfigFile } from '../../../../node/app/start/co
 
 describe('units', () => {
   it('are times, in seconds, and a number alone is none', () => {
-    expect(['300ms', '90s', '1.5h', '1h30m', '7d', '2w', '10 m'].map(parseDuration)).to.deep.equal([
-      0.3, 90, 5400, 5400, 604_800, 1_209_600, 600,
+    expect(['300ms', '90s', '1.5h', '1h30m', '7d', '2w', '10 m', '1y'].map(parseDuration)).to.deep.equal([
+      0.3, 90, 5400, 5400, 604_800, 1_209_600, 600, 31_536_000,
     ])
-    for (const text of ['', '0', '30', '0s', '-1s', 'soon', '1y', '1e3', 'Infinity', '1h30'])
+    for (const text of ['', '0', '30', '0s', '-1s', 'soon', '1mo', '1e3', 'Infinity', '1h30'])
       expect(parseDuration(text), text).to.equal(undefined)
   })
 

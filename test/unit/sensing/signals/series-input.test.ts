@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { expect } from 'chai'
 import { ReadingWriter } from '../../../../node/sensing/signals/keep.ts'
+import { Learned } from '../../../../node/sensing/signals/learned.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 import { receive } from '../../../../node/sensing/signals/payload.ts'
 import { parseLines } from '../../../../node/sensing/signals/selection.ts'
+import { isSeriesKey, tagsOf } from '../../../../protocols/readings/series.ts'
 
 const NOW_S = 1.8e9
 
@@ -49,6 +51,37 @@ describe('the input of a signal with many series', () => {
     expect(signal.input).to.include({ readings: 4, bad: 6, skipped: 2 })
   })
 
+  it('leaves out the topics, fields and tags of --exclude', () => {
+    const exclude = ['topic=cmnd/#', 'topic=+/+/set', 'field=Wifi.*', 'field=*Link*y', 'room=bed']
+    const { signal, kept } = seriesSignal({ exclude })
+    for (const topic of ['cmnd', 'cmnd/a/b', 'z/a/set', 'z/set'])
+      receive(signal, '{"c":1,"Wifi":{"RSSI":nan},"a":{"LinkQuality":2}}', undefined, topic)
+    signal.take(
+      parseLines('m,room=bed c=1\nm,room=bedside c=2,Wifi.a=nan', { exclude, admit: signal.readingWriter.admit }, 's'),
+    )
+    expect([kept, signal.input.bad]).to.deep.equal([
+      ['field=c,topic=z/set 1', 'field=c,measurement=m,room=bedside 2'],
+      0,
+    ])
+  })
+
+  it('fits the labels of Docker containers into names that stay apart', () => {
+    const labels = Array.from({ length: 20 }, (_, k) => `org.opencontainers.image.k${k}=${'v'.repeat(1 + 4 * k)}`)
+    const lines = ['a', 'b'].map(
+      (digit) =>
+        `docker_container_cpu,com.docker.compose.config-hash=${digit.repeat(64)},com.docker.compose.service=reverse-proxy,${labels},` +
+        'container_image=nginx,container_name=web-1,container_status=running,cpu=cpu-total,host=pi usage_percent=1.5,throttling_throttled_periods=0i',
+    )
+    const { series } = parseLines(lines.join('\n'), { admit: () => undefined }, 's')
+    expect(new Set(series.filter(isSeriesKey)).size).to.equal(4)
+    for (const name of series)
+      expect(Object.fromEntries(tagsOf(name))).to.include({
+        container_name: 'web-1',
+        cpu: 'cpu-total',
+        'com.docker.compose.service': 'reverse-proxy',
+      })
+  })
+
   it('takes the time from its field, and refuses a message without a believable one', () => {
     const { signal, kept } = seriesSignal({ timeField: 't' })
     receive(
@@ -78,6 +111,13 @@ describe('devices that share a topic', () => {
       [{ deviceInfo: { devEui: 'ab' }, object: { c: 3 } }, 'devEui=ab,field=object.c 3'],
       [{ id: 'a', data: { id: 'b', c: 3 } }, 'field=data.c,id=a,tag_id=b 3'],
       [[{ sensor: 2, c: 3 }], 'field=c,sensor=2 3'],
+      [
+        { ZbReceived: { plug: { Device: '0x4A21', Power: 1, Endpoint: 2 } } },
+        'Device=0x4A21,Endpoint=2,field=ZbReceived.plug.Power 1',
+      ],
+      [{ model: 'Proove', id: 5, state: 'OFF', unit: 2, group: 0 }, 'field=state,group=0,id=5,model=Proove,unit=2 0'],
+      [{ model: 'IDM', ERTSerialNumber: 11, c: 3 }, 'ERTSerialNumber=11,field=c,model=IDM 3'],
+      [{ serial: '20240117', c: 3 }, 'field=c,serial=20240117 3'],
       [{ sensor: 512 }, 'field=sensor 512'],
       [{ room: 21 }, 'field=room 21'],
     ])
@@ -94,6 +134,21 @@ describe('devices that share a topic', () => {
     ).to.have.length(2)
     expect(keptOf(rtl433, { series: false, field: 'c', tag: { id: '9' } }).kept).to.deep.equal(['90'])
     expect(keptOf(rtl433, { series: false, field: 'c', tag: { id: '8' } }).input.problem).to.contain('--tag id=8')
+  })
+
+  it('are not mixed by a signal that 0.6.0 has bound to their device', () => {
+    const learned = new Learned({ source: { series: 'x', device: 'Device=a' } })
+    const messages = [1, 2, 1].map((Endpoint) => ({ Device: 'a', Endpoint, value: Endpoint }))
+    const { kept, input } = keptOf(messages, { series: false }, { learned })
+    expect([kept, input.reads, input.bad]).to.deep.equal([['1', '1'], 'x Device=a Endpoint=1', 1])
+  })
+
+  it('raise a question if a field may be a channel or a reading', () => {
+    const messages = [{ id: 'a', ac: { phase: 2, w: 5 } }]
+    expect(keptOf(messages).input.problem).to.match(/"ac.phase".*--id-fields auto,/)
+    expect(keptOf(messages, { idFields: ['auto'] }).input.problem).to.equal(null)
+    for (const field of ['phase', 'ac.phase'])
+      expect(keptOf(messages, { idFields: ['auto', field] }).kept).to.deep.equal(['field=ac.w,id=a,phase=2 5'])
   })
 
   it('are told from numbered messages by an id that returns', () => {
@@ -117,6 +172,38 @@ describe('devices that share a topic', () => {
     expect(keptOf(counted, { series: false, idFields: [] }).kept).to.deep.equal(['1', '2'])
     expect(keptOf(counted, { series: false }, { isOld: true }).kept).to.deep.equal(['1', '2'])
     expect(keptOf(rtl433, { series: false, field: 'c' }, { isOld: true }).kept).to.deep.equal(['70', '70'])
+  })
+})
+
+describe('the texts in a field', () => {
+  function send(field: string, texts: string, { isBare = false, series = true, learned = new Learned() } = {}) {
+    const { signal, kept } = seriesSignal({ series, ...(!series && !isBare && { field }) }, { learned })
+    for (const text of texts.split(' '))
+      receive(signal, isBare ? text : JSON.stringify({ [field]: text }), undefined, isBare ? `x/${field}` : 'x')
+    return [kept.map((one) => one.split(' ')[1]).join(' '), signal.input.bad]
+  }
+
+  for (const [field, texts, values, refused] of [
+    ['POWER', 'OFF TOGGLE unavailable OFF ON', '0 0 1', 0],
+    ['away_mode', 'OFF ON', '0 1', 0],
+    ['state', 'off on jammed off', '0 1 0', 1],
+    ['system_mode', 'off heat off', '', 2],
+    ['state', 'heat off', '', 1],
+    ['state', 'off heat off', '0', 2],
+    ['Color', '996245 10E050 000000 FF0000', '', 0],
+    ['data', '10E050 123456', '', 1],
+    ['energy', '123456 1e3 1.5E+03 0021', '123456 1000 1500 21', 0],
+  ])
+    it(`give [${values}] for ${field}: ${texts}`, () => {
+      for (const isBare of [false, true]) expect(send(field, texts, { isBare })).to.deep.equal([values, refused])
+      expect(send(field, texts, { series: false })[0]).to.equal(values)
+    })
+
+  it('are known as modes after a restart, and what is stored of them is limited', () => {
+    const learned = new Learned()
+    for (let k = 0; k < 520; k++) send(`state${k}`, 'heat', { learned })
+    expect(Object.keys(learned.facts.textKinds)).to.have.length(512)
+    expect(send('state0', 'off', { learned })).to.deep.equal(['', 1])
   })
 })
 
