@@ -256,7 +256,8 @@ export const importReadings = defineRoute({
   resources: ({ name: signal }) => [signal],
   summary:
     'Adds earlier readings to a signal that this node keeps. The body holds two little-endian doubles for each: its ' +
-    'time in whole Unix microseconds, and its value. Nothing is stored unless the whole body arrives and is valid.',
+    'time in whole Unix microseconds, and its value. The time -1 begins a series: its value is the number of bytes of the ' +
+    'name, which follows. Nothing is stored unless the whole body arrives and is valid.',
   params: z.strictObject({
     name,
     tag: tags.exactOptional().describe('The tags of the series, if the signal has series'),

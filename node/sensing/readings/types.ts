@@ -71,7 +71,7 @@ export interface ReadingsStore {
    * @returns the number of readings, repeated ones included, once they are durable on this node
    * @throws {CodedError} E_NOT_KEPT, E_READINGS_INVALID, E_READINGS_FULL, E_READINGS_SERIES, E_DISK_FULL
    */
-  import(name: string, batches: AsyncIterable<Columns>, series?: string): Promise<number>
+  import(name: string, batches: AsyncIterable<Columns | Table>, series?: string): Promise<number>
 }
 
 /** What other features get from `await node.load(readings)`. */

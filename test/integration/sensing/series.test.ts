@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { parseCid, verifyReadings } from '../../../node/app/library/verify.ts'
 import { decodeProof, encodeFrame, encodeSegment } from '../../../node/sensing/readings/proof/file.ts'
@@ -57,6 +57,16 @@ describe('many series in one signal', function () {
     const refused = await push(`air,room=attic heat=1 ${START_S}`)
     expect([refused.status, await refused.text()].join()).to.match(/^400.*limit of 4 series/)
     expect((await (await get('series')).json()).series).to.have.length(4)
+  })
+
+  it('imports an export of many series again, and nothing of a file with too many', async () => {
+    await did('signal add copy --push --series --keep 1y --exclude field=noise')
+    const [file, many] = [stage.path('home.parquet'), stage.path('many.csv')]
+    await writeFile(many, `time,series,value\n${[1, 2, 3, 4, 5].map((k) => `${iso(0)},k=${k},1\n`).join('')}`)
+    expect((await stage.kairos('one', ['signal', 'import', 'copy', many])).stderr).to.contain('limit of 4 series')
+    await did(`signal export home -o ${file}`)
+    expect(await did(`signal import copy ${file}`)).to.contain('imported 12 readings of 4 series')
+    expect((await did('signal export copy')).trim().split('\n').slice(1)).to.have.members(await exported({}))
   })
 
   it('proves one series, without the readings of another', async () => {

@@ -1,5 +1,5 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { lineBytes } from '../ingest/lines.ts'
+import { lineBytes, MAX_IMPORTED_CHARS } from '../ingest/lines.ts'
 import { GIVE_RATE } from '../ingest/remedies.ts'
 import { FILE_AHEAD } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
@@ -17,6 +17,8 @@ export interface DatedOptions extends Pick<
   'column' | 'timeColumn' | 'zone' | 'where' | 'missing' | 'onBadSample'
 > {
   readonly dates?: 'dmy' | 'mdy' | undefined
+  /** The column `series` of an export names the series of each reading. */
+  readonly takesSeries?: boolean
 }
 
 /**
@@ -32,13 +34,13 @@ export class DatedReader {
   missing = 0
   readonly #table: TableReader
   readonly #options: DatedOptions
-  readonly #hour: RepeatedHour
-  readonly #unset: UnsetClock
+  /** Each series has a clock of its own. */
+  readonly #clocks = new Map<string | undefined, { hour: RepeatedHour; unset: UnsetClock }>()
   #refusal: CodedError | undefined
 
   /** @param take - gets each reading with its Unix time in seconds. An error that it throws gets the line's number. */
-  constructor(options: DatedOptions, take: (time: number, value: number) => void) {
-    const { column, timeColumn, zone, where, missing, onBadSample, dates } = options
+  constructor(options: DatedOptions, take: (time: number, value: number, series?: string) => void) {
+    const { column, timeColumn, zone, where, missing, onBadSample, dates, takesSeries } = options
     const isDayFirst = dates && dates === 'dmy'
     const values = column === undefined ? undefined : [column]
     const arrival = (): never => {
@@ -46,19 +48,22 @@ export class DatedReader {
     }
     const how = { findsTime: true, keepsTimes: true, isRaw: true, ahead: FILE_AHEAD } as const
     this.#options = options
-    this.#unset = new UnsetClock({
-      take,
-      refuse: (error, rows) => void (onBadSample === 'invalid' ? (this.bad += rows) : (this.#refusal ??= error)),
-    })
-    this.#hour = new RepeatedHour(this.#unset)
+    const addClock = (series: string | undefined): { hour: RepeatedHour } => {
+      const unset = new UnsetClock({
+        take: (time, value) => take(time, value, series),
+        refuse: (error, rows) => void (onBadSample === 'invalid' ? (this.bad += rows) : (this.#refusal ??= error)),
+      })
+      return this.#clocks.set(series, { hour: new RepeatedHour(unset), unset }).get(series)!
+    }
     this.#table = new TableReader(
-      { ...how, values, time: timeColumn, zone, where, missing, onBadSample, arrival, isDayFirst },
+      { ...how, values, time: timeColumn, zone, where, missing, onBadSample, arrival, isDayFirst, takesSeries },
       {
         open: (names) => this.#open(names),
         row: (time, [value = NaN], second = time) => {
           if (time < LEAST_DATE_S) this.#checkDate(time)
           if (Number.isNaN(value)) this.missing += 1
-          this.#hour.add(time, second, value)
+          const { hour } = this.#clocks.get(this.#table.series) ?? addClock(this.#table.series)
+          hour.add(time, second, value)
         },
         bad: () => void (this.bad += 1),
         warn: (text) => void this.warnings.push(withoutKeys(text)),
@@ -78,10 +83,12 @@ export class DatedReader {
   /** Yields after each chunk of the file, so that the caller can pass the readings on. */
   async *read(file: AsyncIterable<Uint8Array>): AsyncGenerator<void> {
     try {
-      for await (const lines of lineBytes()(file)) yield this.#table.take(lines)
+      for await (const lines of lineBytes(MAX_IMPORTED_CHARS)(file)) yield this.#table.take(lines)
       this.#table.end()
-      this.#hour.end()
-      this.warnings.push(...this.#unset.end())
+      for (const { hour, unset } of this.#clocks.values()) {
+        hour.end()
+        this.warnings.push(...unset.end())
+      }
       if (this.#refusal !== undefined) throw this.#refusal
     } catch (error) {
       if (!(error instanceof CodedError)) throw error

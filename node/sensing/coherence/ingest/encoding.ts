@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { encodingOf } from '../../../base/storage/encoding.ts'
 
@@ -12,7 +13,7 @@ const WINDOWS = new TextDecoder('windows-1252')
  */
 export function decoded(bytes: Uint8Array): { text: string; encoding: Encoding } {
   const text = UTF8.decode(bytes)
-  return text.includes('\ufffd')
+  return text.includes('\ufffd') && !isUtf8(bytes)
     ? { text: WINDOWS.decode(bytes), encoding: 'Windows-1252' }
     : { text, encoding: 'UTF-8' }
 }

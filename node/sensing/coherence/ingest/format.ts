@@ -1,6 +1,7 @@
 import { CodedError, orUndefined } from '../../../../protocols/shared/errors.ts'
 import { type Cells, CsvCells, JsonCells, parseObject } from './cells.ts'
-import type { NumberReader } from './numbers.ts'
+import { MAX_IMPORTED_CHARS } from './lines.ts'
+import { BOOLEAN, type NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
 import { fieldsOf, type Row, type Separator } from './quotes.ts'
 import { completed, dateAndTime, findTimeColumns, isDated, type Sample, type TimeColumns } from './time-columns.ts'
@@ -13,6 +14,8 @@ export interface Wanted {
   readonly time: string | undefined
   /** Without `time`, the times are looked for. */
   readonly findsTime?: boolean
+  /** The table is imported, so every row keeps the time that the file gives it, even if that time repeats or goes back. */
+  readonly keepsTimes?: true
   /** How many characters to read ahead to detect the time format. The default is 0, because a stream may be slow. */
   readonly ahead?: number
   /** Detected from the input by default. */
@@ -31,6 +34,8 @@ export interface Format {
   readonly time: TimeColumns | undefined
   /** the line with the names, if there is one */
   readonly header?: string | undefined
+  /** Tells whether a line that looks like a comment is a row, whose first cell is a text such as #ff0000. */
+  readonly isRow?: (text: string) => boolean
   /** the first row that holds data */
   readonly from: number
   /** A description of the format for users. */
@@ -79,7 +84,8 @@ export function findFormat(
   if (!isAll && lines.length < headerRows) return undefined
   // Without its columns no later line can be read, so nothing is let through here.
   const long = rows.find(({ text }) => text === null)
-  if (long !== undefined) throw placedAt(long.line, tooLong('shorten the line'))
+  if (long !== undefined)
+    throw placedAt(long.line, tooLong('shorten the line', wanted.keepsTimes && MAX_IMPORTED_CHARS))
   if (lines.length < (wanted.values === undefined ? 2 : 1)) return undefined
   throw missingColumn(search)
 }
@@ -151,8 +157,15 @@ function headerAt({ lines, wanted }: Search, at: number, separator: Separator): 
   if (found.includes(-1)) return undefined
   const isNamed = asked.some((name, k) => !isNumbered(name) || (!byPlace(name) && sameName(names[found[k]!]!, name)))
   const isData = names.some(isNumeric)
-  if (!isNamed && !beginsTable(lines.slice(at), names, separator)) return undefined
-  const hasHeader = isNamed || !isData
+  const isSure =
+    isNamed ||
+    (wanted.keepsTimes === true &&
+      !isComment(text) &&
+      isAboveTimes(lines.slice(at + 1, at + SCORED_ROWS), names, separator))
+  if (!isSure && !beginsTable(lines.slice(at), names, separator)) return undefined
+  const hasHeader = isSure || !isData
+  // pandas and R write their index as a first column without a name.
+  if (wanted.keepsTimes && names[0] === '' && !names.includes('index')) names[0] = 'index'
   const times = found.slice(wanted.values?.length ?? 0)
   const values = wanted.values === undefined ? [] : found.slice(0, wanted.values.length)
   return {
@@ -163,6 +176,18 @@ function headerAt({ lines, wanted }: Search, at: number, separator: Separator): 
     from: hasHeader ? at + 1 : at,
     line: hasHeader ? line : undefined,
   }
+}
+
+/** Whether all rows below these names have a time in the same column. Their other cells may then hold anything. */
+function isAboveTimes(below: readonly Filled[], names: readonly string[], separator: Separator): boolean {
+  if (separator === ' ' || names.length < 2 || below.length === 0 || names.some(isMoment) || !mayBeHeader(names))
+    return false
+  const rows = below.map(({ text }) => fieldsOf(text, separator))
+  return names.some((_, at) => rows.every((row) => row?.length === names.length && isMoment(row[at]!)))
+}
+
+function isMoment(cell: string): boolean {
+  return isDated(cell) || Number(cell) >= 1e8
 }
 
 /**
@@ -290,7 +315,12 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
     line === undefined ? 'no header' : `header in line ${line}`,
     ...(units === 0 ? [] : [`units in line ${lines[header.from]!.line}`]),
   ].join(', ')
+  const [timeAt = 0] = time?.columns ?? []
+  const beginsWithText =
+    timeAt > 0 && !time!.columns.includes(0) && !values.includes(0) && !sample.some(([first = '']) => isNumeric(first))
+  const isRow = (row: string): boolean => isMoment(fieldsOf(row, separator)?.[timeAt] ?? '')
   return {
+    ...(wanted.keepsTimes && beginsWithText && separator !== ' ' && { isRow }),
     cells: new CsvCells(separator, names, numbers),
     names,
     values,
@@ -317,9 +347,17 @@ function numericColumns(
   const numbersIn = (row: readonly string[]): number[] => others.filter((at) => isNumeric(row[at] ?? ''))
   // Comments and markers may come before the first sample.
   if (wanted.findsTime !== true) return numbersIn(rows.find((row) => numbersIn(row).length > 0) ?? [])
-  const numeric = others.filter((at) => rows.some((row) => isNumeric(row[at] ?? '')))
+  // The index of pandas and the site of an export are no readings, even if they are numbers.
+  const isLabel = (at: number): boolean =>
+    /^(?:__index_level_\d+__|Unnamed: 0)$/.test(names[at]!) || (names[at] === 'site' && names.includes('value'))
+  const numeric = others.filter((at) => !isLabel(at) && rows.some((row) => isNumeric(row[at] ?? '')))
   const measured = numeric.filter((at) => !COUNTER.test(names[at]!))
-  return measured.length > 0 ? measured : numeric
+  const switches = others.filter((at) => wanted.keepsTimes && rows.some((row) => BOOLEAN.test(row[at] ?? '')))
+  // A column that begins with missing values is rather the wanted one than a counter or a flag is.
+  const empty = others.filter(
+    (at) => wanted.keepsTimes && !isNumbered(names[at]!) && rows.length >= SCORED_ROWS && rows.every((row) => !row[at]),
+  )
+  return [measured, [...switches, ...empty]].find((columns) => columns.length > 0) ?? numeric
 }
 
 /** Rows of units below a header: no numbers, but words where the values should be. */
@@ -342,8 +380,14 @@ function unitRows(lines: readonly Filled[], header: Header, numbers: NumberReade
 function jsonFormat({ lines, wanted, numbers }: Search, from: number, isAll: boolean): Format | undefined {
   const { headerRows = HEADER_ROWS } = wanted
   const top = lines.slice(from, from + headerRows)
+  // Many writers leave out a key whose value is missing, so an import looks further for the columns that it was given.
+  for (const name of wanted.keepsTimes ? askedOf(wanted) : []) {
+    const at = lines.findIndex(({ text }) => text.includes(`"${name}"`))
+    if (at >= from + headerRows) top.push(lines[at]!)
+  }
+  const mayWait = wanted.keepsTimes && lines.reduce((sum, { text }) => sum + text.length, 0) < (wanted.ahead ?? 0)
   const objects = top.map(({ text }) => orUndefined(() => parseObject(text))).filter((row) => row !== undefined)
-  const isEnough = isAll || top.length === headerRows
+  const isEnough = isAll || (top.length >= headerRows && !mayWait)
   if (objects.length === 0 && isEnough && top[0] !== undefined) refuseJson(top[0])
   if (objects.length === 0) return undefined
   const names = [...new Set(objects.flatMap((row) => Object.keys(row)))]
@@ -352,7 +396,7 @@ function jsonFormat({ lines, wanted, numbers }: Search, from: number, isAll: boo
   const missing = found.indexOf(-1)
   if (missing >= 0 && !isEnough) return undefined
   if (missing >= 0) throw noColumn(top[0]!.line, asked[missing]!, names)
-  const rows = objects.map((row) => names.map((name) => (typeof row[name] === 'object' ? '' : String(row[name] ?? ''))))
+  const rows = objects.map((row) => names.map((name) => (row[name] instanceof Object ? '{}' : String(row[name] ?? ''))))
   const named = found.slice(0, wanted.values?.length ?? 0)
   const time =
     timeColumnsOf({ names, rows, values: named, line: top[0]!.line }, found.slice(named.length), wanted) ??

@@ -1,8 +1,8 @@
 import { narrowed } from './encoding.ts'
 
 export const MAX_LINE_CHARS = 64 * 1024
-/** A character has four bytes at most. */
-const MAX_LINE_BYTES = 4 * MAX_LINE_CHARS
+/** A table that is imported may have documents or images in the columns that are not read. */
+export const MAX_IMPORTED_CHARS = 2 ** 22
 export const [LF, CR] = [10, 13]
 
 /** Consecutive lines, each with its line feed. */
@@ -19,9 +19,10 @@ export interface LineBytes {
  *
  * @returns a transform for it-pipe; ends of line may be LF, CRLF or CR
  */
-export function lineBytes(): (source: AsyncIterable<Uint8Array>) => AsyncGenerator<LineBytes> {
+export function lineBytes(maxChars = MAX_LINE_CHARS): (source: AsyncIterable<Uint8Array>) => AsyncGenerator<LineBytes> {
   return async function* (source) {
-    const cutter = new Cutter()
+    // A character has four bytes at most.
+    const cutter = new Cutter(4 * maxChars)
     let isWide = false
     for await (const chunk of narrowed(source, () => void (isWide = true))) {
       const whole = cutter.take(chunk)
@@ -36,6 +37,11 @@ export function lineBytes(): (source: AsyncIterable<Uint8Array>) => AsyncGenerat
 class Cutter {
   #held: Uint8Array[] = []
   #heldBytes = 0
+  readonly #maxBytes: number
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
 
   /** @returns the complete lines, if there are any */
   take(chunk: Uint8Array): Omit<LineBytes, 'isWide'> | undefined {
@@ -47,7 +53,7 @@ class Cutter {
     if (rest.length > 0) this.#held.push(rest)
     this.#heldBytes += rest.length
     // For a line that is too long, all that still matters is whether it ends in CR.
-    if (this.#heldBytes > MAX_LINE_BYTES) this.#held = [Uint8Array.from(rest.subarray(-1))]
+    if (this.#heldBytes > this.#maxBytes) this.#held = [Uint8Array.from(rest.subarray(-1))]
     return whole
   }
 
@@ -59,7 +65,7 @@ class Cutter {
 
   #release(end: Uint8Array): Omit<LineBytes, 'isWide'> {
     const bytes = Buffer.concat([...this.#held, end])
-    const isCut = this.#heldBytes > MAX_LINE_BYTES
+    const isCut = this.#heldBytes > this.#maxBytes
     this.#held = []
     this.#heldBytes = 0
     // Old Macs end lines by CR alone.

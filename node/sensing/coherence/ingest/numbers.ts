@@ -14,6 +14,8 @@ const UNCLEAR = /^[+-]?[1-9]\d{0,2}[,.]\d{3}$/
 const POWERS = Array.from({ length: 16 }, (_, power) => 10 ** power)
 const [ZERO, MINUS, POINT, SPACE] = [48, 45, 46, 32]
 
+export const BOOLEAN = /^\s*(?:true|false)\s*$/i
+
 export type Decimal = '.' | ','
 
 /** Reads the numbers of one file. The first unambiguous number decides between decimal point and decimal comma. */
@@ -23,9 +25,11 @@ export class NumberReader {
   readonly #texts: ReadonlySet<string>
   readonly #values: ReadonlySet<number>
   readonly #hasValues: boolean
+  readonly #takesBooleans: boolean
 
   /** @param missing - additional markers for a missing value */
-  constructor(missing: readonly (string | number)[] = []) {
+  constructor(missing: readonly (string | number)[] = [], takesBooleans = false) {
+    this.#takesBooleans = takesBooleans
     const marks = missing.map((mark) => `${mark}`.trim().toLowerCase())
     this.#texts = new Set([...MISSING, ...marks])
     this.#values = new Set(marks.filter((mark) => NUMBER.test(mark)).map(Number))
@@ -92,6 +96,7 @@ export class NumberReader {
 
   #written(cell: string, name: string): number {
     if (this.isMark(cell)) return NaN
+    if (this.#takesBooleans && BOOLEAN.test(cell)) return Number(/t/i.test(cell))
     const text = compact(cell)
     const told = toldDecimal(text)
     if (told === undefined && this.decimal === undefined && text.includes(',') && UNCLEAR.test(text)) {

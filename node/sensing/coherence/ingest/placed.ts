@@ -11,6 +11,6 @@ export function placedAt(line: number, error: unknown): unknown {
   })
 }
 
-export function tooLong(hint?: string): CodedError {
-  return new CodedError('E_INPUT_LINE', `longer than ${MAX_LINE_CHARS} characters`, hint === undefined ? {} : { hint })
+export function tooLong(hint?: string, maxChars = MAX_LINE_CHARS): CodedError {
+  return new CodedError('E_INPUT_LINE', `longer than ${maxChars} characters`, hint === undefined ? {} : { hint })
 }

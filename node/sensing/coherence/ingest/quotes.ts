@@ -1,5 +1,5 @@
 import { closingQuote, fieldAt } from '../../../base/storage/csv.ts'
-import { MAX_LINE_CHARS } from './lines.ts'
+import { MAX_IMPORTED_CHARS, MAX_LINE_CHARS } from './lines.ts'
 
 /** A row of a file with the number of its first line; null for one that was too long. */
 export interface Row {
@@ -33,13 +33,22 @@ function spacedFields(text: string): string[] {
 }
 
 const MAX_JOINED_LINES = 20
+const MAX_IMPORTED_LINES = 1000
 
 /**
- * Joins the lines of a quoted field that has line breaks. A quote that nobody closes within twenty lines spoils its own
+ * Joins the lines of a quoted field that has line breaks. A quote that nobody closes within the limits spoils its own
  * line only.
  */
 export class QuoteJoiner {
+  readonly maxChars: number
+  readonly #isImport: boolean
   #held: Row[] = []
+  #chars = 0
+
+  constructor(isImport = false) {
+    this.#isImport = isImport
+    this.maxChars = isImport ? MAX_IMPORTED_CHARS : MAX_LINE_CHARS
+  }
 
   /** Whether no line is waiting for its continuation. */
   get isIdle(): boolean {
@@ -50,20 +59,25 @@ export class QuoteJoiner {
   take(row: Row): Row[] {
     const { text } = row
     if (this.#held.length === 0) {
-      if (text?.includes('"') !== true || text.trimStart().startsWith('{') || quotesOf(text) !== 'open') return [row]
+      if (
+        text?.includes('"') !== true ||
+        (this.#isImport ? /^\s*\{\s*"/ : /^\s*\{/).test(text) ||
+        quotesOf(text) !== 'open'
+      )
+        return [row]
       this.#held = [row]
+      this.#chars = text.length
       return []
     }
     this.#held.push(row)
-    const joined = text === null || text.startsWith('{') ? null : this.#held.map((held) => held.text).join('\n')
-    if (joined === null || this.#held.length > MAX_JOINED_LINES || joined.length > MAX_LINE_CHARS)
-      return this.#release()
-    const quotes = quotesOf(joined)
+    if (text === null || (!this.#isImport && text.startsWith('{'))) return this.#release()
+    const maxLines = this.#isImport ? MAX_IMPORTED_LINES : MAX_JOINED_LINES
+    if (this.#held.length > maxLines || (this.#chars += text.length + 1) > this.maxChars) return this.#release()
+    const quotes = quotesOf(`"${text}`)
     if (quotes === 'open') return []
     if (quotes === 'broken') return this.#release()
-    const [first] = this.#held
-    this.#held = []
-    return [{ line: first!.line, text: joined }]
+    const held = this.#held.splice(0)
+    return [{ line: held[0]!.line, text: held.map((one) => one.text).join('\n') }]
   }
 
   end(): Row[] {

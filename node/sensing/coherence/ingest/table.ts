@@ -3,7 +3,7 @@ import { decoded, type Encoding } from './encoding.ts'
 import type { Cells } from './cells.ts'
 import type { HeaderMemory } from './events.ts'
 import { findFormat, isFilled, isPart, type Format, type Wanted } from './format.ts'
-import { type LineBytes, CR, LF, MAX_LINE_CHARS } from './lines.ts'
+import { type LineBytes, CR, LF } from './lines.ts'
 import { MarkerRows } from './markers.ts'
 import { excerpt, NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
@@ -33,8 +33,8 @@ export interface TableOptions extends Wanted {
   readonly onElapsed?: ((elapsed: number) => void) | undefined
   /** Decides whether a row is left out because of its time. `last` is the time of the last row that was kept. */
   readonly drops?: ((time: number, last: number) => boolean) | undefined
-  /** Every row keeps the time that the file gives it, even if that time repeats or goes back. */
-  readonly keepsTimes?: true
+  /** The column `series` of an export may name many series. */
+  readonly takesSeries?: boolean | undefined
   /** Whether 01/02/2026 is the first of February. By default the dates themselves must show it. */
   readonly isDayFirst?: boolean | undefined
   readonly header?: HeaderMemory | undefined
@@ -77,7 +77,7 @@ const MAX_REVERSED_CHARS = 2 ** 26
 export class TableReader {
   readonly #options: TableOptions
   readonly #sink: TableSink
-  readonly #joiner = new QuoteJoiner()
+  readonly #joiner: QuoteJoiner
   readonly #numbers: NumberReader
   readonly #times: TimeReader
   readonly #sentinels: Sentinels[] = []
@@ -116,7 +116,8 @@ export class TableReader {
   constructor(options: TableOptions, sink: TableSink) {
     this.#options = options
     this.#sink = sink
-    this.#numbers = new NumberReader(options.missing)
+    this.#numbers = new NumberReader(options.missing, options.keepsTimes)
+    this.#joiner = new QuoteJoiner(options.keepsTimes)
     this.#times = new TimeReader(this.#numbers, options.zone, options.isDayFirst, options.keepsTimes)
   }
 
@@ -142,7 +143,7 @@ export class TableReader {
     const format = this.#format
     if (!this.#joiner.isIdle) return -1
     const to = bytes[from] === LF ? from : (format?.cells.openPlain(bytes, from) ?? -1)
-    if (to < 0 || to - from > MAX_LINE_CHARS) return -1
+    if (to < 0 || to - from > this.#joiner.maxChars) return -1
     this.#line += 1
     if (to > from) this.#row(format!, this.#line)
     return to
@@ -173,6 +174,11 @@ export class TableReader {
     return this.#format?.names ?? []
   }
 
+  /** The series of the present row, if the table names it. */
+  get series(): string | undefined {
+    return this.#series?.name
+  }
+
   get times(): Readonly<Pick<TimeReader, 'form' | 'clockChange'>> {
     return this.#times
   }
@@ -187,7 +193,7 @@ export class TableReader {
   /** @param text - null for a line that was too long */
   #join(text: string | null): void {
     this.#line += 1
-    const isLong = text === null || text.length > MAX_LINE_CHARS
+    const isLong = text === null || text.length > this.#joiner.maxChars
     for (const row of this.#joiner.take({ line: this.#line, text: isLong ? null : text })) this.#whole(row)
   }
 
@@ -200,10 +206,10 @@ export class TableReader {
 
   /** Reads a row that was cut out as a text. */
   #single(format: Format, { line, text }: Row): void {
-    if (text !== null && !isFilled(text)) return
+    if (text !== null && !isFilled(text) && format.isRow?.(text) !== true) return
     let fault: unknown
     try {
-      if (text === null) throw tooLong()
+      if (text === null) throw tooLong(undefined, this.#joiner.maxChars)
       format.cells.open(text)
     } catch (error) {
       fault = error
@@ -219,7 +225,7 @@ export class TableReader {
     if (!isAll && isTimed && rows.length < TELLING_ROWS && this.#waitingChars < ahead) return
     const format = this.#findFormat(isAll)
     if (format === undefined) return
-    this.#series = new SeriesRows(format, where, this.#options.keepsTimes)
+    this.#series = new SeriesRows(format, where, this.#options.keepsTimes, this.#options.takesSeries)
     this.#timeName = format.time?.columns.map((at) => format.names[at]).join(' and ') ?? ''
     if (!this.#knowsTimes(format, isAll)) return
     if (this.#isDescending && !isAll) return void (this.#openAt = Infinity)

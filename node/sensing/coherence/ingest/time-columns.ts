@@ -43,10 +43,13 @@ const PLAIN_NAME =
   /^(?:(?:date)?time(?:stamp)?(?:utc|gmt|local)?|date|ts|t|(?:time|t|elapsed(?:time)?)(?:[mu]?s|sec|seconds|min|h))$/
 /** Under these names, a large number is a Unix time or a date. */
 const LIKELY_NAME = /time|date|stamp|epoch|unix|utc|zeit|datum|yymmdd|^ts|^day$|^(?:created|updated|last|recorded)/
+/** pandas gives its index these names. */
+const INDEX_NAME = /^index(?:level\d)?$/
 const CLOCK_NAME = /time|zeit|hour|heure|hora|ora$|tijd|tid$|clock|utc|^\d+$/
 /** If several columns hold dates, the first name in this list decides which is the time of the reading. */
 const PREFERRED = [
   PLAIN_NAME,
+  INDEX_NAME,
   /^lastchanged$/,
   /^createdat$/,
   /^lastupdated$/,
@@ -80,10 +83,14 @@ export function isCalendarName(name: string): boolean {
  */
 export function findTimeColumns(sample: Sample): TimeColumns | undefined {
   const dated = columnsWhere(sample, isDated)
-  if (dated.length > 0) return completed(sample, chosenOf(sample, dated), true)
   const named = (name: RegExp) => (column: number) => name.test(keyOf(sample.names[column]!))
+  const unix = columnsWhere(sample, (cell) => UNIX_TIME.test(cell)).filter(
+    (at) => named(PLAIN_NAME)(at) || named(INDEX_NAME)(at),
+  )
+  if (dated.length > 0) return completed(sample, chosenOf(sample, [...dated, ...unix]), true)
   const clocks = columnsWhere(sample, (cell) => CLOCK.test(cell))
   const column =
+    unix[0] ??
     columnsWhere(sample, (cell) => Number(cell) >= 1e7).find(named(LIKELY_NAME)) ??
     columnsWhere(sample, (cell) => /\d/.test(cell)).find(named(PLAIN_NAME)) ??
     columnsWhere(sample, (cell) => DIGIT_MONTH.test(cell)).find(named(/month|period/)) ??
@@ -170,7 +177,8 @@ function chosenOf(sample: Sample, dated: number[]): number {
   // InfluxDB repeats the bounds of its query in each row.
   const changing = dated.filter((at) => new Set(cellsOf(sample, at)).size > 1)
   const named = (columns: number[], name: RegExp) => columns.find((at) => name.test(keyOf(sample.names[at]!)))
-  const candidates = changing.length > 0 ? changing : dated
+  // The first rows of many series can share one time.
+  const candidates = changing.length > 0 ? [...new Set([...changing, named(dated, /^time$/) ?? changing[0]!])] : dated
   const preferred = PREFERRED.map((name) => named(candidates, name)).find((at) => at !== undefined)
   if (preferred !== undefined || candidates.length === 1) return preferred ?? candidates[0]!
   const shown = candidates

@@ -1,14 +1,19 @@
 // Turns Parquet into CSV, so that every format is imported with the same flags and the same checks.
 import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
-import type { SchemaElement } from 'hyparquet'
-import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import type { FileMetaData, SchemaElement } from 'hyparquet'
+import { CodedError, messageOf, orUndefined } from '../../../../protocols/shared/errors.ts'
 
 const MAGIC = 'PAR1'
 /** The footer comes last, so the whole file is held in memory. */
 const MAX_FILE_BYTES = 2 ** 30
 const MAX_GROUP_ROWS = 2 ** 24
 const MAX_PAGE_BYTES = 2 ** 28
-const LINES_AT_ONCE = 4096
+const LINES_AT_ONCE = 1024
+/** No number, time or name is longer, so the rest of a text is left out. */
+const MAX_CELL_CHARS = 1024
+const MAX_DATE_US = 8.64e18
+const PERIOD_S: Readonly<Record<string, number>> = { D: 86_400, h: 3600, H: 3600, min: 60, T: 60, s: 1, S: 1 }
+const TICKS_PER_S = { MILLIS: 1e3, MICROS: 1e6, NANOS: 1e9 }
 
 const unpacking =
   (unpack: (page: Uint8Array, limits: { maxOutputLength: number }) => Uint8Array) =>
@@ -25,10 +30,17 @@ const parsers = {
   timestampFromMicroseconds: (us: bigint) => ({ us: Number(us) }),
   timestampFromNanoseconds: (ns: bigint) => ({ us: Number((ns + 500n) / 1000n) }),
   dateFromDays: (days: number) => ({ us: days * 86_400_000_000 }),
+  jsonFromBytes: (bytes: Uint8Array) => bytes,
+  geometryFromBytes: () => 'geometry',
+  geographyFromBytes: () => 'geography',
 }
 
 /** Passes on any file that is not Parquet. */
-export async function* asText(file: AsyncIterable<Uint8Array>, onParquet: () => void): AsyncGenerator<Uint8Array> {
+export async function* asText(
+  file: AsyncIterable<Uint8Array>,
+  onParquet: () => void,
+  column?: string,
+): AsyncGenerator<Uint8Array> {
   let [held, length, isParquet] = [[] as Uint8Array[], 0, undefined as boolean | undefined]
   for await (const chunk of file) {
     if (isParquet === false) yield chunk
@@ -49,23 +61,26 @@ export async function* asText(file: AsyncIterable<Uint8Array>, onParquet: () => 
   held.reduce((at, chunk) => (bytes.set(chunk, at), at + chunk.length), 0)
   held = []
   try {
-    for await (const text of linesOf(bytes.buffer)) yield Buffer.from(text)
+    for await (const text of linesOf(bytes.buffer, column)) yield Buffer.from(text)
   } catch (cause) {
     throw unreadable(messageOf(cause))
   }
 }
 
-async function* linesOf(file: ArrayBuffer): AsyncGenerator<string> {
+async function* linesOf(file: ArrayBuffer, column = ''): AsyncGenerator<string> {
   const { parquetMetadata, parquetReadObjects, parquetSchema } = await import('hyparquet')
   const metadata = parquetMetadata(file)
   const flat = parquetSchema(metadata).children.filter(({ children }) => children.length === 0)
-  // pandas stores the numbers of its rows under such a name.
-  const isRowNumber = ({ name, logical_type: type }: SchemaElement) =>
-    name.startsWith('__index_level_') && type?.type !== 'TIMESTAMP'
-  const elements = flat.map(({ element }) => element).filter((element) => !isRowNumber(element))
+  const elements = flat.map(({ element }) => element)
+  // The library refuses these types, so they are read as bytes.
+  for (const element of elements)
+    if (['BSON', 'INTERVAL'].includes(element.converted_type ?? '')) delete element.converted_type
   // The library would round decimals, so it is made to read them as the integers that they are stored as.
   const decimals = new Set(elements.filter(({ converted_type: type }) => type === 'DECIMAL'))
   for (const element of decimals) delete element.converted_type
+  const pandas = findPandasTypes(metadata)
+  // A duration that was asked for as the value is read as its number.
+  pandas.delete(column)
   const columns = elements.map(({ name }) => name)
   yield `${columns.map(quoted).join()}\n`
   let rowStart = 0
@@ -84,7 +99,7 @@ async function* linesOf(file: ArrayBuffer): AsyncGenerator<string> {
     })
     if (rows.length !== Number(count)) throw new RangeError('a row group lacks rows')
     const lineOf = (row: Record<string, unknown>): string =>
-      `${elements.map((one) => cellOf(row[one.name], one, decimals)).join()}\n`
+      `${elements.map((one) => formatPandas(row[one.name], pandas.get(one.name)) ?? cellOf(row[one.name], one, decimals)).join()}\n`
     for (let at = 0; at < rows.length; at += LINES_AT_ONCE)
       yield rows
         .slice(at, at + LINES_AT_ONCE)
@@ -94,23 +109,47 @@ async function* linesOf(file: ArrayBuffer): AsyncGenerator<string> {
   }
 }
 
+/** pandas stores periods and durations as integers, and names their types only in its own metadata. */
+function findPandasTypes({ key_value_metadata: pairs }: FileMetaData): Map<string, string> {
+  const text = pairs?.find(({ key }) => key === 'pandas')?.value ?? ''
+  const list = (): { field_name: string; numpy_type: string }[] => JSON.parse(text).columns
+  const types = orUndefined(() => list().map((one) => [one.field_name, one.numpy_type] as const))
+  return new Map(types?.filter(([, type]) => /^(?:period|timedelta64)\[/.test(type)))
+}
+
+function formatPandas(value: unknown, type: string | undefined): string | undefined {
+  if (type === undefined || typeof value !== 'bigint') return undefined
+  const [count, unit] = [Number(value), /^period\[(.+)\]$/.exec(type)?.[1] ?? '']
+  const ms = unit === 'M' ? Date.UTC(1970, count) : 1000 * count * (PERIOD_S[unit] ?? NaN)
+  return Number.isNaN(ms) ? quoted(`${value} ${type}`) : formatTime(1000 * ms)
+}
+
 function cellOf(value: unknown, element: SchemaElement, decimals: ReadonlySet<SchemaElement>): string {
   const { converted_type: converted, logical_type: logical } = element
   if (value === undefined) throw new RangeError('a column lacks rows')
   if (typeof value === 'string') return quoted(value)
   if (value !== null && decimals.has(element)) return decimalOf(value as Unscaled, element.scale ?? 0)
-  if (value instanceof Uint8Array) return element.type === 'BYTE_ARRAY' ? quoted(Buffer.from(value).toString()) : ''
-  if (typeof value === 'bigint') return String(value)
-  if (typeof value === 'boolean') return String(Number(value))
+  if (value instanceof Uint8Array)
+    return element.type === 'BYTE_ARRAY' ? quoted(Buffer.from(value).toString()) : 'bytes'
+  const unit = logical?.type === 'TIME' ? logical.unit : converted?.match(/^TIME_(.+)/)?.[1]
+  if (value !== null && unit !== undefined)
+    return formatTime(Math.round((1e6 / TICKS_PER_S[unit as keyof typeof TICKS_PER_S]) * Number(value))).slice(11)
+  if (typeof value === 'bigint' || typeof value === 'boolean') return String(value)
   if (typeof value === 'number') {
     if (Number.isNaN(value)) return ''
     return Object.is(value, -0) ? '-0' : String(value)
   }
   if (typeof value !== 'object' || value === null || !('us' in value)) return ''
-  const seconds = Math.floor(Number(value.us) / 1e6)
-  const isLocal = converted === 'DATE' || (logical?.type === 'TIMESTAMP' && !logical.isAdjustedToUTC)
-  const fraction = String(Number(value.us) - 1e6 * seconds).padStart(6, '0')
-  return `${new Date(1000 * seconds).toISOString().slice(0, -4)}${fraction}${isLocal ? '' : 'Z'}`
+  const time = formatTime(Number(value.us))
+  if (converted === 'DATE') return time.split('T')[0]!
+  return logical?.type === 'TIMESTAMP' && !logical.isAdjustedToUTC ? time : `${time}Z`
+}
+
+/** Databases write the largest number for a time that never comes. */
+function formatTime(us: number): string {
+  if (Math.abs(us) > MAX_DATE_US) return 'infinity'
+  const seconds = Math.floor(us / 1e6)
+  return new Date(1000 * seconds).toISOString().slice(0, -4) + String(us - 1e6 * seconds).padStart(6, '0')
 }
 
 /** Bytes are a big-endian integer in two's complement. */
@@ -127,7 +166,10 @@ function decimalOf(stored: Unscaled, scale: number): string {
 }
 
 function quoted(text: string): string {
-  return `"${text.replaceAll('"', '""').replaceAll(/[\r\n]/g, ' ')}"`
+  return `"${text
+    .slice(0, MAX_CELL_CHARS)
+    .replaceAll('"', '""')
+    .replaceAll(/\p{Cc}/gu, ' ')}"`
 }
 
 function unreadable(why: string): CodedError {

@@ -90,7 +90,7 @@ export class Backlog {
   }
 
   /** Stores all batches or none. @returns the number of readings */
-  import(batches: AsyncIterable<Columns>, series = PLAIN): Promise<number> {
+  import(batches: AsyncIterable<Columns | Table>): Promise<number> {
     return this.#imports.run(async () => {
       // An import that could not be undone must not be completed by this one.
       if (this.#importingFrom !== undefined) await this.#undoImport(this.#importingFrom)
@@ -99,9 +99,11 @@ export class Backlog {
       try {
         await this.#store.put(this.#mark, Buffer.from(String(from)))
         for await (const batch of batches) {
-          if (!areReadings(batch)) throw new CodedError('E_READINGS_INVALID', 'a time or a value is out of range')
-          await this.#write('imported', tableOf(batch, series))
-          count += batch.values.length
+          const table = tableOf(batch)
+          if (!table.values().every(areReadings))
+            throw new CodedError('E_READINGS_INVALID', 'a time or a value is out of range')
+          await this.#write('imported', table)
+          count += countOf(table)
         }
         await this.#store.del(this.#mark)
       } catch (error) {

@@ -7,6 +7,7 @@ import { filtered, isReading, type Columns, type Span } from '../format/columns.
 import { countOf, mapped, NO_TABLE, PLAIN, united, type Table } from '../format/table.ts'
 import type { Terms } from '../format/root.ts'
 import type { Recorder } from '../../signals/index.ts'
+import { admitImport } from './admit-import.ts'
 import { KINDS, type Backlog } from './backlog.ts'
 import type { Portion } from './hand-in.ts'
 import type { SeriesList } from './series-list.ts'
@@ -113,18 +114,9 @@ export class KeptSignal implements Recorder {
     if (this.#turn.used === 0) this.#planNext()
   }
 
-  async import(batches: AsyncIterable<Columns>, series = PLAIN): Promise<number> {
-    const { signal, hasSeries = false } = this.terms
-    if (hasSeries !== (series !== PLAIN))
-      throw new CodedError('E_READINGS_SERIES', `the signal ${signal} has ${hasSeries ? 'many' : 'no'} series`, {
-        hint: hasSeries
-          ? 'name one with its tags, such as --tag room=kitchen --tag field=temperature'
-          : 'leave out --tag',
-      })
-    const refusal = hasSeries ? this.admit(series) : undefined
-    if (refusal !== undefined) throw new CodedError('E_READINGS_SERIES', refusal)
+  async import(batches: AsyncIterable<Columns | Table>, series = PLAIN): Promise<number> {
     try {
-      const count = await this.backlog.import(batches, series)
+      const count = await this.backlog.import(admitImport(batches, series, this.terms, this.series))
       await this.series.save()
       this.#init.onCount('recorded', count)
       this.#init.requireOpen()

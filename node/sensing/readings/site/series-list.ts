@@ -59,6 +59,17 @@ export class SeriesList {
     return undefined
   }
 
+  /** Admits all of these series or no new one. @returns why they are refused */
+  admitAll(names: ReadonlySet<string>): string | undefined {
+    const fresh = new Set(names.values().filter((series) => !this.#days.has(series)))
+    const refusal = names
+      .values()
+      .map((series) => this.admit(series))
+      .find(Boolean)
+    if (refusal !== undefined) this.#forget((series) => fresh.has(series))
+    return refusal
+  }
+
   #forget(isOver: (series: string, day: number) => boolean): void {
     for (const [series, day] of this.#days)
       if (isOver(series, day) && this.#days.delete(series)) this.#unsaved.add(series)

@@ -54,6 +54,16 @@ describe('an import of Parquet', () => {
     assert.deepEqual(await imported(new Uint8Array(file), { zone: 'Europe/Berlin' }), expected)
   })
 
+  it('takes a period of pandas for a time, and a duration for no reading', async () => {
+    const types = { __index_level_0__: 'period[M]', pause: 'timedelta64[ns]', heat: 'int64' }
+    const described = Object.entries(types).map(([field_name, numpy_type]) => ({ field_name, numpy_type }))
+    const file = parquetWriteBuffer({
+      columnData: Object.keys(types).map((name) => ({ name, data: [666n] })),
+      kvMetadata: [{ key: 'pandas', value: JSON.stringify({ columns: described }) }],
+    })
+    assert.deepEqual(await imported(new Uint8Array(file)), [[1000 * Date.parse('2025-07-01'), 666]])
+  })
+
   it('keeps integers and decimals exactly, or refuses them', async () => {
     async function valueOf(column, value) {
       const schema = [
