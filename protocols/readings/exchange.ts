@@ -39,6 +39,8 @@ const request = z.discriminatedUnion('op', [
   // A node of 0.5.0 knows neither of these.
   z.strictObject({ op: z.literal('open-series'), signal, fromUs: whole, toUs: whole }),
   z.strictObject({ op: z.literal('lengthen'), signal, keepS: z.number().min(1).max(MAX_KEEP_S), fromUs: whole }),
+  // A node of 0.6.0 does not know this.
+  z.strictObject({ op: z.literal('erased'), signal, atMs: whole, readings: whole.max(2 ** 40) }),
 ])
 export type ReadingsRequest = z.output<typeof request>
 export type Op = ReadingsRequest['op']
@@ -51,6 +53,7 @@ const answers = {
   commit: z.null(),
   open: bytes(0, 16 * MAX_OPEN_READINGS),
   'hand-in': z.null(),
+  erased: z.null(),
   'open-series': bytes(0, MAX_OPEN_SERIES_BYTES),
   lengthen: z.strictObject({ segments: whole, nextUs: whole.nullable() }),
 }

@@ -7,6 +7,7 @@ import { compared, mains, virtualSite } from '../helpers/sensing/signal-sites.ts
 import type { Figure, Report } from './figure.ts'
 import { INFLUXDB_VERSION, startInfluxdb } from './signals/influxdb.ts'
 import { chartAndExport, durableIngest, storedBytes, lightSiteWrites } from './signals/readings.ts'
+import { ingestAtScale, silentSite } from './signals/scale.ts'
 import { manySeries, SIMULATED_DAYS } from './signals/series.ts'
 
 const SAMPLES = 2_000_000
@@ -32,6 +33,8 @@ export async function benchSignals(): Promise<Report> {
       ...(await durableIngest(stage, influxdb, pushes())),
       ...(await storedBytes(stage, influxdb)),
       ...(await manySeries(stage, influxdb)),
+      ...(await ingestAtScale(stage)),
+      await silentSite(stage),
       ...(await chartAndExport(stage, DAYS)),
       ...(MOSQUITTO === undefined ? [] : [await lightSiteWrites(stage)]),
     ]

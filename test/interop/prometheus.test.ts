@@ -55,6 +55,23 @@ describe('kept readings in Prometheus', function () {
     expect(some).to.have.length(10)
   })
 
+  it('gives the mean of a week over 300 series, from the readings and from their hourly sums', async function () {
+    this.timeout(10 * LONGEST_START_MS)
+    await stage.did('one', 'signal add home.week --push --series --keep 1d'.split(' '))
+    const end = start - (start % 3600)
+    for (let hour = 168; hour > 0; hour--) {
+      const line = (_, k: number) => `m,s=${k % 300} c=${k % 300} ${end - 3600 * hour + 60 * Math.floor(k / 300)}`
+      const init = { method: 'POST', body: Array.from({ length: 18_000 }, line).join('\n') }
+      expect((await callApi(stage, 'one', '/write?db=home.week&precision=s', init)).status).to.equal(204)
+    }
+    for (const [query, value] of Object.entries({
+      'avg(avg_over_time(home_week[7d]))': 149.5,
+      'sum(count_over_time(home_week[7d]))': 3_024_000,
+      'sum(sum_over_time(home_week:hourly_sum[7d]))': 149.5 * 3_024_000,
+    }))
+      expect((await prometheus.range(query, end - 1, 1))[0].values[0], query).to.be.closeTo(value, 1e-6)
+  })
+
   it('finds nothing that the matchers or the token exclude', async () => {
     for (const query of ['private', 'up', 'home_tank{site!~"o.."}', 'home_tank{site=~"n"}'])
       expect(await range(query), query).to.deep.equal([])

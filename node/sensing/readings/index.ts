@@ -1,6 +1,7 @@
 // What other features may import from this one.
 export { readings } from './feature.ts'
 export { labelled } from './past/sites.ts'
-export type { ReadingsStore } from './types.ts'
+export { readHours } from './export/sums.ts'
+export type { Readings } from './types.ts'
 export { mayReadSeries } from './rights.ts'
 export { chartReadings, type ReadingsChart } from './read-routes.ts'

@@ -45,6 +45,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const lacking = new Set<string>()
     const fail = (cell: string, error: unknown): void => {
       signal.throwIfAborted()
+      if (!this.#isAdmitted(cell)) return
       if (codeOf(error) === 'E_FORBIDDEN') throw error
       // A cell agrees on no record until all of its full nodes know the command.
       if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.add(cell)
@@ -52,7 +53,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     }
     const ask = async (cell: string): Promise<void> => {
       const { cids, isStale } = await this.#calls.cell(cell, { op: 'roots', signal: name ?? null }, signal)
-      if (isStale) silent.add(cell)
+      if (isStale && this.#isAdmitted(cell)) silent.add(cell)
       const add = async (cid: string): Promise<void> => {
         const record = await this.#record(cell, cid, signal)
         if ((name ?? record.root.signal) === record.root.signal) sites.push(record)
@@ -63,6 +64,12 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const orderOf = ({ root }: SiteRecord): string => `${root.signal} ${root.siteName} ${root.site}`
     sites.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1))
     return { sites, silentCells: [...silent].sort(), lackingCells: [...lacking] }
+  }
+
+  /** The readings of a cell that is no operator yet are read if it answers, but nobody misses them. */
+  #isAdmitted(cell: string): boolean {
+    const { membership, chain } = this.#node
+    return cell === membership.self.cell || chain.state.operators.some((operator) => operator.cell === cell)
   }
 
   /** @param listed - the CID of a root, or of the amendments that name it */
@@ -88,12 +95,20 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       .flatMap((peerId) => (peerId === membership.self.peerId ? membership.self : membership.member(peerId)) ?? [])
       .map(({ peerId, name: siteName, cell }) => ({ site: peerId, siteName, cell }))
       .filter(isWanted)
-    const { sites: before } = await this.records(name, signal)
+    const { sites: before, silentCells } = await this.records(name, signal)
     const recorded = before.map(namedNow).filter(isWanted)
     const opOf = (site: string) =>
       before.some(({ root }) => root.site === site && root.v > 1) ? 'open-series' : 'open'
     const asked = new Set([...recorded, ...heard].map(({ site }) => site))
-    const ask = async (site: string) => opens.set(site, await this.#open(opOf(site), name, site, span, signal))
+    const erasing = before.filter((one) => pendingOf(one).length > 0 && !silentCells.includes(one.root.cell))
+    const ask = async (site: string): Promise<void> => {
+      const open = async () => opens.set(site, await this.#open(opOf(site), name, site, span, signal))
+      await open()
+      if (opens.get(site)!.table === undefined || !erasing.some(({ root }) => root.site === site)) return
+      // The site is back. Only it can tell which of its readings are newer than the erasure.
+      await this.handIn({ signal: name, site }, signal).catch(() => undefined)
+      await open()
+    }
     await Promise.all([...asked].map((site) => turns.run(() => ask(site), signal)))
     const found = await this.records(name, signal)
     const sites: SiteView[] = []
@@ -105,7 +120,9 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     }
     const hasReadings = ({ table, code }: Open = {}): boolean => Boolean(table?.size) || code === 'E_READINGS_PARTIAL'
     const waiting = heard
-      .filter(({ site, cell }) => !found.silentCells.includes(cell) && hasReadings(opens.get(site)))
+      .filter(
+        ({ site, cell }) => this.#isAdmitted(cell) && !found.silentCells.includes(cell) && hasReadings(opens.get(site)),
+      )
       .map(({ siteName }) => siteName)
     return { ...found, sites, waiting }
   }
@@ -189,7 +206,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const request = { op, signal: name, fromUs: whole(span.fromUs), toUs: whole(span.toUs) } as const
     try {
       const bytes = await this.#calls.peer<typeof op>(memberId(site), request, signal)
-      const table = op === 'open' ? tableOf(fromBytes(bytes)) : tableFromBytes(bytes)
+      const table = op === 'open' ? tableOf(fromBytes(bytes)) : tableFromBytes([bytes])
       if (!table.values().every(areReadings)) return { code: 'E_READINGS_INVALID' }
       return { table: mapped(table, (columns) => within(ordered(columns), span)) }
     } catch (error) {

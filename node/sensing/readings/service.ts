@@ -1,3 +1,4 @@
+import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
@@ -10,7 +11,8 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkStored } from '../../files/pins/index.ts'
-import { Calls, type Answerer } from './calls.ts'
+import { Calls, HurriedCalls, type Answerer } from './calls.ts'
+import { keysOfSite } from './cell/allowance.ts'
 import { lengthenAll, type Amender } from './cell/amend.ts'
 import type { CellPorts } from './cell/change.ts'
 import { amendingHandlers } from './cell/handlers.ts'
@@ -46,7 +48,10 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   const ports = { node, reader, allowanceOf, stopped: stopping.signal }
   const server = cellState && new CellServer(ports, cellState)
   const answer = answererOf(node, site, server)
-  const provides = serviceOf(ports, site, calls)
+  const hurried = new Reader(node, new HurriedCalls(node, answererOf(node, site, server, true), stopping.signal))
+  const provides = { ...serviceOf(ports, site, calls), hurried }
+  const onConnect = ({ detail: peer }: CustomEvent<PeerId>): void =>
+    void server?.amender.finishAll(stopping.signal, keysOfSite(cellState!.tree, `${peer}`))
   const reading = createReading(node, provides, server?.amender)
   return {
     provides,
@@ -54,6 +59,7 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
     handlers: [...reading.handlers, ...amendingHandlers(ports, () => amenderOf(server))],
     async start() {
       await site.start()
+      network.libp2p.addEventListener('peer:connect', onConnect)
       await serveCalls(
         network.libp2p,
         READINGS,
@@ -63,6 +69,7 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
     },
     async stop() {
       stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+      network.libp2p.removeEventListener('peer:connect', onConnect)
       await network.libp2p.unhandle(READINGS.id)
       await site.stop()
     },
@@ -94,7 +101,7 @@ export async function isLost(node: NodeContext, cids: readonly string[], signal:
   }
 }
 
-function serviceOf(ports: CellPorts, site: Site, calls: Calls): Readings {
+function serviceOf(ports: CellPorts, site: Site, calls: Calls): Omit<Readings, 'hurried'> {
   const { node, reader } = ports
   return {
     records: reader.records.bind(reader),
@@ -121,21 +128,27 @@ function serviceOf(ports: CellPorts, site: Site, calls: Calls): Readings {
   }
 }
 
-function answererOf({ membership }: NodeContext, site: Site, server: CellServer | undefined): Answerer {
+function answererOf(
+  { membership }: NodeContext,
+  site: Site,
+  server: CellServer | undefined,
+  isHurried = false,
+): Answerer {
   return async (request, peerId, signal) => {
     const asker = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
     if (asker === undefined) throw new CodedError('E_FORBIDDEN', 'only members can ask for readings')
     if (request.op === 'open' || request.op === 'open-series' || request.op === 'hand-in') {
       requireRight(asker.allow, ['readings.read'], request.signal)
       const kept = site.signals.get(request.signal)
-      if (request.op === 'hand-in') return (await kept?.handInNow(signal), null)
+      if (request.op === 'hand-in') return (await kept?.answerHandIn(signal), null)
       const table = (await kept?.open(request, signal)) ?? NO_TABLE
       if (request.op === 'open-series') return tableToBytes(table)
       if (table.keys().every((series) => series === PLAIN)) return toBytes(table.get(PLAIN) ?? NO_READINGS)
       throw new CodedError('E_READINGS_PARTIAL', 'the backlog has series')
     }
     if (server === undefined) throw notFull()
-    if (request.op === 'roots') return server.roots(request, asker)
+    if (request.op === 'roots') return server.roots(request, asker, isHurried)
+    if (request.op === 'erased') return server.erased(request, asker, signal)
     if (request.op === 'lengthen') return server.lengthen(request, asker, signal)
     if (request.op === 'head') return server.head(request, asker)
     return request.op === 'block' ? server.block(request, asker, signal) : server.commit(request, asker, signal)

@@ -75,4 +75,7 @@ export interface ReadingsStore {
 }
 
 /** What other features get from `await node.load(readings)`. */
-export interface Readings extends ReadingsStore, Recording {}
+export interface Readings extends ReadingsStore, Recording {
+  /** Does not wait again for a node that has been silent, so it may lack the readings of one that has just returned. */
+  readonly hurried: Pick<ReadingsStore, 'records' | 'view'>
+}

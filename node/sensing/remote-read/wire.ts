@@ -14,6 +14,7 @@ const LITERAL = 0xfc
 
 export interface Matcher {
   readonly label: string
+  readonly text: string
   /** A label that a series lacks counts as empty. */
   matches(value: string): boolean
 }
@@ -27,8 +28,7 @@ export interface Query {
   readonly needsNoSamples: boolean
 }
 
-export interface TimeSeries {
-  readonly labels: ReadonlyMap<string, string>
+export interface Samples {
   /** Whole milliseconds, rising. */
   readonly timesMs: number[]
   readonly values: number[]
@@ -60,7 +60,7 @@ function matcherOf(fields: Fields): Matcher {
   const pattern = type >= REGEXP ? RE2JS.compile(wanted, RE2JS.DOTALL) : undefined
   if (pattern !== undefined && pattern.programSize() > MAX_INSTRUCTIONS) throw new Error('a pattern is too large')
   const isNegated = type === NOT_EQUAL || type === NOT_REGEXP
-  return { label, matches: (value) => (pattern?.matches(value) ?? value === wanted) !== isNegated }
+  return { label, text: wanted, matches: (value) => (pattern?.matches(value) ?? value === wanted) !== isNegated }
 }
 
 function fieldsOf(bytes: Uint8Array): Fields {
@@ -90,12 +90,21 @@ function textAt(fields: Fields, at: number): string {
   return value instanceof Uint8Array ? Buffer.from(value).toString() : ''
 }
 
-/** Returns a series as one field of a query's result. */
-export function encodeSeries({ labels, timesMs, values }: TimeSeries): Uint8Array {
+export function encodeLabels(labels: ReadonlyMap<string, string>): Uint8Array {
   const head = new BinaryWriter()
   for (const [name, value] of [...labels].sort(([a], [b]) => (a < b ? -1 : 1)))
     head.uint32(0x0a).fork().uint32(0x0a).string(name).uint32(0x12).string(value).join()
-  // The library's writer would allocate several times for each sample.
+  return head.finish()
+}
+
+export function measureSample(timeMs: number): number {
+  let bytes = 13
+  for (let limit = 128; timeMs >= limit; limit *= 128) bytes++
+  return bytes
+}
+
+/** The library's writer would allocate several times for each sample. */
+export function encodeSamples({ timesMs, values }: Samples): Uint8Array {
   const samples = Buffer.alloc(20 * values.length)
   let at = 0
   for (const [k, value] of values.entries()) {
@@ -109,19 +118,17 @@ export function encodeSeries({ labels, timesMs, values }: TimeSeries): Uint8Arra
     samples[at++] = rest
     samples[start + 1] = at - start - 2
   }
-  return firstField([head.finish(), samples.subarray(0, at)])
+  return samples.subarray(0, at)
 }
 
 /** The answer is not compressed, because values hardly shrink and the node would stand still meanwhile. */
-export function encodeResponse(results: readonly Uint8Array[][]): Uint8Array {
-  const parts = results.map(firstField)
-  const length = parts.reduce((sum, part) => sum + part.length, 0)
+export function encodeSnappyHead(length: number): Uint8Array {
   const head = new BinaryWriter().uint32(length)
   if (length > 0) head.raw(Uint8Array.of(LITERAL)).fixed32(length - 1)
-  return Buffer.concat([head.finish(), ...parts])
+  return head.finish()
 }
 
-function firstField(parts: readonly Uint8Array[]): Uint8Array {
-  const length = parts.reduce((sum, part) => sum + part.length, 0)
-  return Buffer.concat([new BinaryWriter().uint32(0x0a).uint32(length).finish(), ...parts])
+/** Begins a result within the answer, or a series within a result. */
+export function encodeFieldHead(length: number): Uint8Array {
+  return new BinaryWriter().uint32(0x0a).uint32(length).finish()
 }

@@ -4,6 +4,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 
 /** The agreed state of a cell with one member, which applies each command at once. */
 export class PinnedState {
+  readonly leadership = { term: 1, leader: 1 }
   #state = initialState()
   readonly #table
   readonly #now: () => number

@@ -20,7 +20,8 @@ export function siteAndCell(changedTerms = {}) {
   const terms = { ...TERMS, ...changedTerms }
   const self = { peerId: peerIdFromPrivateKey(SITE_KEY).toString(), name: 'cellar', cell: 'alpha', role: 'light' }
   const now = () => clock.ms
-  const clock = { ms: 1.8e12, isUnconfirmed: false, now, latest: now, earliest: now }
+  const clock = { ms: 1.8e12, isUnconfirmed: false, now, latest: now, earliest: now, system: now }
+  const meshTime = { fromHost: now, boundMs: () => 0 }
   const [blocks, cellState] = [new Map(), new PinnedState(self.peerId, COMMANDS, now)]
   const content = {
     local: { hold: () => ({ release() {} }) },
@@ -39,12 +40,24 @@ export function siteAndCell(changedTerms = {}) {
   }
   const log = { forComponent: () => ({ debug() {}, warn() {} }) }
   const [chain, sitesOfSignal] = [{ state: { operators: [] } }, () => [self.peerId]]
-  const node = { membership, privateKey: SITE_KEY, clock, cellState, content, network, log, chain, sitesOfSignal }
+  const node = {
+    membership,
+    privateKey: SITE_KEY,
+    clock,
+    meshTime,
+    cellState,
+    content,
+    network,
+    log,
+    chain,
+    sitesOfSignal,
+  }
   const open = async (op) => (op === 'open-series' ? tableToBytes(new Map()) : toBytes(NO_READINGS))
   const hooks = { change: async (request) => request, afterCommit() {}, open }
   const calls = {
     peer: (_peer, { op }) => hooks.open(op),
     async cell(_cell, request) {
+      if (request.op === 'roots') return server.roots(request, self)
       if (request.op !== 'commit') return server[request.op](request, self, NEVER)
       await server.commit(await hooks.change(request), self, NEVER)
       return hooks.afterCommit()
@@ -62,6 +75,7 @@ export function siteAndCell(changedTerms = {}) {
     clock,
     hooks,
     pins,
+    ports: { node, calls, reader, isLost },
     record,
     server,
     terms,

@@ -175,5 +175,6 @@ describe('many series in one signal', function () {
       /^saved 0 readings[^]*erased 27 readings/,
     )
     expect(await did(`signal verify ${file}`)).to.include('27 readings of one')
+    expect((await push(`air,room=attic heat=1 ${START_S}`)).status, 'its place is free').to.equal(204)
   })
 })

@@ -13,13 +13,7 @@ interface KnownFailure {
   recently?: RegExp
 }
 
-export const KNOWN_FAILURES: Record<string, KnownFailure> = {
-  'erasure-takes-later-reading': {
-    area: 'readings',
-    check: /^an erasure takes a later reading/,
-    after: /(freezes|off|nothing gets|sleeps).*erases/s,
-  },
-}
+export const KNOWN_FAILURES: Record<string, KnownFailure> = {}
 
 export function findKnownFailure(
   check: string,

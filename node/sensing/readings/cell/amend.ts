@@ -4,6 +4,7 @@ import type { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { wantedCopies } from '../../../files/pins/index.ts'
+import { readAcceptanceMs } from '../acceptance.ts'
 import { readingsAmend, records } from '../commands.ts'
 import { amendmentsCodec, MAX_ERASURES, type Amendments, type Erasure } from '../format/amendments.ts'
 import { recordKey, type Root } from '../format/root.ts'
@@ -42,8 +43,7 @@ export class Amender {
 
   /** Checks an erasure, and changes nothing but the backlog. @returns a function that erases */
   async prepare(id: RecordId, erasing: Erasing, signal: AbortSignal): Promise<() => Promise<Erased>> {
-    // A site whose last hand-in was before this time has been restored, and erases its backlog itself.
-    const begunMs = Math.floor(this.#ports.node.clock.earliest())
+    const begunMs = readAcceptanceMs(this.#ports.node)
     const isHandedIn = await this.#handIn(id, signal)
     const { subject } = await this.#read(id, signal)
     const cids = await segmentsToErase(subject, erasing)
@@ -58,7 +58,8 @@ export class Amender {
         erasure = { ...erasing, atMs, readings: 0, isPending: true }
         return { changes: { erasures: withErasure(amendments, erasure) } }
       })
-      return { readings: await this.#sweep(id, erasure!, isHandedIn, signal), isPending: !isHandedIn, hosts }
+      const readings = await this.sweep(id, erasure!.atMs, isHandedIn ? 0 : 'away', signal)
+      return { readings, isPending: !isHandedIn, hosts }
     }
   }
 
@@ -73,7 +74,7 @@ export class Amender {
       const { erasures } = (await reader.amendments(node.membership.self.cell, cid, signal))!
       const pending = erasures.filter(({ isPending }) => isPending)
       const isHandedIn = pending.length > 0 && (await this.#handIn(id, signal))
-      for (const erasure of pending) await this.#sweep(id, erasure, isHandedIn, signal)
+      for (const { atMs } of pending) await this.sweep(id, atMs, isHandedIn ? 'uncounted' : 'away', signal)
       this.#busy.delete(key)
     } catch (error) {
       this.#busy.set(key, performance.now() + REST_MS)
@@ -82,8 +83,8 @@ export class Amender {
     }
   }
 
-  async finishAll(signal: AbortSignal): Promise<void> {
-    for (const key of records.keys(this.#ports.node.cellState!.tree).toArray()) {
+  async finishAll(signal: AbortSignal, keys = [...records.keys(this.#ports.node.cellState!.tree)]): Promise<void> {
+    for (const key of keys) {
       const [name, site] = key.split('/') as [string, string]
       await this.finish({ signal: name, site }, signal)
     }
@@ -106,8 +107,18 @@ export class Amender {
     )
   }
 
-  /** @returns how many readings the erasure has removed in all */
-  async #sweep(id: RecordId, { atMs }: Erasure, isHandedIn: boolean, signal: AbortSignal): Promise<number> {
+  /**
+   * Erases the segments, and ends the erasure unless its site is away.
+   *
+   * @param backlog - how many readings the site has erased. A site of 0.6.0 does not say so.
+   * @returns how many readings the erasure has removed in all
+   */
+  async sweep(
+    id: RecordId,
+    atMs: number,
+    backlog: number | 'uncounted' | 'away',
+    signal: AbortSignal,
+  ): Promise<number> {
     let readings = 0
     for (let fromUs: number | null = 0; fromUs !== null;) {
       const from: number = fromUs
@@ -119,8 +130,12 @@ export class Amender {
         if (erasure?.isPending !== true) return undefined
         const batch = await erasingBatch(state, erasure, from)
         ;[readings, fromUs] = [readings + batch.count, batch.nextUs]
-        const isPending = !isHandedIn || batch.nextUs !== null
+        const isPending = backlog === 'away' || batch.nextUs !== null
         if (batch.count === 0 && isPending) return undefined
+        const isCounted = !isPending && typeof backlog === 'number'
+        if (isCounted) readings += backlog
+        // An erasure that has found nothing is not shown in proofs, and does not count towards the limit.
+        if (isCounted && readings === 0) return { changes: { erasures: erasures.toSpliced(at, 1) } }
         return { batch, changes: { erasures: erasures.with(at, { ...erasure, readings, isPending }) } }
       })
     }
@@ -129,12 +144,17 @@ export class Amender {
 
   /** @returns whether the cell now has all that the site had */
   async #handIn(id: RecordId, signal: AbortSignal): Promise<boolean> {
-    const { node, reader } = this.#ports
+    const { node } = this.#ports
     const { root } = (await this.#read(id, signal)).subject
     // A former member will never hand in anything more.
     if (root.mesh !== node.membership.meshId || node.membership.isRevoked(root.site, root.cell)) return true
+    return node.membership.verifier.isKnownAsLeft(root.site, root.cell) || this.askSite(id, signal)
+  }
+
+  /** Has a site apply the erasures and hand in its backlog. @returns whether it did so in time */
+  askSite(id: RecordId, signal: AbortSignal): Promise<boolean> {
     const deadline = anySignal([signal, AbortSignal.timeout(SITE_MS)])
-    return unlessAborted(reader.handIn(id, deadline), deadline).then(
+    return unlessAborted(this.#ports.reader.handIn(id, deadline), deadline).then(
       () => true,
       () => (signal.throwIfAborted(), false),
     )

@@ -3,6 +3,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { records } from '../commands.ts'
+import { recordKey } from '../format/root.ts'
 import { spanAsked } from '../past/select.ts'
 import { labelled } from '../past/sites.ts'
 import { lengthenReadings } from '../../signals/index.ts'
@@ -13,6 +14,15 @@ import type { CellPorts } from './change.ts'
 import { peerIdOf } from './forget.ts'
 
 const SITES_AT_ONCE = 16
+
+/** A site accepts readings before its cell has a record of them. */
+function findUnrecorded({ node }: CellPorts, name: string): string[] {
+  const { self } = node.membership
+  return node
+    .sitesOfSignal(name)
+    .filter((peerId) => peerId === self.peerId || node.membership.member(peerId)?.cell === self.cell)
+    .filter((peerId) => records.get(node.cellState!.tree, recordKey(name, peerId)) === undefined)
+}
 
 /** @param amender - throws on a node that is not a full node */
 export function amendingHandlers(ports: CellPorts, amender: () => Amender): Handler[] {
@@ -27,6 +37,9 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
         throw new CodedError('E_INVALID_INPUT', 'an erasure needs a span or a series', {
           hint: 'give --from, --to or --where; `kairos signal forget` removes all readings of a site',
         })
+      const askSites = (peerIds: string[]) =>
+        Promise.all(peerIds.map((one) => turns.run(() => own.askSite({ signal: name, site: one }, signal))))
+      await askSites(findUnrecorded(ports, name))
       const { sites: known, silentCells } = await reader.records(name, signal)
       await node.cellState!.read()
       const all = records.keys(node.cellState!.tree, `${name}/`).map((key) => key.slice(name.length + 1))
@@ -38,6 +51,8 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       const sites = []
       for (const [at, peerId] of peerIds.entries())
         sites.push({ name: names.get(peerId) ?? peerId, peerId, ...(await prepared[at]!()) })
+      // The sites learn which of their series are gone.
+      await askSites(sites.flatMap(({ peerId, readings, isPending }) => (readings > 0 && !isPending ? peerId : [])))
       const cells = site === undefined ? [...known.map(({ root }) => root.cell), ...silentCells] : []
       const otherCells = [...new Set(cells)].filter((cell) => cell !== node.membership.self.cell)
       if (sites.some(({ readings, isPending }) => readings > 0 || isPending)) return { name, sites, otherCells }

@@ -6,7 +6,6 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { holds, requireRight } from '../../../base/host/member-limit.ts'
-import type { CellState } from '../../../mesh/cell/index.ts'
 import { records } from '../commands.ts'
 import { recordKey } from '../format/root.ts'
 import { usedBy } from './allowance.ts'
@@ -17,6 +16,8 @@ import { commit } from './commit.ts'
 /** A call must be answered before its stream counts as silent. */
 const BLOCK_MS = 15_000
 
+type CellState = NonNullable<CellPorts['node']['cellState']>
+
 /** A full node's answers about the records of its cell. */
 export class CellServer {
   readonly amender: Amender
@@ -24,6 +25,8 @@ export class CellServer {
   readonly #cell: CellState
   /** A site commits one root at a time, so that its signals cannot pass its allowance together. */
   readonly #commits = new KeyedLock()
+  /** The last listing found no quorum, so the next does not wait for an election. */
+  #wasStale = false
 
   constructor(ports: CellPorts, cell: CellState) {
     this.#ports = ports
@@ -31,12 +34,16 @@ export class CellServer {
     this.amender = new Amender(ports, this.#commits)
   }
 
-  async roots({ signal: name }: RequestOf<'roots'>, asker: Member): Promise<Answers['roots']> {
+  async roots({ signal: name }: RequestOf<'roots'>, asker: Member, isHurried = false): Promise<Answers['roots']> {
     requireRight(asker.allow, ['readings.read', 'signal.keep'], name ?? undefined)
-    const isStale = await this.#cell.read().then(
-      () => false,
-      () => true,
-    )
+    const isHopeless = (isHurried || this.#wasStale) && this.#cell.leadership.leader === 0
+    const isStale =
+      isHopeless ||
+      (await this.#cell.read().then(
+        () => false,
+        () => true,
+      ))
+    if (!isHurried) this.#wasStale = isStale
     const all = records.entries(this.#cell.tree, undefined, name === null ? '' : `${name}/`)
     // A site looks for its own amendments in the first place.
     const rank = ([key]: readonly [string, unknown]): number => Number(!key.endsWith(`/${asker.peerId}`))
@@ -94,6 +101,17 @@ export class CellServer {
     this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
     return this.amender.lengthen({ signal: name, site: site.peerId }, keepS, fromUs, signal)
+  }
+
+  async erased(
+    { signal: name, atMs, readings }: RequestOf<'erased'>,
+    site: Member,
+    signal: AbortSignal,
+  ): Promise<null> {
+    this.#requireSite(site)
+    requireRight(site.allow, ['signal.keep'], name)
+    await this.amender.sweep({ signal: name, site: site.peerId }, atMs, readings, signal)
+    return null
   }
 
   #isReadable(cid: string, asker: Member): boolean {

@@ -9,6 +9,8 @@ export interface Rows {
   readonly series: string | undefined
   readonly timesUs: Float64Array
   readonly columns: readonly Float64Array[]
+  /** The sum of each step, which an export does not write. */
+  readonly sums?: Float64Array
 }
 
 /** The sum of expired readings. If it is unfit, the steps that it touches cannot be known and get no row. */
@@ -131,6 +133,7 @@ export async function* stepRows(site: string, items: AsyncIterable<Item>, stepOf
         series,
         timesUs: column((step) => step.fromUs),
         columns: [column((step) => step.sum / step.count), ...others],
+        sums: column((step) => step.sum),
       }
     }
   }

@@ -5,7 +5,7 @@ import { PLAIN } from '../format/table.ts'
 import { entriesIn, isSegment, keyOf } from '../format/tree.ts'
 import { indexOf, type Reader, type Selection } from '../past/select.ts'
 import type { SiteView } from '../types.ts'
-import type { Item, Part, StepOf } from './rows.ts'
+import { stepRows, stepsOf, type Item, type Part, type Rows, type StepOf } from './rows.ts'
 
 export interface Stepping extends Pick<Selection, 'span' | 'isWanted'> {
   readonly stepOf: StepOf
@@ -51,6 +51,17 @@ export async function* withSums(
     fromUs = month.fromUs
   }
   yield* read({ fromUs, toUs: how.span.toUs })
+}
+
+/** Yields the mean, least, greatest and count of each hour. The index has them for series, so their segments are not read. */
+export async function* readHours(
+  reader: Reader,
+  site: SiteView,
+  given: Omit<Stepping, 'stepOf'>,
+): AsyncGenerator<Rows> {
+  const how = { ...given, stepOf: stepsOf(3600), ...(site.root.v > 1 && { nowMs: Infinity }) }
+  const { months } = await expiredIn(reader, site, how)
+  yield* stepRows('', withSums(reader, site, months, how), how.stepOf)
 }
 
 /** Returns the expired sums of each series in a month, in the order of their times. */

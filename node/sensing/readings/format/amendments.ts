@@ -1,6 +1,6 @@
 /** What a cell has agreed on beside a site's own index (protocols/readings/spec.md, "Amendments"). */
 import { z } from 'zod'
-import { matcherOf, tagsOf, type Tags } from '../../../../protocols/readings/series.ts'
+import { matcherOf, type Tags } from '../../../../protocols/readings/series.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { filtered, type Span } from './columns.ts'
 import { mapped, type Table } from './table.ts'
@@ -16,7 +16,7 @@ const erasure = z.strictObject({
   /** Pairs of a tag and its value. Without any, the erasure concerns all series. */
   where: z.array(z.tuple([z.string(), z.string()])).max(16),
   atMs: whole.max(8.64e15),
-  /** How many readings the cell has erased. The site removes those of its backlog itself. */
+  /** How many readings were erased. Those of a backlog count once its site has reported them. */
   readings: whole,
   /** Segments or the site's backlog may still have readings of the span. */
   isPending: z.boolean(),
@@ -51,8 +51,13 @@ export function amendmentsIn(bytes: Uint8Array): Amendments | undefined {
 
 /** Tells whether an erasure overlaps a span, and does not name other series than these tags. */
 export function concerns(one: Erasure, { fromUs, toUs, where = {} }: Span & { where?: Tags | undefined }): boolean {
-  const wanted = new Map([...tagsOf(where['series'] ?? ''), ...Object.entries(where)])
-  const isAboutThem = one.where.every(([tag, value]) => (wanted.get(tag) ?? value) === value)
+  const wanted = new Map(Object.entries(where))
+  const erased = Object.fromEntries(one.where)
+  const name = where['series'] ?? erased['series']
+  const isAboutThem =
+    name === undefined
+      ? one.where.every(([tag, value]) => (wanted.get(tag) ?? value) === value)
+      : matcherOf(where)(name) && matcherOf(erased)(name)
   return isAboutThem && one.fromUs < toUs && one.toUs > fromUs
 }
 

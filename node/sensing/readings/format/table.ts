@@ -73,11 +73,42 @@ export function tableToBytes(table: Table): Uint8Array {
   return Buffer.concat([Buffer.from(`${directoryOf(table)}\n`), toBytes(joined([...table.values()]))])
 }
 
-export function tableFromBytes(bytes: Uint8Array): Table {
-  const end = bytes.indexOf(10)
-  const all = fromBytes(bytes.subarray(end + 1))
-  if (!areReadings(all)) throw new RangeError('a time or a value is out of range')
-  const directory = parseDirectory(new TextDecoder().decode(bytes.subarray(0, end)), all.values.length)
-  let at = 0
-  return new Map(directory.map(([series, count]) => [series, sliced(all, at, (at += count))]))
+/** Unites what `tableToBytes` has written. A row often has one reading of each series, so it makes no table for each. */
+export function tableFromBytes(rows: Iterable<Uint8Array>): Table {
+  const table = new GrowingTable()
+  for (const bytes of rows) {
+    const end = bytes.indexOf(10)
+    const all = fromBytes(bytes.subarray(end + 1))
+    if (!areReadings(all)) throw new RangeError('a time or a value is out of range')
+    let at = 0
+    for (const [series, count] of parseDirectory(new TextDecoder().decode(bytes.subarray(0, end)), all.values.length))
+      for (const to = at + count; at < to; at++) table.add(series, all.timesUs[at]!, all.values[at]!)
+  }
+  return table.finish()
+}
+
+/** Collects single readings. */
+export class GrowingTable {
+  count = 0
+  readonly #rows = new Map<string, { timesUs: number[]; values: number[] }>()
+
+  add(series: string, timeUs: number, value: number): void {
+    const rows = this.#rows.get(series)
+    this.count++
+    if (rows === undefined) return void this.#rows.set(series, { timesUs: [timeUs], values: [value] })
+    rows.timesUs.push(timeUs)
+    rows.values.push(value)
+  }
+
+  finish(): Table {
+    const all = { timesUs: new Float64Array(this.count), values: new Float64Array(this.count) }
+    const table = new Map<string, Columns>()
+    let at = 0
+    for (const [series, { timesUs, values }] of this.#rows) {
+      all.timesUs.set(timesUs, at)
+      all.values.set(values, at)
+      table.set(series, sliced(all, at, (at += values.length)))
+    }
+    return table
+  }
 }

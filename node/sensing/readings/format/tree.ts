@@ -4,6 +4,8 @@ import { create as digestOf } from 'multiformats/hashes/digest'
 import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { bytes as someBytes } from '../../../../protocols/shared/fields.ts'
+import { memoize } from '../../../../protocols/shared/memoize.ts'
+import { MAX_SERIES } from '../../../../protocols/readings/series.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { cutEvery, DAY_US, HOUR_US, overlaps, spanOf, summaryOf } from './columns.ts'
@@ -162,9 +164,10 @@ export interface Extension {
   replaced: Map<string, number>
 }
 
+/** Each hand-in needs the veils of the same series again. */
+const veilFor = memoize(MAX_SERIES, veilOf)
+
 export function provedBlockOf(entries: readonly Entry[]): Uint8Array {
-  const veils = new Map<string, string>()
-  const veilFor = (name: string): string => veils.get(name) ?? veils.set(name, veilOf(name)).get(name)!
   function veiled(entry: SegmentEntry): SegmentEntry {
     const { sums: _, series, ...rest } = entry
     return { ...rest, ...(series && { series: series.map(([name, piece]) => [veilFor(name), piece]) }) }

@@ -45,6 +45,8 @@ export interface VerifiedReadings extends PastComparison {
     where: Record<string, string>
     atMs: number
     readings: number
+    /** The erasure is not finished: the site may still hold such readings, and `readings` does not count them. */
+    isPending: boolean
   }[]
   /** The sites had recorded the readings by this time, which is that of the epoch. */
   readonly recordedByMs: number

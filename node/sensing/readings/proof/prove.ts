@@ -185,7 +185,7 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
   const cidsOf = ({ segments, erasures }: SiteContents): string =>
     [
       ...segments.map(({ cid }) => cid).toSorted(),
-      ...erasures.map(({ atMs, readings }) => `${atMs} ${readings}`),
+      ...erasures.map(({ atMs, readings, isPending }) => `${atMs} ${readings} ${isPending}`),
     ].join()
   const isSame = found?.sites.every((site, at) => cidsOf(site) === cidsOf(wanted.sites[at]!))
   if (isSame !== true) return undefined

@@ -96,9 +96,11 @@ export async function verify(io: Io, path: string, flags: VerifyFlags & { format
   await io.document(document, (width) => `${list(pairs, width)}\n${pastText(verified, width)}\n${CAVEAT}`)
 }
 
-function erasureText({ site, fromMs, toMs, where, atMs, readings }: VerifiedReadings['erasures'][number]): string {
+function erasureText(erasure: VerifiedReadings['erasures'][number]): string {
+  const { site, fromMs, toMs, where, atMs, readings, isPending } = erasure
+  const rest = isPending ? '; the erasure is not finished, so the site may still hold more' : ''
   const span = `from ${timeText(fromMs)} to ${timeText(toMs)}`
-  return `${counted(readings, 'reading')} of ${site}${whereText(where)} ${span}, at ${timeText(atMs)}`
+  return `${counted(readings, 'reading')} of ${site}${whereText(where)} ${span}, at ${timeText(atMs)}${rest}`
 }
 
 /** @param lines - the series of one site */

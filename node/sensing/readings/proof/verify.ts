@@ -73,9 +73,9 @@ export async function readingsIn(
 
 export function erasuresOf(sites: readonly (SiteContents & { name: string })[]): VerifiedReadings['erasures'] {
   return sites.flatMap(({ name, root, erasures }) =>
-    erasures.map(({ fromUs, toUs, where, atMs, readings }) => {
+    erasures.map(({ fromUs, toUs, where, atMs, readings, isPending }) => {
       const span = { fromMs: fromUs / 1000, toMs: toUs / 1000 }
-      return { site: name, peerId: root.site, ...span, where: Object.fromEntries(where), atMs, readings }
+      return { site: name, peerId: root.site, ...span, where: Object.fromEntries(where), atMs, readings, isPending }
     }),
   )
 }

@@ -1,8 +1,19 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
-import { areReadings, fromBytes, toBytes, type Columns } from '../format/columns.ts'
-import { countOf, PLAIN, rowsOf, tableFromBytes, tableOf, tableToBytes, united, type Table } from '../format/table.ts'
+import { withoutErased, type Erasure } from '../format/amendments.ts'
+import { areReadings, fromBytes, ordered, toBytes, type Columns } from '../format/columns.ts'
+import {
+  countOf,
+  mapped,
+  PLAIN,
+  rowsOf,
+  tableFromBytes,
+  tableOf,
+  tableToBytes,
+  united,
+  type Table,
+} from '../format/table.ts'
 
 const ROW_READINGS = 65_536
 /** What a row costs beside its readings. */
@@ -12,11 +23,14 @@ const TAKEN_BYTES = 33_554_432
 const TAKEN_ROWS = 16_384
 const NUMBER_DIGITS = 16
 const UTC_SUFFIX = '/utc'
+/** A time of acceptance that lies further in the future came from a wrong clock. */
+const MAX_AHEAD_MS = 5000
 /** Deleted rows fill the disk and slow every scan, so they are compacted once they have this size. */
 const COMPACT_AFTER_BYTES = 8_388_608
 
 export const KINDS = ['live', 'imported'] as const
 type Kind = (typeof KINDS)[number]
+type Row = { key: string; value: Uint8Array }
 
 /** Some rows of a backlog. */
 export interface BacklogRows {
@@ -31,27 +45,33 @@ export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
 
 /**
  * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
- * `row/SIGNAL/KIND/NUMBER/COUNT`, followed by `/utc` if its times are exact, or by `/BYTES` if it has series.
+ * `row/SIGNAL/KIND/NUMBER/COUNT/BYTES/ACCEPTED`, followed by `/utc` if its times are exact. BYTES is 0 without series.
+ * Releases up to 0.6.0 wrote neither that 0 nor the time of acceptance.
  * While `importing/SIGNAL` exists, the imported rows from that number on do not count.
  * While `compact/SIGNAL` exists, a compaction of the deleted rows is due. `drained/SIGNAL` is the cell's time at the end
- * of the last whole hand-in.
+ * of the last whole hand-in. `erased/SIGNAL` is the time of the last erasure that is done, and `erased/SIGNAL/TIME` counts
+ * the readings that a later one has removed.
  */
 export class Backlog {
   readings = 0
   bytes = 0
   /** The number of the next row. */
   next = 0
-  /** The rows with numbers below `before` are from before the start, and the last hand-in before it was at `drainedMs`. */
-  found: { before: number; drainedMs: number } | undefined
+  /** The rows may be older than an erasure that has ended without them. */
+  mayMissErasures = false
+  /** The time of the last erasure that is done. */
+  erasedMs = 0
   readonly #store: Sublevel
   readonly #name: string
   readonly #room: Room
+  readonly now: () => number
   readonly #writes = new Set<Promise<void>>()
   readonly #imports = new Semaphore(1)
   #importingFrom: number | undefined
   #deletedBytes = 0
 
-  constructor(store: Sublevel, name: string, room: Room) {
+  constructor(store: Sublevel, name: string, room: Room, now: () => number) {
+    this.now = now
     this.#store = store
     this.#name = name
     this.#room = room
@@ -63,23 +83,18 @@ export class Backlog {
 
   async open(): Promise<void> {
     const prefix = `row/${this.#name}/`
-    for await (const key of this.#store.keys({ gt: prefix, lt: `${prefix}~` })) {
-      const { number, count, bytes } = parse(Buffer.from(key).toString())
-      this.next = Math.max(this.next, number + 1)
-      this.readings += count
-      this.bytes += bytes
-    }
-    const drained = this.next === 0 ? undefined : await this.#store.get(this.#drainedMark)
-    if (drained !== undefined) this.found = { before: this.next, drainedMs: Number(Buffer.from(drained).toString()) }
+    for await (const key of this.#store.keys({ gt: prefix, lt: `${prefix}~` })) this.#count(Buffer.from(key).toString())
+    this.mayMissErasures = this.next > 0
+    this.erasedMs = await this.#readNumber(this.#erasedMark)
     if (await this.#store.has(this.#compactionMark)) this.#deletedBytes = COMPACT_AFTER_BYTES
     const mark = await this.#store.get(this.#mark)
     if (mark !== undefined) this.readings -= await this.#undoImport(Number(Buffer.from(mark).toString()))
   }
 
   /** Resolves when the readings are durable. */
-  append(readings: Columns | Table, isUtc = false): Promise<void> {
+  append(readings: Columns | Table, isUtc = false, acceptedMs = this.now()): Promise<void> {
     const table = tableOf(readings)
-    const write = this.#write('live', table, isUtc).then(() => void (this.readings += countOf(table)))
+    const write = this.#write('live', table, isUtc, acceptedMs).then(() => void (this.readings += countOf(table)))
     this.#writes.add(write)
     return write.finally(() => this.#writes.delete(write))
   }
@@ -118,19 +133,72 @@ export class Backlog {
 
   /** Yields the rows with numbers below `before`, oldest first, in portions that fit into memory. */
   async *portions(kind: Kind, before: number): AsyncGenerator<BacklogRows> {
+    for await (const rows of this.#rows(kind, before)) {
+      const keys = rows.map(({ key }) => key)
+      yield { table: decodeRows(rows.splice(0)), keys, isUtc: keys.every((key) => key.endsWith(UTC_SUFFIX)) }
+    }
+  }
+
+  async *#rows(kind: Kind, before: number): AsyncGenerator<Row[]> {
     const lt = this.#key(kind, Math.min(before, (kind === 'imported' ? this.#importingFrom : undefined) ?? before))
     for (let gt = this.#key(kind, 0); ;) {
-      const [rows, keys] = [[] as Table[], [] as string[]]
+      const rows: Row[] = []
       let [count, bytes] = [0, 0]
       for await (const [key, value] of this.#store.entries({ gt, lt, limit: TAKEN_ROWS })) {
-        keys.push((gt = Buffer.from(key).toString()))
+        rows.push({ key: (gt = Buffer.from(key).toString()), value })
         const row = parse(gt)
-        rows.push(row.hasSeries ? tableFromBytes(value) : tableOf(fromBytes(value)))
         if ((count += row.count) >= TAKEN_READINGS || (bytes += row.bytes) >= TAKEN_BYTES) break
       }
-      if (keys.length === 0) return
-      yield { table: united(rows), keys, isUtc: keys.every((key) => key.endsWith(UTC_SUFFIX)) }
+      if (rows.length === 0) return
+      gt = this.#key(kind, parse(gt).number + 1)
+      yield rows
     }
+  }
+
+  /** Removes what an erasure names from the rows that were accepted before it. @returns its count, with that of earlier calls */
+  async erase(erasure: Erasure): Promise<number> {
+    const [mark, before] = [`${this.#erasedMark}/${erasure.atMs}`, this.next]
+    await this.settled()
+    // A row without a credible time is only known to be newer than the last hand-in.
+    const undatedMs = erasure.isPending ? 0 : await this.#readNumber(this.#drainedMark)
+    const nowMs = this.now()
+    function isEarlier({ key }: Row): boolean {
+      const { acceptedMs } = parse(key)
+      return (acceptedMs <= nowMs + MAX_AHEAD_MS ? acceptedMs : undatedMs) < erasure.atMs
+    }
+    let total = await this.#readNumber(mark)
+    for (const kind of KINDS)
+      for await (const rows of this.#rows(kind, before)) {
+        const [hit, rests] = [[] as Row[], [] as Row[]]
+        for (const row of rows.filter(isEarlier)) {
+          const { number, count, acceptedMs } = parse(row.key)
+          const rest = withoutErased(decodeRows([row]), [erasure])
+          if (countOf(rest) === count) continue
+          hit.push(row)
+          if (rest.size > 0)
+            rests.push(encodeRow(this.#key(kind, number), rest, row.key.endsWith(UTC_SUFFIX), acceptedMs))
+        }
+        if (hit.length === 0) continue
+        total += countOf(mapped(decodeRows(hit), ordered)) - countOf(mapped(decodeRows(rests), ordered))
+        const puts = [...rests, { key: mark, value: Buffer.from(String(total)) }]
+        const deleted = await this.#delete(
+          hit.map(({ key }) => key),
+          puts,
+        )
+        this.readings -= deleted
+        for (const { key } of rests) this.#count(key)
+      }
+    return total
+  }
+
+  /** Call this when the cell has ended these erasures. */
+  async noteErased(erasures: readonly Erasure[]): Promise<void> {
+    const lastMs = Math.max(this.erasedMs, erasures.at(-1)!.atMs)
+    await this.#store.batch([
+      ...erasures.map(({ atMs }): Write => ({ type: 'del', key: `${this.#erasedMark}/${atMs}` })),
+      { type: 'put', key: this.#erasedMark, value: Buffer.from(String(lastMs)) },
+    ])
+    this.erasedMs = lastMs
   }
 
   /** Call this only when the cell holds the readings of these rows. */
@@ -141,9 +209,8 @@ export class Backlog {
 
   /** @param cellMs - undefined for a signal that is forgotten */
   async noteDrained(cellMs: number | undefined): Promise<void> {
-    if (cellMs === undefined) await this.#store.del(this.#drainedMark)
+    if (cellMs === undefined) for (const mark of [this.#drainedMark, this.#erasedMark]) await this.#store.del(mark)
     else await this.#store.put(this.#drainedMark, Buffer.from(String(cellMs)))
-    this.found = undefined
   }
 
   /** Compacts the range of this signal's rows if enough of them were deleted. */
@@ -152,6 +219,21 @@ export class Backlog {
     this.#deletedBytes = 0
     await compact(Buffer.from(`row/${this.#name}/`), Buffer.from(`row/${this.#name}/~`))
     await this.#store.del(this.#compactionMark)
+  }
+
+  #count(key: string): void {
+    const { number, count, bytes } = parse(key)
+    this.next = Math.max(this.next, number + 1)
+    this.readings += count
+    this.bytes += bytes
+  }
+
+  async #readNumber(key: string): Promise<number> {
+    return Number(Buffer.from((await this.#store.get(key)) ?? []).toString())
+  }
+
+  get #erasedMark(): string {
+    return `erased/${this.#name}`
   }
 
   get #drainedMark(): string {
@@ -170,15 +252,14 @@ export class Backlog {
     return `row/${this.#name}/${kind}/${String(number).padStart(NUMBER_DIGITS, '0')}`
   }
 
-  async #write(kind: Kind, table: Table, isUtc = false): Promise<void> {
+  async #write(kind: Kind, table: Table, isUtc = false, acceptedMs = this.now()): Promise<void> {
     const writes: Write[] = []
     let bytes = 0
-    const [count, isPlain] = [countOf(table), table.size === 1 && table.has(PLAIN)]
+    const count = countOf(table)
     for (let at = 0; at < count; at += ROW_READINGS) {
       const row = count <= ROW_READINGS ? table : rowsOf(table, at, at + ROW_READINGS)
-      const value = isPlain ? toBytes(row.get(PLAIN)!) : tableToBytes(row)
-      const suffix = isPlain ? (isUtc ? UTC_SUFFIX : '') : `/${value.length}`
-      writes.push({ type: 'put', key: `${this.#key(kind, this.next++)}/${countOf(row)}${suffix}`, value })
+      const { key, value } = encodeRow(this.#key(kind, this.next++), row, isUtc, acceptedMs)
+      writes.push({ type: 'put', key, value })
       bytes += value.length + ROW_BYTES
     }
     this.bytes += bytes
@@ -190,14 +271,15 @@ export class Backlog {
     }
   }
 
-  /** Rows that return after a power cut add nothing, and the next `noteDrained` syncs. So this needs no sync. */
-  async #delete(keys: readonly string[]): Promise<number> {
+  /** Rows that return after a power cut add nothing, and the next `noteDrained` syncs. So only an erasure needs a sync. */
+  async #delete(keys: readonly string[], puts: readonly Row[] = []): Promise<number> {
     const count = keys.reduce((sum, key) => sum + parse(key).count, 0)
     const bytes = keys.reduce((sum, key) => sum + parse(key).bytes, 0)
     const writes = keys.map((key): Write => ({ type: 'del', key }))
+    for (const row of puts) writes.push({ type: 'put', ...row })
     if (this.#deletedBytes + bytes >= COMPACT_AFTER_BYTES)
       writes.push({ type: 'put', key: this.#compactionMark, value: Uint8Array.of(1) })
-    await this.#store.batch(writes, { sync: false })
+    await this.#store.batch(writes, { sync: puts.length > 0 })
     this.bytes -= bytes
     this.#deletedBytes += bytes
     return count
@@ -215,8 +297,21 @@ export class Backlog {
   }
 }
 
-function parse(key: string): { number: number; count: number; bytes: number; hasSeries: boolean } {
-  const [, , , number = NaN, count = NaN, size = NaN] = key.split('/').map(Number)
+function encodeRow(prefix: string, table: Table, isUtc: boolean, acceptedMs: number): Row {
+  const isPlain = table.size === 1 && table.has(PLAIN)
+  const value = isPlain ? toBytes(table.get(PLAIN)!) : tableToBytes(table)
+  const suffix = isPlain && isUtc ? UTC_SUFFIX : ''
+  return { key: `${prefix}/${countOf(table)}/${isPlain ? 0 : value.length}/${acceptedMs}${suffix}`, value }
+}
+
+function decodeRows(rows: readonly Row[]): Table {
+  const { plain = [], series = [] } = Object.groupBy(rows, ({ key }) => (parse(key).hasSeries ? 'series' : 'plain'))
+  const tables = plain.map(({ value }) => tableOf(fromBytes(value)))
+  return united([...tables, tableFromBytes(series.map(({ value }) => value))])
+}
+
+function parse(key: string): { number: number; count: number; bytes: number; hasSeries: boolean; acceptedMs: number } {
+  const [, , , number = NaN, count = NaN, size = NaN, acceptedMs = NaN] = key.split('/').map(Number)
   const hasSeries = size > 0
-  return { number, count, bytes: (hasSeries ? size : 16 * count) + ROW_BYTES, hasSeries }
+  return { number, count, bytes: (hasSeries ? size : 16 * count) + ROW_BYTES, hasSeries, acceptedMs }
 }

@@ -8,11 +8,19 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Calls } from '../calls.ts'
 import { amendmentsIn, withoutErased, type Amendments } from '../format/amendments.ts'
 import { countBefore, DAY_US, filtered, NO_READINGS, ordered, spanOf, without } from '../format/columns.ts'
-import type { Columns, Span } from '../format/columns.ts'
+import type { Columns, Summary } from '../format/columns.ts'
 import { bodyOf, expiryOf, recordKey, ROOT_DOMAIN, rootCodec } from '../format/root.ts'
 import type { RootBody, Terms } from '../format/root.ts'
-import { entryOf, entrySizeOf, MAX_ENTRY_BYTES, mayMerge, touched, type Marks } from '../format/series-entry.ts'
-import { endsOf, mapped, PLAIN, tableOf, united, type Table } from '../format/table.ts'
+import {
+  entryOf,
+  entrySizeOf,
+  MAX_ENTRY_BYTES,
+  mayMerge,
+  partsBySeries,
+  touched,
+  type Marks,
+} from '../format/series-entry.ts'
+import { countOf, endsOf, mapped, PLAIN, tableOf, united, type Table } from '../format/table.ts'
 import { cidOfBlock, committed, entriesIn, isSegment, type SegmentEntry } from '../format/tree.ts'
 import type { Reader } from '../reader.ts'
 import { cutIntoDays, cutIntoSegments, writeHalving, writeIfFitting, writeSegment } from '../segments.ts'
@@ -45,8 +53,6 @@ export interface Portion {
   readings: Columns | Table
   isImported: boolean
   isUtc?: boolean
-  /** They were recorded before every erasure that is later than this time of the cell. */
-  beforeErasuresMs?: number | undefined
 }
 
 /** What a hand-in knows of the record when it begins. */
@@ -66,16 +72,16 @@ interface Known {
 export async function handIn(
   ports: SitePorts,
   terms: Terms,
-  { readings, isImported, isUtc = false, beforeErasuresMs = Infinity }: Portion,
+  { readings, isImported, isUtc = false }: Portion,
   signal: AbortSignal,
 ): Promise<Answers['head']> {
-  const { node, calls, reader } = ports
-  const { cell, peerId } = node.membership.self
-  const head = await calls.cell(cell, { op: 'head', signal: terms.signal }, signal)
-  let record = head.root === null ? undefined : { cid: head.root, root: await reader.root(cell, head.root, signal) }
-  const amendments = record && tableOf(readings).size > 0 ? await ownAmendments(ports, record, signal) : undefined
-  const erasures = amendments?.erasures.filter(({ isPending, atMs }) => isPending || atMs > beforeErasuresMs) ?? []
-  const given = mapped(withoutErased(tableOf(readings), erasures), ordered)
+  const { cell, peerId } = ports.node.membership.self
+  const { head, amendments, record: first } = await readOwnRecord(ports, terms.signal, signal)
+  let record = first
+  const given = mapped(tableOf(readings), ordered)
+  // The cell would erase these readings, although they may be newer than the erasure.
+  if (countOf(withoutErased(given, amendments?.erasures.filter(({ isPending }) => isPending) ?? [])) < countOf(given))
+    throw new CodedError('E_READINGS_CHANGED', `the cell has not finished an erasure of ${terms.signal}`)
   const known = { cell, record, amendments, nowMs: head.nowMs }
   let group: Closed[] = []
   for (const { isRepeat, table } of await sortOut(ports, known, given, signal)) {
@@ -101,6 +107,14 @@ function fitsOneCommit(group: readonly Closed[]): boolean {
   const total = (sizeOf: (one: Closed) => number): number => group.reduce((sum, one) => sum + sizeOf(one), 0)
   const isSmall = total(({ bytes }) => bytes.length) <= MAX_COMMIT_BYTES
   return isSmall && group.length <= MAX_COMMIT_SEGMENTS && total(({ table }) => entrySizeOf(table)) <= MAX_ENTRY_BYTES
+}
+
+export async function readOwnRecord(ports: SitePorts, name: string, signal: AbortSignal) {
+  const { cell } = ports.node.membership.self
+  const head = await ports.calls.cell(cell, { op: 'head', signal: name }, signal)
+  if (head.root === null) return { head }
+  const record: SiteRecord = { cid: head.root, root: await ports.reader.root(cell, head.root, signal) }
+  return { head, record, amendments: await ownAmendments(ports, record, signal) }
 }
 
 async function ownAmendments({ calls, reader }: SitePorts, { cid, root }: SiteRecord, signal: AbortSignal) {
@@ -161,7 +175,7 @@ async function sortOut(
   const { reader } = ports
   const index = [record.cid]
   const get = (cid: string) => (index.push(cid), reader.entries(cell, cid, signal))
-  const doubtful: Map<string, Span>[] = []
+  const doubtful: Map<string, Summary[]>[] = []
   let table = given
   for await (const segment of entriesIn((amendments ?? record.root).entries, spanOf(endsOf(given)), get)) {
     if (!isSegment(segment)) continue
@@ -170,12 +184,12 @@ async function sortOut(
     if (segment.expiresMs > nowMs && !(await ports.isLost([segment.cid, ...index], signal))) {
       const known = await reader.table(cell, segment.cid, signal, (series) => shared.has(series))
       table = mapped(table, (columns, series) => without(columns, known.get(series) ?? NO_READINGS))
-    } else doubtful.push(shared)
+    } else doubtful.push(partsBySeries(segment, (series) => shared.has(series)))
   }
   if (doubtful.length === 0) return [{ table, isRepeat: false }]
   function part(columns: Columns, series: string, isRepeat: boolean): Columns {
     const repeats = new Uint8Array(columns.values.length)
-    for (const { fromUs, toUs } of doubtful.flatMap((spans) => spans.get(series) ?? []))
+    for (const { fromUs, toUs } of doubtful.flatMap((parts) => parts.get(series) ?? []).map(spanOf))
       repeats.fill(1, countBefore(columns, fromUs), countBefore(columns, toUs))
     return filtered(columns, (at) => repeats[at] === Number(isRepeat))
   }

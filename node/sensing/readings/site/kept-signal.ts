@@ -1,10 +1,11 @@
 import { MAX_OPEN_READINGS, type Answers } from '../../../../protocols/readings/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
-import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { filtered, isReading, type Columns, type Span } from '../format/columns.ts'
-import { countOf, mapped, NO_TABLE, PLAIN, united, type Table } from '../format/table.ts'
+import { countOf, GrowingTable, mapped, NO_TABLE, PLAIN, united, type Table } from '../format/table.ts'
 import type { Terms } from '../format/root.ts'
 import type { Recorder } from '../../signals/index.ts'
 import { admitImport } from './admit-import.ts'
@@ -22,6 +23,7 @@ const FIRST_RETRY_MS = 500
 const LAST_RETRY_MS = 30_000
 /** Readers can make a site close a segment only this often. */
 const ASKED_EVERY_MS = 2000
+const CATCH_UP_MS = 2000
 
 export interface KeptSignalInit {
   backlog: Backlog
@@ -29,6 +31,8 @@ export interface KeptSignalInit {
   handInMs: number
   stopped: AbortSignal
   handIn(terms: Terms, portion: Portion): Promise<Answers['head']>
+  /** @returns false if the cell has not taken the report of an erasure */
+  applyErasures(): Promise<boolean>
   /** Called after a write. It throws if the readings must not be acknowledged. */
   requireOpen(): void
   compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
@@ -53,8 +57,10 @@ export class KeptSignal implements Recorder {
   readonly series: SeriesList
   readonly #init: KeptSignalInit
   readonly #turn = new Semaphore(1)
-  #rows = new Map<string, { timesUs: number[]; values: number[] }>()
-  #rowCount = 0
+  #rows = new GrowingTable()
+  /** When the first unwritten reading was accepted. */
+  #acceptedMs = 0
+  #hasUntoldErasure = false
   #flushTimer: NodeJS.Timeout | undefined
   #plan: { timer: NodeJS.Timeout; at: number } | undefined
   #askedAt = -Infinity
@@ -69,7 +75,7 @@ export class KeptSignal implements Recorder {
   }
 
   get readings(): number {
-    return this.backlog.readings + this.#rowCount
+    return this.backlog.readings + this.#rows.count
   }
 
   admit(series: string): string | undefined {
@@ -79,12 +85,11 @@ export class KeptSignal implements Recorder {
   add(timeUs: number, value: number, isUntimed = false, series = PLAIN): void {
     if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
     const flush = (): void => void this.#flush().catch(() => undefined)
-    const rows = this.#rows.get(series) ?? this.#rows.set(series, { timesUs: [], values: [] }).get(series)!
-    rows.timesUs.push(timeUs)
-    rows.values.push(value)
+    if (this.#rows.count === 0) this.#acceptedMs = this.backlog.now()
+    this.#rows.add(series, timeUs, value)
     this.#hasOtherTimes ||= isUntimed || !this.isUtc
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
-    if (++this.#rowCount === ENOUGH_READINGS) queueMicrotask(flush)
+    if (this.#rows.count === ENOUGH_READINGS) queueMicrotask(flush)
     this.#flushTimer ??= setTimeout(flush, FLUSH_MS).unref()
   }
 
@@ -94,14 +99,14 @@ export class KeptSignal implements Recorder {
   }
 
   async #flush(): Promise<void> {
-    const [table, count] = [this.#unwritten(), this.#rowCount]
+    const [table, count] = [this.#rows.finish(), this.#rows.count]
     clearTimeout(this.#flushTimer)
-    ;[this.#rows, this.#rowCount, this.#flushTimer] = [new Map(), 0, undefined]
+    ;[this.#rows, this.#flushTimer] = [new GrowingTable(), undefined]
     if (count === 0) return
     const isUtc = !this.#hasOtherTimes
     this.#hasOtherTimes = false
     try {
-      await Promise.all([this.backlog.append(table, isUtc), this.series.save()])
+      await Promise.all([this.backlog.append(table, isUtc, this.#acceptedMs), this.series.save()])
     } catch (error) {
       this.refusal = messageOf(error)
       this.#init.onCount('refused', count)
@@ -115,6 +120,7 @@ export class KeptSignal implements Recorder {
   }
 
   async import(batches: AsyncIterable<Columns | Table>, series = PLAIN): Promise<number> {
+    await this.#catchUp()
     try {
       const count = await this.backlog.import(admitImport(batches, series, this.terms, this.series))
       await this.series.save()
@@ -128,6 +134,7 @@ export class KeptSignal implements Recorder {
 
   /** Returns the readings of a span that the cell may not have yet, in no order. */
   async open({ fromUs, toUs }: Span, signal: AbortSignal): Promise<Table> {
+    if (this.backlog.mayMissErasures) await this.#catchUp()
     if (this.readings > MAX_OPEN_READINGS / 2) {
       await this.handInNow(signal).catch((cause: unknown) => {
         // The reader must not mistake a cell that this site cannot reach for a site that is away.
@@ -136,7 +143,7 @@ export class KeptSignal implements Recorder {
       // What has arrived meanwhile came after the question.
       return NO_TABLE
     }
-    const all = [this.#unwritten()]
+    const all = [this.#rows.finish()]
     const before = this.backlog.next
     await this.backlog.settled()
     if (!this.backlog.isEmpty)
@@ -149,6 +156,19 @@ export class KeptSignal implements Recorder {
     this.#askedAt = performance.now()
     await this.#flush()
     await this.drain(signal)
+  }
+
+  /** A cell of 0.6.0 takes no report, and ends an erasure only after this answer. The corrections follow with the next attempt. */
+  answerHandIn(signal: AbortSignal): Promise<void> {
+    return this.handInNow(signal).catch((error: unknown) => {
+      if (!this.#hasUntoldErasure || codeOf(error) !== 'E_READINGS_CHANGED') throw error
+    })
+  }
+
+  /** Learns of erasures, if the cell answers soon. */
+  #catchUp(): Promise<void> {
+    const deadline = AbortSignal.timeout(CATCH_UP_MS)
+    return unlessAborted(this.drain(deadline), deadline).catch(() => undefined)
   }
 
   /** Hands in the backlog as it is now. If it is empty, the cell still learns the terms. */
@@ -184,7 +204,10 @@ export class KeptSignal implements Recorder {
     const at = performance.now() + ms
     if (this.#init.stopped.aborted || (this.#plan?.at ?? Infinity) <= at) return
     this.#cancelPlan()
-    const run = (): void => void (this.#turn.waiting === 0 && this.drain().catch(() => undefined))
+    const run = (): void => {
+      this.#plan = undefined
+      if (this.#turn.waiting === 0) this.drain().catch(() => undefined)
+    }
     this.#plan = { at, timer: setTimeout(run, ms).unref() }
   }
 
@@ -195,10 +218,10 @@ export class KeptSignal implements Recorder {
   }
 
   async #handInAll(): Promise<void> {
+    this.#hasUntoldErasure = false
+    if (this.isRecording || !this.backlog.isEmpty) this.#hasUntoldErasure = !(await this.#init.applyErasures())
     const [{ terms, backlog, head: earlier }, before] = [this, this.backlog.next]
     await backlog.settled()
-    // An erasure ends only after a hand-in. If this database knows of none, it has been restored from an earlier time.
-    if (backlog.found !== undefined) await this.#handInRows(terms, backlog.found.before, backlog.found.drainedMs)
     await this.#handInRows(terms, before)
     if (this.head === earlier && this.isRecording)
       this.head = await this.#init.handIn(terms, { readings: NO_TABLE, isImported: false })
@@ -206,10 +229,10 @@ export class KeptSignal implements Recorder {
     await backlog.reclaim(this.#init.compact)
   }
 
-  async #handInRows(terms: Terms, before: number, beforeErasuresMs?: number): Promise<void> {
+  async #handInRows(terms: Terms, before: number): Promise<void> {
     for (const kind of KINDS) {
       for await (const { table, keys, isUtc } of this.backlog.portions(kind, before)) {
-        const portion = { readings: table, isImported: kind === 'imported', isUtc, beforeErasuresMs }
+        const portion = { readings: table, isImported: kind === 'imported', isUtc }
         this.head = await this.#init.handIn(terms, portion)
         await this.backlog.drop(keys)
         this.#init.onCount('handed_in', countOf(table))
@@ -227,12 +250,5 @@ export class KeptSignal implements Recorder {
   #cancelPlan(): void {
     clearTimeout(this.#plan?.timer)
     this.#plan = undefined
-  }
-
-  #unwritten(): Table {
-    const table = new Map<string, Columns>()
-    for (const [series, { timesUs, values }] of this.#rows)
-      table.set(series, { timesUs: new Float64Array(timesUs), values: new Float64Array(values) })
-    return table
   }
 }

@@ -87,8 +87,13 @@ export class SeriesList {
     await this.#store.batch(writes, { sync: false })
   }
 
-  clear(): Promise<void> {
-    this.#forget(() => true)
+  names(): string[] {
+    return [...this.#days.keys()]
+  }
+
+  clear(isGone = (_series: string) => true): Promise<void> {
+    this.#forget(isGone)
+    if (this.#days.size < this.#most) this.#refusal.at = -Infinity
     return this.save()
   }
 }

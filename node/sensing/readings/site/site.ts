@@ -3,9 +3,11 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import { readAcceptanceMs } from '../acceptance.ts'
 import type { ReadingsConfig } from '../config.ts'
 import type { Terms } from '../format/root.ts'
 import { Backlog, type Room } from './backlog.ts'
+import { applyErasures } from './erasures.ts'
 import { handIn, type SitePorts } from './hand-in.ts'
 import { KeptSignal, type KeptSignalInit } from './kept-signal.ts'
 import { SeriesList } from './series-list.ts'
@@ -104,7 +106,7 @@ export class Site {
 
   async #open(terms: Terms): Promise<KeptSignal> {
     const { stopped } = this.#init
-    const backlog = new Backlog(this.#store, terms.signal, this.#room)
+    const backlog = new Backlog(this.#store, terms.signal, this.#room, () => readAcceptanceMs(this.#ports.node))
     const series = new SeriesList(this.#store, terms.signal, this.#config.max_series, this.#ports.node.clock.now)
     await Promise.all([backlog.open(), series.open()])
     const kept: KeptSignal = new KeptSignal(terms, {
@@ -113,6 +115,7 @@ export class Site {
       series,
       handInMs: 1000 * this.#config.hand_in_s,
       handIn: (current, portion) => this.#handIns.run(() => handIn(this.#ports, current, portion, stopped), stopped),
+      applyErasures: () => this.#handIns.run(() => applyErasures(this.#ports, kept, stopped), stopped),
       requireOpen: () => this.#requireOpen(),
       compact: (from, to) => this.#ports.node.compact(this.#store, from, to),
       onDrained: () => void this.#changes.run(() => this.#forgetIfDone(kept)).catch(() => undefined),

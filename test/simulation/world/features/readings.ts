@@ -26,6 +26,8 @@ interface Reading {
   receipt?: Receipt
   /** It lies in a span that was erased before. */
   isCorrection?: boolean
+  /** It was erased while its site was away, so mesh time decides what came before the erasure. */
+  isOrderedByTime?: boolean
 }
 
 /** Each site has signals of its own, so that the lost blocks of one do not fail the export of another. */
@@ -103,23 +105,25 @@ export function createFeature(world: World): Feature {
 
   /** The span cuts through a segment, and in a signal with series the erasure names only one of them. */
   async function erase(at: Node, { name, hasSeries, readings }: Signal): Promise<void> {
-    const { atMs: fromMs, room } = readings.find(({ fate }) => fate === 'kept')!
+    // The newest batch is the most likely to be in a backlog.
+    const kept = readings.filter(({ fate }) => fate === 'kept')
+    const { atMs: fromMs, room } = kept.find(({ period }) => period === kept.at(-1)!.period)!
     const toMs = fromMs + 3000
     const isNamed = (one: Reading) => one.atMs >= fromMs && one.atMs < toMs && (!hasSeries || one.room === room)
     const named = readings.filter((one) => isNamed(one) && one.fate === 'kept')
     // No correction may begin in this span before the erasure has ended.
     for (const one of readings.filter(isNamed)) one.fate = 'open'
     const span = `--from ${formatTime(fromMs)} --to ${formatTime(toMs)}${hasSeries ? ` --where room=${room}` : ''}`
-    if (!(await world.type(at, `signal erase ${name} ${span} --yes --timeout 60s`)).ok) return
+    const { ok, stdout } = await world.type(at, `signal erase ${name} ${span} --yes --timeout 60s`)
+    if (!ok) return
+    const isOrderedByTime = stdout.includes('did not hand in')
     const receipt = await world.acknowledge(at)
-    for (const one of named) Object.assign(one, { fate: 'erased', receipt })
+    for (const one of named) Object.assign(one, { fate: 'erased', receipt, isOrderedByTime })
   }
 
-  async function correct(signal: Signal): Promise<void> {
-    const erased = signal.readings.find(({ fate }) => fate === 'erased')!
-    // A site that has read from its cell could know of the erasure.
-    if ((await world.ask(signal.site, 'kv ls none --timeout 10s')).ok && erased.fate === 'erased')
-      await record(signal, 'receives', [{ atMs: erased.atMs, room: erased.room, isCorrection: true }])
+  async function correct(signal: Signal, how: string): Promise<void> {
+    const { atMs, room, isOrderedByTime } = signal.readings.findLast(({ fate }) => fate === 'erased')!
+    await record(signal, room === 'hall' ? how : 'receives', [{ atMs, room, isOrderedByTime, isCorrection: true }])
   }
 
   async function isHandedIn(site: Node): Promise<boolean> {
@@ -168,11 +172,22 @@ export function createFeature(world: World): Feature {
     else report('an acknowledged reading is lost', lost)
   }
 
+  /** The list also counts expired readings, and leaves out those that came again after their segment was lost. */
+  async function checkCount(at: Node, { name, readings }: Signal, exported: number): Promise<void> {
+    const isCertain = readings.every(({ fate, period }) => fate !== 'open' && period.isRunning)
+    if (!isCertain || !readings.some(({ fate }) => fate === 'erased')) return
+    const answer = await world.request(at, `/api/v1/readings/${name}/series`)
+    if (answer?.status !== 200) return
+    const listed = JSON.parse(answer.text).series.reduce((sum, one) => sum + one.readings, 0)
+    if (listed > exported) world.report('a list counts erased readings', `${name} lists ${listed} and has ${exported}`)
+  }
+
   async function checkSignal(signal: Signal): Promise<void> {
     const { name, site, readings } = signal
     const [at] = world.fullNodes(site.cell)
     for (const one of readings)
       if (one.receipt ? !world.ledger.owes(one.receipt) : site.cell.isRecovered) one.fate = 'open'
+    for (const one of readings) if (one.isOrderedByTime && world.clockLeapsMs > 0) one.fate = 'open'
     // A recovery may go back to an index that only a former member had.
     signal.mayLackBlocks ||= site.cell.isRecovered && [...doomed].some((one) => one.cell === site.cell && isFull(one))
     let found: number[] | string = []
@@ -188,6 +203,7 @@ export function createFeature(world: World): Feature {
       return void (await world.type(at, `signal forget ${name} ${site.peerId} --yes`))
     }
     compare(signal, found)
+    await checkCount(at, signal, found.length)
     const receipt = await world.acknowledge(at)
     for (const one of findBacklog(signal)) one.receipt = receipt
     for (const { period } of readings) period.confirm()
@@ -232,7 +248,12 @@ export function createFeature(world: World): Feature {
         kind: 'readings',
         weight: 2,
         allows: (site) => isRunning(site) && findSignal(site, 'erased'),
-        run: (site) => correct(findSignal(site, 'erased')!),
+        run: (site) => correct(findSignal(site, 'erased')!, 'receives'),
+      },
+      '{node} imports a correction': {
+        kind: 'readings',
+        allows: (site) => isRunning(site) && findSignal(site, 'erased'),
+        run: (site) => correct(findSignal(site, 'erased')!, 'imports'),
       },
     },
     remedies: [

@@ -221,19 +221,11 @@ describe('an erasure', () => {
     await expectOnlyNeededPins()
   })
 
-  it('also removes the backlog of a site that was away', async () => {
-    const { handIn, erase, hooks, read, count, server, record } = mesh()
+  it('leaves no trace if it finds nothing', async () => {
+    const { handIn, erase, record } = mesh()
     await handIn(hour(0))
-    const { open } = hooks
-    hooks.open = () => Promise.reject(new CodedError('E_PEER_UNREACHABLE', 'away'))
-    assert.deepEqual(await erase(span(0.5, 1.5)), { readings: 30, isPending: true, hosts: [] })
-    await handIn(hour(1))
-    assert.deepEqual([await count(), (await read()).values.length], [60, 60])
-    hooks.open = open
-    while ((await record()).amendments.erasures[0].isPending)
-      await server.amender.finishAll(NEVER).then(() => new Promise(setImmediate))
-    await handIn(hour(1))
-    assert.equal(await count(), 90)
+    assert.equal((await erase(span(0.001, 0.002))).readings, 0)
+    assert.deepEqual((await record()).amendments.erasures, [])
   })
 
   it('is never read past, even if the block of the amendments is lost', async () => {
@@ -252,7 +244,7 @@ describe('an erasure', () => {
     const { handIn, erase, record, asker, rows } = mesh({ hasSeries: true })
     await handIn(inRooms(hour(0)))
     await erase(span(0, 0.5, [['room', 'hall']]))
-    await erase(span(0, 1, [['room', 'attic']]))
+    await erase(span(0, 1, [['series', 'room=attic']]))
     const { cid, amendments } = await record()
     const root = await asker.store.root('alpha', cid, NEVER)
     async function shown(room, given = amendments) {
@@ -281,6 +273,8 @@ describe('an erasure', () => {
     })
     await erase(span(1, 2))
     assert.equal(await count(), 120)
+    await handIn(hour(1))
+    assert.equal(await count(), 180, 'a correction is no repeat')
   })
 
   it('shows in a proof, which refuses a segment that is left out without one', async () => {

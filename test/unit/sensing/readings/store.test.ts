@@ -42,6 +42,21 @@ describe('a span of readings', () => {
     }
   })
 
+  it('is whole without a silent cell, until that is an operator', async () => {
+    const {
+      handIn,
+      missing,
+      ports: { node, calls },
+    } = siteAndCell()
+    await handIn(series(3))
+    const { cell } = calls
+    calls.cell = (name, request) => (name === 'beta' ? failing('E_PEER_UNREACHABLE')() : cell(name, request))
+    node.membership.members = () => [{ cell: 'beta' }]
+    assert.deepEqual(await missing({}), [])
+    node.chain.state.operators.push({ cell: 'beta' })
+    assert.match((await missing({})).join(), /the cell beta did not answer/)
+  })
+
   it('is not whole without a site that has readings but no record yet', async () => {
     const { handIn, hooks, missing } = siteAndCell()
     await assert.rejects(missing({}), { code: 'E_NOT_KEPT' })
@@ -148,7 +163,12 @@ describe('handing in readings', () => {
 
 describe('the backlog of a site', () => {
   async function opened(rows, fuse = new Fuse()) {
-    const backlog = new Backlog(new MemorySublevel(rows, fuse), 'heat', (_bytes, write) => write())
+    const backlog = new Backlog(
+      new MemorySublevel(rows, fuse),
+      'heat',
+      (_bytes, write) => write(),
+      () => 1,
+    )
     await backlog.open()
     return backlog
   }

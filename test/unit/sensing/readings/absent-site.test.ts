@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict'
+import { setImmediate } from 'node:timers/promises'
+import { HurriedCalls } from '../../../../node/sensing/readings/calls.ts'
+import { tableToBytes } from '../../../../node/sensing/readings/format/table.ts'
+import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
+import { applyErasures } from '../../../../node/sensing/readings/site/erasures.ts'
+import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
+import { KeptSignal } from '../../../../node/sensing/readings/site/kept-signal.ts'
+import { SeriesList } from '../../../../node/sensing/readings/site/series-list.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { NEVER, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
+import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
+
+const away = () => Promise.reject(new CodedError('E_PEER_UNREACHABLE', 'away'))
+const ignore = () => undefined
+
+/** The cell has the value 1, and the backlog 2 and 8. The last digit of a value is its time, and an erasure ends before 5. */
+async function openSite() {
+  const all = siteAndCell({ hasSeries: true })
+  const { ports, clock, server, hooks, id } = all
+  const site = {
+    ...all,
+    rows: new Map(),
+    async start(fuse = new Fuse()) {
+      const store = new MemorySublevel(site.rows, fuse)
+      const backlog = new Backlog(store, 'heat', (_, write) => write(), clock.now)
+      const series = new SeriesList(store, 'heat', 2, clock.now)
+      await Promise.all([backlog.open(), series.open()])
+      site.kept = new KeptSignal(all.terms, {
+        backlog,
+        series,
+        // The test decides when the site hands in.
+        stopped: AbortSignal.abort(),
+        handIn: (terms, portion) => handIn(ports, terms, portion, NEVER),
+        applyErasures: () => applyErasures(ports, site.kept, NEVER),
+        requireOpen: ignore,
+        onDrained: ignore,
+        onCount: ignore,
+      })
+      site.kept.isRecording = true
+    },
+    async push(values: number[], series = 'room=hall') {
+      clock.ms += 1000
+      assert.equal(site.kept.admit(series), undefined)
+      for (const value of values) site.kept.add(value % 10, value, false, series)
+      await site.kept.sync()
+    },
+    async erase() {
+      clock.ms += 1000
+      return (await server.amender.prepare(id, { fromUs: 0, toUs: 5, where: [] }, NEVER))()
+    },
+    async expectLeft(values: number[], erased: number[]) {
+      await site.kept.drain()
+      assert.deepEqual([...(await all.read()).values], values)
+      assert.deepEqual([await all.count(), site.kept.readings, site.kept.backlog.bytes], [values.length, 0, 0])
+      const { erasures } = (await all.record()).amendments
+      assert.deepEqual(
+        erasures.map(({ isPending, readings }) => isPending || readings),
+        erased,
+      )
+    },
+  }
+  hooks.open = away
+  await site.start()
+  await site.push([1])
+  await site.kept.drain()
+  await site.push([2, 8])
+  return site
+}
+
+describe('an erasure while its site is away', () => {
+  it('takes and counts only what was accepted before it, wherever the site dies', async () => {
+    for (let step = 0; step < 10; step++) {
+      const site = await openSite()
+      await site.push([2])
+      assert.deepEqual(await site.erase(), { readings: 1, isPending: true, hosts: [] })
+      await site.push([11, 12, 13])
+      await site.erase()
+      await site.push([1, 22])
+      await site.start(new Fuse(step >> 1, step % 2 === 0))
+      await site.kept.drain().catch(ignore)
+      await site.start()
+      await site.expectLeft([1, 22, 8], [2, 3])
+    }
+  })
+
+  it('shows a correction to the first reader', async () => {
+    const [site, span] = [await openSite(), { fromUs: 0, toUs: 9 }]
+    await site.erase()
+    await site.push([12])
+    site.hooks.open = (op) => (op === 'hand-in' ? site.kept.drain() : site.kept.open(span, NEVER).then(tableToBytes))
+    const [view] = (await site.asker.store.view('heat', span, NEVER)).sites
+    const [run] = await Array.fromAsync(site.asker.store.read(view, span, NEVER))
+    assert.deepEqual([...run.values], [12, 8])
+  })
+
+  it('frees the place of a series only if nothing of it is left', async () => {
+    const site = await openSite()
+    await site.push([3], 'room=typo')
+    assert.match(site.kept.admit('room=loft'), /limit/)
+    await site.erase()
+    await site.expectLeft([8], [3])
+    assert.deepEqual([site.kept.series.names(), site.kept.series.refusal], [['room=hall'], undefined])
+  })
+
+  for (const release of ['this release', '0.6.0'])
+    it(`also applies to a restored backlog of ${release}`, async () => {
+      const site = await openSite()
+      const rename = (key: string) => (release === '0.6.0' ? key.replace(/^(row.*)\/\d+$/, '$1') : key)
+      const saved = new Map(Array.from(site.rows, ([key, value]) => [rename(key), value]))
+      await site.erase()
+      await site.expectLeft([8], [2])
+      site.rows = saved
+      await site.start()
+      await site.push([12])
+      await site.start()
+      await site.expectLeft([12, 8], [2])
+    })
+
+  it('keeps a correction back until a cell that takes no report has ended it', async () => {
+    const site = await openSite()
+    await site.erase()
+    await site.push([12])
+    site.server.erased = away
+    await assert.rejects(site.kept.drain(), /has not finished an erasure/)
+    site.hooks.open = () => site.kept.answerHandIn(NEVER)
+    while ((await site.record()).amendments.erasures[0].isPending)
+      await site.server.amender.finishAll(NEVER).then(() => setImmediate())
+    await site.expectLeft([12, 8], [1])
+  })
+})
+
+describe('a dashboard', () => {
+  it('does not wait again for a silent site, until that connects anew', async () => {
+    const opens = [away, () => new Promise(ignore), async () => 'stream']
+    const connection = { id: 'first', status: 'open', newStream: () => opens.shift()() }
+    const node = {
+      membership: { self: {}, member: ignore },
+      network: { libp2p: { getConnections: () => [connection] } },
+    }
+    const calls = new HurriedCalls(node, ignore, NEVER)
+    for (let panel = 0; panel < 8; panel++)
+      await assert.rejects(calls.reach('shed', NEVER), { code: 'E_PEER_UNREACHABLE' })
+    connection.id = 'second'
+    assert.equal(await calls.reach('shed', NEVER), 'stream')
+  })
+})

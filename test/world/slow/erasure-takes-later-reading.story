@@ -1,0 +1,18 @@
+# Readings are erased while their site is away. It must erase its backlog, and keep the corrections that it accepts later.
+ash founds a mesh
+bay joins ash as a light
+bay receives 6 readings of rooms
+bay hands in its readings
+bay freezes for 90 s, and within 62000 ms
+ash erases readings of bay
+40 s pass
+bay corrects an erased reading
+bay receives 6 readings of rooms
+bay is switched off
+ash erases readings of bay
+ash is switched off
+bay is switched on
+bay imports a correction
+bay is switched off
+ash is switched on
+bay is switched on
