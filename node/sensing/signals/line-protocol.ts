@@ -48,9 +48,13 @@ export interface BadLine {
   readonly series: Series | undefined
 }
 
-export function* parsePoints(text: string, precision: Precision): Generator<Point | BadLine> {
+export function* parsePoints(
+  text: string,
+  precision: Precision,
+  cache = new SeriesCache(),
+): Generator<Point | BadLine> {
   const unit = SECONDS[precision]
-  const batch = new Batch(text, unit)
+  const batch = new Batch(text, unit, cache)
   for (let at = 0, line = 1; at < text.length; at++, line++) {
     const plain = batch.plainPoint(at, line)
     if (plain !== undefined) {
@@ -63,7 +67,7 @@ export function* parsePoints(text: string, precision: Precision): Generator<Poin
     at = lineEnd
     if (from === lineEnd || text.charCodeAt(from) === HASH) continue
     const seriesEnd = find(text, from, SPACE)
-    const series = batch.known(text.slice(from, seriesEnd)).series
+    const series = cache.parse(text.slice(from, seriesEnd)).series
     const { fields, end, problem: fieldProblem } = readFields(text, skipBlanks(text, seriesEnd))
     if (end > lineEnd) at = endOfLine(text, end)
     const stamp = text.slice(skipBlanks(text, end), at).trimEnd()
@@ -87,24 +91,45 @@ interface Known {
   next: Known | undefined
 }
 
-/** Remembers the series of a batch, and reads its plain lines with few copies. */
+/** Remembers how series were written and named. It copies its texts, because a slice would keep its whole batch in memory. */
+export class SeriesCache {
+  /** An estimate of its size. */
+  bytes = 0
+  readonly #known = new Map<string, Known>()
+  readonly #names = new Map<Series, Map<string, string>>()
+
+  parse(text: string): Known {
+    const known = this.#known.get(text)
+    if (known !== undefined) return known
+    const written = structuredClone(text)
+    this.bytes += 800 + 8 * written.length
+    return this.#known.set(written, { written, series: seriesOf(written), next: undefined }).get(written)!
+  }
+
+  findName(series: Series, field: string): string | undefined {
+    return this.#names.get(series)?.get(field)
+  }
+
+  addName(series: Series, field: string, name: string): string {
+    this.bytes += 100 + 2 * (field.length + name.length)
+    this.#names.set(series, (this.#names.get(series) ?? new Map<string, string>()).set(structuredClone(field), name))
+    return name
+  }
+}
+
+/** Reads the plain lines of a batch with few copies. */
 class Batch {
   /** Where the last plain line ended. */
   end = 0
   readonly #text: string
   readonly #unit: number
-  readonly #known = new Map<string, Known>()
+  readonly #cache: SeriesCache
   #last: Known | undefined
 
-  constructor(text: string, unit: number) {
+  constructor(text: string, unit: number, cache: SeriesCache) {
+    this.#cache = cache
     this.#text = text
     this.#unit = unit
-  }
-
-  known(written: string): Known {
-    let known = this.#known.get(written)
-    if (known === undefined) this.#known.set(written, (known = { written, series: seriesOf(written), next: undefined }))
-    return known
   }
 
   /** @returns undefined if the line needs the general rules */
@@ -141,7 +166,7 @@ class Batch {
       return (this.#last = guess)
     PLAIN_SERIES.lastIndex = from
     if (!PLAIN_SERIES.test(text)) return undefined
-    const known = this.known(text.slice(from, PLAIN_SERIES.lastIndex - 1))
+    const known = this.#cache.parse(text.slice(from, PLAIN_SERIES.lastIndex - 1))
     if (this.#last !== undefined) this.#last.next = known
     return (this.#last = known)
   }

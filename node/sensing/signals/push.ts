@@ -9,7 +9,7 @@ import { Reply } from '../../base/http/reply.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { readBound } from './binding.ts'
-import type { Precision } from './line-protocol.ts'
+import { SeriesCache, type Precision } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
 import { SECRET_PREFIX, type Registry } from './registry.ts'
 import { pingInflux, pushReadings, writeV1, writeV2 } from './routes.ts'
@@ -20,6 +20,10 @@ type WriteCall = Call<ParamsOf<typeof writeV1> & ParamsOf<typeof writeV2>>
 
 /** InfluxDB's clients send 5000 lines at a time, and Telegraf's lines can have kilobytes. */
 const MAX_BODY_BYTES = 16 * 2 ** 20
+
+/** With thousands of series, a push names each only once or twice, so the next push reuses their parsing. */
+const caches = new WeakMap<NamedSignal['settings'], SeriesCache>()
+const MAX_CACHE_BYTES = 16 * 2 ** 20
 
 /** This release of InfluxDB takes writes at both paths. */
 const INFLUX_VERSION = '1.8.10'
@@ -89,10 +93,13 @@ async function requireMeshTime({ meshTime }: NodeContext): Promise<void> {
 
 async function takeLines(signal: NamedSignal, text: string, precision: Precision): Promise<void> {
   const known = signal.learned.facts.source
-  const selection = { ...signal.settings, admit: signal.readingWriter?.admit, clock: signal.clock }
+  const cache = caches.get(signal.settings) ?? new SeriesCache()
+  const selection = { ...signal.settings, admit: signal.readingWriter?.admit, clock: signal.clock, cache }
   const { bad, problems, miss, ...batch } = readBound(signal, (source) =>
     parseLines(text, selection, precision, source),
   )
+  if (selection.admit !== undefined && cache.bytes < MAX_CACHE_BYTES) caches.set(signal.settings, cache)
+  else caches.delete(signal.settings)
   if (bad > 0) signal.noteBad(problems[0]!, bad)
   // Once the field has arrived, a batch with only other fields is no mistake.
   const lacksField = miss?.lacksField === true && known === undefined && signal.input.readings === 0

@@ -4,6 +4,7 @@ import {
   fieldValue,
   parsePoints,
   quoted,
+  SeriesCache,
   type BadLine,
   type Point,
   type Precision,
@@ -15,6 +16,8 @@ import { isExcluded, nameSeries } from './series-names.ts'
 interface Selection extends Pick<SignalSettings, 'field' | 'measurement' | 'tag' | 'exclude'> {
   admit?: Admit | undefined
   clock?: PushedTimes
+  /** Only batches with the same settings may share it. */
+  cache?: SeriesCache
 }
 
 /** Present if the signal keeps many series. @returns why a series is refused */
@@ -45,15 +48,14 @@ export function parseLines(text: string, selection: Selection, precision: Precis
     source,
     ...(selection.admit && { series: [] }),
   }
-  const { clock = new PushedTimes() } = selection
-  const names = new Map<Series, Map<string, string>>()
-  let [otherSeries, otherFields]: (Point | undefined)[] = []
-  for (const point of parsePoints(text, precision)) {
+  const { clock = new PushedTimes(), cache = new SeriesCache() } = selection
+  let [otherSeries, otherFields, last]: (Point | undefined)[] = []
+  for (const point of parsePoints(text, precision, cache)) {
     if (point.series !== undefined && !isSelected(point.series, selection)) {
       if ('fields' in point) otherSeries ??= point
     } else if ('problem' in point) refuse(parsed, point, point.problem + swallowed(point))
     else if (selection.field !== undefined && textOf(point, selection.field) === undefined) otherFields ??= point
-    else if (selection.admit !== undefined) readAllFields(parsed, point, selection, names, clock)
+    else if (selection.admit !== undefined) readAllFields(parsed, (last = point), selection, cache, clock)
     else readPoint(parsed, point, selection.field ?? (point.fields.length === 1 ? point.fields[0]![0] : 'value'), clock)
   }
   if (parsed.values.length + parsed.bad > 0) return parsed
@@ -62,7 +64,7 @@ export function parseLines(text: string, selection: Selection, precision: Precis
   else if (otherSeries !== undefined) {
     const example = quoted(otherSeries.series.key, MAX_NAME_CHARS)
     parsed.miss = { text: `lines such as ${example} arrive, but none matches ${flagsOf(selection)}`, lacksField: false }
-  } else if (names.size > 0)
+  } else if (last !== undefined)
     parsed.miss = { text: 'lines arrive, but their fields hold only texts or are excluded', lacksField: false }
   return parsed
 }
@@ -92,21 +94,19 @@ function readPoint(parsed: ParsedLines, point: Point, field: string, clock: Push
   parsed.times.push(time)
 }
 
-/** @param names - those of the series so far, by field */
 function readAllFields(
   parsed: ParsedLines,
   point: Point,
   selection: Selection,
-  names: Map<Series, Map<string, string>>,
+  cache: SeriesCache,
   clock: PushedTimes,
 ): void {
   const { series, fields, time } = point
   const wrong = clock.problemOf(time)
   if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
-  const known = names.get(series) ?? names.set(series, new Map()).get(series)!
   for (const { 0: field, 1: text } of fields) {
     if (text.startsWith('"') || field !== (selection.field ?? field)) continue
-    const name = known.get(field) ?? known.set(field, nameOf(series, field, selection)).get(field)!
+    const name = cache.findName(series, field) ?? cache.addName(series, field, nameOf(series, field, selection))
     if (name === '') continue
     const value = fieldValue(text)
     const problem = typeof value === 'string' ? value : selection.admit!(name)

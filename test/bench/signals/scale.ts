@@ -6,7 +6,7 @@ import { quantile, type Figure } from '../figure.ts'
 import { residentMb } from '../resident.ts'
 import { push, timed } from './readings.ts'
 
-const MINUTES = 720
+const MINUTES = 480
 const LINES_A_PUSH = 5000
 
 async function readCpuS(pid: number): Promise<number> {
@@ -29,7 +29,7 @@ async function addSignal(stage: Stage, node: string): Promise<(series: number) =
   }
 }
 
-/** A new node takes half a day of each series. The list of series waits until the hand-ins have caught up. */
+/** A new node takes eight hours of each series. The list of series waits until the hand-ins have caught up. */
 export async function ingestAtScale(stage: Stage): Promise<Figure[]> {
   async function measure(series: number): Promise<{ cpuS: number; mb: number }> {
     const name = `s${series}`

@@ -19,7 +19,7 @@ const ROW_READINGS = 65_536
 /** What a row costs beside its readings. */
 const ROW_BYTES = 64
 const TAKEN_READINGS = 524_288
-const TAKEN_BYTES = 33_554_432
+const TAKEN_BYTES = 16_777_216
 const TAKEN_ROWS = 16_384
 const NUMBER_DIGITS = 16
 const UTC_SUFFIX = '/utc'
