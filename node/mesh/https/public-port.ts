@@ -85,13 +85,20 @@ export class PublicPort {
     return this.#asked.promise
   }
 
+  get isRefusedByRouter(): boolean {
+    return this.#mapping?.isRefused === true
+  }
+
   checkRouter(): Finding | undefined {
     const [check, state] = ['https router', this.#mapping?.state]
     if (state === undefined || state.state === 'searching') return undefined
     const [host, port] = [hostOf(this.url!), this.url!.port || 443]
     const byHand = `forward port ${port} to port ${portOf(this.config)} of this machine by hand`
+    const remedy = this.isRefusedByRouter
+      ? 'give `kairos https setup` another port, as NAME:PORT'
+      : 'turn UPnP on in the router'
     if (state.state !== 'mapped')
-      return bad(check, `port ${port} is not forwarded: ${state.reason}`, `turn UPnP on in the router, or ${byHand}`)
+      return bad(check, `port ${port} is not forwarded: ${state.reason}`, `${remedy}, or ${byHand}`)
     if (isIP(host) === 4 && !state.address.includes(`/${host}/`))
       return bad(check, `the router no longer has the address ${host}`, 'run `kairos https setup`, best with a name')
     return good(check, `the router forwards its port ${port} to this node`)

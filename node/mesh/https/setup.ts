@@ -66,7 +66,9 @@ export async function setUp(node: NodeContext, ports: Ports, request: Request): 
   if (!request.agree) return answer
   const { email } = request
   const acme = { ...config.acme, directory, agree_to_terms: true, ...(email !== undefined && { email }) }
-  await ports.replace({ ...config, url: url.origin, port, upnp, acme }, async (opened) => {
+  let tried: PublicPort | undefined
+  const prepare = async (opened: PublicPort): Promise<void> => {
+    tried = opened
     await certify(node, opened, steps)
     await writeConfig(node, {
       'https.url': url.origin,
@@ -76,9 +78,30 @@ export async function setUp(node: NodeContext, ports: Ports, request: Request): 
       'https.acme.agree_to_terms': 'true',
       'https.acme.email': email,
     })
-  })
+  }
+  try {
+    await ports.replace({ ...config, url: url.origin, port, upnp, acme }, prepare)
+  } catch (error) {
+    // The port stays if the operator has named it, or if phones may have joined at it.
+    const isFixed = outer !== 443 || /:443\/?$/.test(request.name ?? '') || current.url?.origin === url.origin
+    if (isFixed || tried?.isRefusedByRouter !== true) throw error
+    return setUpHighPort(node, ports, { ...request, name: `${url.host}:${port < 1024 ? FORWARDED_PORTS[0] : port}` })
+  }
   steps.push(`The settings are saved in ${node.paths.config}.`, await visit(ports.current))
   return answer
+}
+
+async function setUpHighPort(node: NodeContext, ports: Ports, request: Request): ReturnType<typeof setUp> {
+  const reason = `router forbids port 443, so the node has tried ${request.name}`
+  const done = await setUp(node, ports, request).catch((error: unknown) => {
+    if (!(error instanceof CodedError)) throw error
+    const byDns =
+      'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01 (docs/features/https.md)'
+    throw new CodedError(error.code, `the ${reason}: ${error.message}`, {
+      hint: error.cause instanceof Unreached ? byDns : error.hint,
+    })
+  })
+  return { ...done, steps: [`The ${reason}.`, ...done.steps] }
 }
 
 /** The operator may have named an authority, or a certificate, since the node started. */
@@ -98,11 +121,11 @@ function requireFit({ membership, config }: NodeContext, { tls, api_host: apiHos
 }
 
 async function chooseUrl(node: NodeContext, before: URL | null, request: Request, steps: string[]): Promise<URL> {
-  const { LAN, findRouter } = await loadPortMapping()
+  const { LAN, findRouters } = await loadPortMapping()
   const listening = LAN.hosts().map((host) => tcpAddress(host, 443))
-  const router = !request.upnp
-    ? undefined
-    : await findRouter(listening, node.api.stopping).catch((error: unknown) => {
+  const [router] = !request.upnp
+    ? []
+    : await findRouters(listening, node.api.stopping).catch((error: unknown) => {
         const hint = 'turn UPnP on in the router, or forward port 443 by hand and give a name instead'
         throw refusal(messageOf(error), isCase(error, 'no-public-address') ? WAYS_OUT : `${hint}. ${WAYS_OUT}`)
       })
@@ -210,6 +233,7 @@ function reworded(error: unknown): never {
   const hint = mayPass ? later : error.hint!.replaceAll('`kairos https renew`', 'the setup again')
   throw new CodedError(error.code, error.message, {
     hint: error instanceof Unreached ? `${hint}. ${WAYS_OUT}` : hint,
+    cause: error,
   })
 }
 

@@ -28,11 +28,12 @@ describe('kairos https setup', () => {
     router.answer = (response, { url, body }) => {
       const action = /<u:(\w+)/.exec(body)?.[1]
       if (url === '/address') response.end(`${PUBLIC}\n`)
+      else if (body.includes('<NewExternalPort>443<')) response.end('<errorCode>606</errorCode>')
       else if (action === 'AddPortMapping' && refusal !== '') response.end(`<errorCode>${refusal}</errorCode>`)
       else response.end(`<${action}Response><NewExternalIPAddress>${external}</NewExternalIPAddress>`)
     }
     LAN.hosts = () => ['192.168.1.2']
-    LAN.findGateway = async () => ({ control: new URL(router.url), service: 'test', client: '127.0.0.1' })
+    LAN.findGateways = async () => [{ control: new URL(router.url), service: 'test', client: '127.0.0.1' }]
     await stage.did('a', ['init', '--name', 'a', '--profile', 'test'])
     await stage.did('a', ['config', 'set', 'https.host', '127.0.0.1'])
     node = await stage.run('a')
@@ -80,6 +81,9 @@ describe('kairos https setup', () => {
     ;[refusal, authority.isUnreached] = ['', true]
     expect((await open()).stderr).to.match(/has not reached this node.*Timeout during connect.*rented server/s)
     expect([authority.orders, actions('DeletePortMapping').length]).to.eql([1, 1])
+    expect((await setUp('localhost', '--port', String(port), '--upnp', '--agree')).stderr).to.match(
+      /forbids port 443.*dns-01/s,
+    )
     expect(await readFile(stage.path('a', 'config.yaml'), 'utf8')).not.to.include('acme')
     expect((await stage.json('a', ['https', 'status'])).url).to.equal(null)
   })
@@ -107,6 +111,14 @@ describe('kairos https setup', () => {
     expect(await stage.did('a', ['status']))
       .to.include(`https://localhost:${port}`)
       .and.not.include('without a valid')
-    expect(authority.orders).to.equal(2)
+    expect(authority.orders).to.equal(3)
+  })
+
+  it('tries a high port if the router forbids 443, unless that port was named', async () => {
+    const openAt = async (name: string) => (await setUp(name, '--upnp', '--agree')).stderr
+    expect(await openAt('localhost:443')).to.include('port 443 is not forwarded')
+    expect(await openAt('localhost'))
+      .to.include('forbids port 443')
+      .and.include(`https://localhost:${port} answers.`)
   })
 })

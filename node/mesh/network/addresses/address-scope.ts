@@ -6,12 +6,13 @@ import { AddressRanges, hostOf, isRelayed, LOOPBACK_RANGES } from './address-ran
 export type Scope = 'internet' | 'lan' | 'machine'
 
 const LOOPBACK = new AddressRanges(LOOPBACK_RANGES)
-/** RFC 1918, carrier-grade NAT (which Tailscale also uses), link-local and unique local addresses. */
+/** RFC 1918, carrier-grade NAT (which Tailscale also uses), DS-Lite, link-local and unique local addresses. */
 const PRIVATE = new AddressRanges([
   '10.0.0.0/8',
   '172.16.0.0/12',
   '192.168.0.0/16',
   '100.64.0.0/10',
+  '192.0.0.0/24',
   '169.254.0.0/16',
   'fc00::/7',
   'fe80::/10',

@@ -9,7 +9,7 @@ import type { Service } from '../../../base/host/service.ts'
 import { hostOf } from '../addresses/address-range.ts'
 import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../addresses/address-scope.ts'
 import type { PortMappingState } from '../types.ts'
-import { callGateway, findGateway, RouterRefusal, textOf, type Gateway } from './upnp.ts'
+import { callGateway, findGateways, RouterRefusal, textOf, type Gateway } from './upnp.ts'
 
 /** The mapping of a node that was killed ends after this time. */
 const LEASE_S = 3_600
@@ -23,7 +23,7 @@ const ONLY_PERMANENT_LEASES = 725
 
 /** Tests replace these. */
 export const LAN = {
-  findGateway,
+  findGateways,
   /** Returns the IPv4 addresses of this machine. */
   hosts: (): string[] =>
     Object.values(networkInterfaces()).flatMap((all = []) =>
@@ -46,10 +46,17 @@ interface Mapping {
   externalPort: number
 }
 
+interface Router extends Omit<Mapping, 'externalPort'> {
+  /** The public address. */
+  host: string
+}
+
 /** Asks the home router by UPnP to forward a port to this node, for as long as the node runs. */
 export class PortMapping implements Service {
   readonly name = 'port-mapping'
   state: PortMappingState = { state: 'searching' }
+  /** Whether the last attempt found a router with a public address, which then refused the port. */
+  isRefused = false
   readonly #init: PortMappingInit
   readonly #stopped = new AbortController()
   #mapping: Mapping | undefined
@@ -93,40 +100,53 @@ export class PortMapping implements Service {
 
   /** The router is looked for each time: the machine may have moved, and a restarted router may have another URL. */
   async #map(signal: AbortSignal): Promise<Multiaddr> {
-    const { gateway, port, host } = await findRouter(this.#init.listening(), signal)
-    let externalPort = this.#init.externalPort ?? this.#mapping?.externalPort ?? port
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await add({ gateway, port, externalPort }, signal)
-        this.#mapping = { gateway, port, externalPort }
-        return tcpAddress(host, externalPort)
-      } catch (error) {
-        if (!isRefusal(error, PORT_IS_TAKEN) || attempt === PORT_ATTEMPTS) throw error
-        if (this.#init.externalPort !== undefined)
-          throw new CodedError('E_UPNP', `the router uses its port ${externalPort} for something else`)
-        externalPort = randomInt(10_000, 20_000)
+    this.isRefused = false
+    const routers = await findRouters(this.#init.listening(), signal)
+    const { externalPort: required } = this.#init
+    const failures: unknown[] = []
+    for (const { gateway, port, host } of routers) {
+      let externalPort = required ?? this.#mapping?.externalPort ?? port
+      for (let left = required === undefined ? PORT_ATTEMPTS : 1; left > 0; left--) {
+        try {
+          await add({ gateway, port, externalPort }, signal)
+          this.#mapping = { gateway, port, externalPort }
+          return tcpAddress(host, externalPort)
+        } catch (error) {
+          failures.push(error)
+          // Routers do not agree on the number with which they forbid a port.
+          if (!(error instanceof RouterRefusal)) break
+          externalPort = randomInt(10_000, 20_000)
+        }
       }
     }
+    this.isRefused = failures.some((error) => error instanceof RouterRefusal)
+    if (required === undefined || !isRefusal(failures[0], PORT_IS_TAKEN)) throw failures[0]
+    throw new CodedError('E_UPNP', `the router uses its port ${required} for something else`)
   }
 }
 
-/** Finds the router of one of these addresses, and its public address. @throws {CodedError} E_UPNP */
-export async function findRouter(listening: Multiaddr[], signal: AbortSignal) {
+/** Finds the WAN services that have a public address. @throws {CodedError} E_UPNP if there is none */
+export async function findRouters(listening: Multiaddr[], signal: AbortSignal): Promise<Router[]> {
   const sockets = listening.flatMap((address) => {
     const [host = '', port] = [hostOf(address), tcpPortOf(address)]
     return isIPv4(host) && port !== undefined && scopeOf(address) === 'lan' ? [{ host, port }] : []
   })
   if (sockets.length === 0) throw new CodedError('E_UPNP', 'network.listen has no IPv4 address on a LAN')
-  const gateways = await Promise.all(sockets.map(({ host }) => LAN.findGateway(host, signal)))
-  const at = gateways.findIndex((gateway) => gateway !== undefined)
-  if (at < 0) throw new CodedError('E_UPNP', 'no router answers on the LAN')
-  const gateway = gateways[at]!
-  const host = textOf(await callGateway(gateway, 'GetExternalIPAddress', {}, signal), 'NewExternalIPAddress') ?? ''
-  if (!isIPv4(host) || host === '0.0.0.0' || scopeOfHost(host) !== 'internet')
-    throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help', {
-      details: { kind: 'no-public-address' },
-    })
-  return { gateway, port: sockets[at]!.port, host }
+  const gateways = await Promise.all(sockets.map(({ host }) => LAN.findGateways(host, signal)))
+  const answered: Router[] = []
+  let failure: unknown = new CodedError('E_UPNP', 'no router answers on the LAN')
+  for (const [at, { port }] of sockets.entries())
+    for (const gateway of gateways[at]!)
+      await callGateway(gateway, 'GetExternalIPAddress', {}, signal).then(
+        (answer) => answered.push({ gateway, port, host: textOf(answer, 'NewExternalIPAddress') ?? '' }),
+        (error: unknown) => (failure = error),
+      )
+  if (answered.length === 0) throw failure
+  const routers = answered.filter(({ host }) => isIPv4(host) && host !== '0.0.0.0' && scopeOfHost(host) === 'internet')
+  if (routers.length > 0) return routers
+  throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help', {
+    details: { kind: 'no-public-address' },
+  })
 }
 
 async function add({ gateway, port, externalPort }: Mapping, signal: AbortSignal): Promise<void> {

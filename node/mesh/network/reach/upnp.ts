@@ -11,6 +11,7 @@ const SSDP_PORT = 1900
 const SEARCHES = 3
 const SEARCH_EVERY_MS = 1_000
 const MAX_ANSWERS = 8
+const MAX_SERVICES = 8
 const HTTP_TIMEOUT_MS = 5_000
 const MAX_DOCUMENT_BYTES = 131_072
 const CONNECTION_SERVICE = /^urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]$/
@@ -34,11 +35,11 @@ export class RouterRefusal extends CodedError {
 }
 
 /**
- * Searches the LAN of one interface for a router.
+ * Searches the LAN of one interface for routers, and returns all their services that map ports.
  *
  * @param client - the IPv4 address of the interface
  */
-export async function findGateway(client: string, signal: AbortSignal): Promise<Gateway | undefined> {
+export async function findGateways(client: string, signal: AbortSignal): Promise<Gateway[]> {
   const socket = createSocket('udp4')
   const locations = new Set<string>()
   socket.on('error', () => undefined)
@@ -52,13 +53,13 @@ export async function findGateway(client: string, signal: AbortSignal): Promise<
     for (let search = 0; search < SEARCHES; search++) {
       for (const version of [1, 2]) socket.send(searchFor(version), SSDP_PORT, SSDP_GROUP)
       await delay(SEARCH_EVERY_MS, undefined, { signal })
-      for (const location of locations) {
-        const found = await http(new URL(location), client, signal).catch(() => undefined)
-        const service = found === undefined ? undefined : serviceIn(found, new URL(location))
-        if (service !== undefined) return { ...service, client }
-      }
+      const described = [...locations].map(async (location) =>
+        readServices(await http(new URL(location), client, signal).catch(() => ''), new URL(location)),
+      )
+      const services = (await Promise.all(described)).flat()
+      if (services.length > 0) return services.map((service) => ({ ...service, client }))
     }
-    return undefined
+    return []
   } finally {
     socket.close()
   }
@@ -77,15 +78,20 @@ export function urlOnHost(text: string, host: string, base?: URL): URL | undefin
   return isOwn ? url : undefined
 }
 
-/** Finds the service that maps ports in the description of a device. */
-export function serviceIn(description: string, location: URL): Omit<Gateway, 'client'> | undefined {
-  for (const entry of description.split('<service>').slice(1)) {
-    const service = textOf(entry, 'serviceType') ?? ''
-    const path = textOf(entry, 'controlURL')?.replaceAll('&amp;', '&')
-    const control = path === undefined ? undefined : urlOnHost(path, location.hostname, location)
-    if (CONNECTION_SERVICE.test(service) && control !== undefined) return { control, service }
-  }
-  return undefined
+/** Finds the services that map ports in the description of a device. */
+export function readServices(description: string, location: URL): Omit<Gateway, 'client'>[] {
+  const declared = URL.parse(textOf(description, 'URLBase') ?? '') ?? new URL(location)
+  // `URLBase` may have a name or an outdated address. It may also be wrong, so the location is tried after it.
+  declared.hostname = location.hostname
+  const found = new Map<string, Omit<Gateway, 'client'>>()
+  for (const base of [declared, location])
+    for (const entry of description.split('<service>').slice(1)) {
+      const service = textOf(entry, 'serviceType') ?? ''
+      const path = textOf(entry, 'controlURL')?.replaceAll('&amp;', '&')
+      const control = path === undefined ? undefined : urlOnHost(path, location.hostname, base)
+      if (CONNECTION_SERVICE.test(service) && control) found.set(`${service} ${control.href}`, { control, service })
+    }
+  return [...found.values()].slice(0, MAX_SERVICES)
 }
 
 export function textOf(xml: string, element: string): string | undefined {

@@ -4,7 +4,7 @@ import { scopeOf } from '../../../../node/mesh/network/addresses/address-scope.t
 import { DialBack } from '../../../../node/mesh/network/reach/dial-back.ts'
 import { OwnAddresses } from '../../../../node/mesh/network/reach/own-addresses.ts'
 import { hasPlaceFor, MAX_RESERVATIONS_PER_OTHER_CELL } from '../../../../node/mesh/network/reach/relay-policy.ts'
-import { serviceIn, urlOnHost } from '../../../../node/mesh/network/reach/upnp.ts'
+import { readServices, urlOnHost } from '../../../../node/mesh/network/reach/upnp.ts'
 import { reachabilityOf } from '../../../../node/mesh/network/reach/verdict.ts'
 import { dialBackLine, readDialBackLine } from '../../../../protocols/reach/index.ts'
 import { FAKE_PEER } from '../../../helpers/api/fake-operations.ts'
@@ -175,8 +175,18 @@ describe('the answers of a UPnP device', () => {
 
   it('lead to the service that maps ports, in both versions of the standard', () => {
     for (const type of ['WANIPConnection:1', 'WANIPConnection:2', 'WANPPPConnection:1']) {
-      const found = serviceIn(service('Layer3Forwarding:1', '/l3') + service(type, '/ctl'), location)
+      const [found] = readServices(service('Layer3Forwarding:1', '/l3') + service(type, '/ctl'), location)
       expect(found?.control.href).to.equal('http://192.168.1.1:5000/ctl')
+    }
+  })
+
+  it('lead to every such service, first at the port and the path of URLBase', () => {
+    const services = service('WANPPPConnection:1', 'ppp') + service('WANIPConnection:1', '/ip')
+    for (const host of ['192.168.1.1', 'router.test', '192.0.2.1']) {
+      const found = readServices(`<URLBase>http://${host}:81/igd/</URLBase>${services}`, location)
+      expect(found.map(({ control }) => control.href)).to.eql(
+        ['81/igd/ppp', '81/ip', '5000/ppp', '5000/ip'].map((rest) => `http://192.168.1.1:${rest}`),
+      )
     }
   })
 
@@ -184,6 +194,6 @@ describe('the answers of a UPnP device', () => {
     for (const url of ['http://192.0.2.1/', 'http://192.168.1.2/', 'http://example.org/', 'file:///etc/passwd', ''])
       expect(urlOnHost(url, '192.168.1.1'), url).to.equal(undefined)
     expect(urlOnHost('http://192.0.2.1/', '192.0.2.1')).to.equal(undefined)
-    expect(serviceIn(service('WANIPConnection:1', '//192.0.2.1/ctl'), location)).to.equal(undefined)
+    expect(readServices(service('WANIPConnection:1', '//192.0.2.1/ctl'), location)).to.eql([])
   })
 })
