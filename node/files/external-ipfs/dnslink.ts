@@ -1,6 +1,6 @@
 // DNSLink (https://dnslink.dev): a TXT record at `_dnslink.DOMAIN` names the content of a domain.
 import { Resolver } from 'node:dns/promises'
-import { parsePath } from '../../../protocols/shared/content-path.ts'
+import { isCid, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 
 /** Node's resolver does not report the TTL of a TXT record, so every answer is kept for this long. */
@@ -14,7 +14,7 @@ const MAX_RECORD_CHARS = 1024
 /** The limit on a chain of domains that point to each other. */
 const MAX_STEPS = 8
 const NO_RECORD = new Set(['ENOTFOUND', 'ENODATA'])
-const DOMAIN = /^(?=.{1,244}$)(?:[a-z0-9_][a-z0-9_-]{0,62}\.)+[a-z][a-z0-9-]{0,62}$/i
+const DOMAIN = /^(?=.{1,244}$)(?:[a-z0-9_][a-z0-9_-]{0,62}\.)+[a-z][a-z0-9-]{0,62}\.?$/i
 const RECORD = /^dnslink=(\/(ipfs|ipns)\/([^/\s]+)(?:\/.*)?)$/
 
 /** Where a domain leads. `id` is a CID or the key of an IPNS name, and never another domain. */
@@ -25,6 +25,9 @@ export interface DnsLink {
 }
 
 export const isDomain = (text: string): boolean => DOMAIN.test(text)
+
+/** Case and a trailing dot make no difference in a domain. */
+export const normalizeDomain = (text: string): string => text.toLowerCase().replace(/\.$/, '')
 
 /** Looks up DNSLink records at the operator's resolvers, and nowhere else. */
 export class DnsLinks {
@@ -42,7 +45,7 @@ export class DnsLinks {
   async resolve(domain: string): Promise<DnsLink | undefined> {
     const below: string[] = []
     for (let step = 0, name = domain; step < MAX_STEPS; step++) {
-      const link = await this.#lookUp(name.toLowerCase())
+      const link = await this.#lookUp(normalizeDomain(name))
       if (link === undefined) return undefined
       below.unshift(...link.segments)
       if (link.namespace === 'ipfs' || !isDomain(link.id)) return { ...link, segments: below }
@@ -87,8 +90,12 @@ export class DnsLinks {
 }
 
 function linkIn(text: string): DnsLink | undefined {
+  if (text.length > MAX_RECORD_CHARS) return undefined
+  // The older form of a record has only a CID.
+  const [, cid = ''] = /^dnslink=(.+)$/.exec(text) ?? []
+  if (isCid(cid)) return { namespace: 'ipfs', id: cid, segments: [] }
   const [, path, namespace, id = ''] = RECORD.exec(text) ?? []
-  if (path === undefined || text.length > MAX_RECORD_CHARS) return undefined
+  if (path === undefined) return undefined
   if (namespace === 'ipns') return { namespace, id, segments: path.split('/').slice(3).filter(Boolean) }
   try {
     return { namespace: 'ipfs', id, segments: [...parsePath(path).segments] }

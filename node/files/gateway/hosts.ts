@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { base36 } from 'multiformats/bases/base36'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { isDomain } from '../external-ipfs/index.ts'
+import { isDomain, normalizeDomain } from '../external-ipfs/index.ts'
 import { headerOf, HttpError, type Request } from './answer.ts'
 import type { GatewayConfig } from './config.ts'
 
@@ -71,7 +71,7 @@ export class Hosts {
 
   #find(host: string, scheme: string): Place {
     const [, given = '', port = ''] = /^([a-z0-9.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i.exec(host) ?? []
-    const name = given.toLowerCase()
+    const name = normalizeDomain(given)
     if (this.#domains.includes(name)) return { scheme, host, base: name + port }
     for (const parent of this.#domains) {
       const below = name.endsWith(`.${parent}`) ? name.slice(0, -parent.length - 1) : ''
@@ -82,7 +82,7 @@ export class Hosts {
     }
     if (isIP(name.replace(/^\[|\]$/g, '')) !== 0 || this.#pathHosts.includes(name)) return { scheme, host }
     const isApart = this.#apiHosts?.every((other) => registrable(other) !== registrable(name))
-    if (isApart !== true || !isDomain(name) || name.endsWith('.localhost')) throw unknownHost()
+    if (isApart !== true || !isDomain(name) || /\.(localhost)?$/.test(name)) throw unknownHost()
     return { scheme, host, site: { namespace: 'ipns', label: name } }
   }
 }
@@ -100,7 +100,7 @@ export function inlined(domain: string): string | undefined {
 /** @returns the domain that follows `/ipns/` or stands in a subdomain, plain or inlined; undefined for any other name */
 export function domainIn(id: string): string | undefined {
   const domain = id.includes('.') ? id : id.replace(/--?/g, (dashes) => (dashes === '-' ? '.' : '-'))
-  return isDomain(domain) ? domain.toLowerCase() : undefined
+  return isDomain(domain) ? normalizeDomain(domain) : undefined
 }
 
 /** Host names ignore case, so a label is in base32, or in base36 if that is too long. @returns undefined if neither fits */

@@ -20,7 +20,7 @@ export function keyIn(text: string): PeerId {
   } catch {
     // Refused below.
   }
-  const isDomain = /^[\w-]+(\.[\w-]+)+$/.test(text)
+  const isDomain = /^[\w-]+(\.[\w-]+)+\.?$/.test(text)
   throw new CodedError('E_CID_INVALID', `/ipns/${text} is not a key`, {
     hint: isDomain
       ? 'only the gateway and `ipfs name resolve` follow DNSLink: give the /ipns/k51… or /ipfs/… that the domain points to (`dig +short txt _dnslink.…`)'

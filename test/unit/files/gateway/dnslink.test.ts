@@ -53,6 +53,8 @@ describe('DNSLink on a gateway that serves everything', () => {
     for (const [host, path] of [
       ['My-Site.ipfs.test:8080', '/docs/page'],
       ['127.0.0.1', '/ipns/my-site.ipfs.test/docs/page'],
+      ['my-site.ipfs.test.:8080', '/docs/page'],
+      ['127.0.0.1', '/ipns/my-site.ipfs.test./docs/page'],
       ['my--site-ipfs-test.ipns.localhost', '/docs/page'],
       ['my-site.ipfs.test.ipns.localhost', '/docs/page'],
     ]) {
@@ -69,6 +71,11 @@ describe('DNSLink on a gateway that serves everything', () => {
     expect((await get('alias.test')).text).to.include('<a href="/page">')
   })
 
+  it('reads a record with a trailing dot, and one in the older form', async () => {
+    dns.texts.set('dot.test', ['dnslink=/ipns/old.test./docs']).set('old.test', ['dnslink=a', `dnslink=${root.cid}`])
+    expect((await get('dot.test', '/page')).text).to.equal('page')
+  })
+
   it('never lets a domain lead to private content', async () => {
     expect((await get('127.0.0.1', `/ipfs/${secret.cid}`)).text).to.equal('private')
     for (const [host, path] of [
@@ -82,7 +89,8 @@ describe('DNSLink on a gateway that serves everything', () => {
   })
 
   it('refuses a host without a record, and one that could set cookies for the API', async () => {
-    for (const host of ['nothing.test', 'www.api.test']) expect((await get(host)).status, host).to.equal(421)
+    for (const host of ['nothing.test', 'www.api.test', 'www.api.test.', 'www.api.test..'])
+      expect((await get(host)).status, host).to.equal(421)
     expect((await get('127.0.0.1', '/ipns/nothing.test')).status).to.equal(404)
   })
 
