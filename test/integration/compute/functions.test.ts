@@ -50,6 +50,16 @@ describe('functions in a cell', () => {
     expect((await visit(url, '/price/tea', other)).status, 'a function cannot pose as another').to.equal(404)
   })
 
+  it('queues more parallel calls of Workers KV than a request may have open', async () => {
+    await did('kv', 'set', 'many/299', 'last')
+    const reads = `const names = Array.from({ length: 300 }, (_, at) => String(at))
+      await Promise.allSettled(names.slice(0, 20).map((name) => env.KV.put(name, 'forbidden')))
+      return new Response((await Promise.all(names.map((name) => env.KV.get(name)))).join(''))`
+    await deploy('many', answering(reads), '--kv', 'KV=many/', '--allow', 'kv.read:many/')
+    expect((await visit(await urlOf('a', 'many'))).text).to.equal('last')
+    await did('function', 'rm', 'many')
+  })
+
   it('offers keys as a namespace, keeps it and the processor time for later versions, and ends it with its rights', async () => {
     await deploy('posts', answering(`return Response.json(await ${USING_KV})`), '--kv', 'KV=blog/', '--cpu', '20s')
     const url = await urlOf('a', 'posts')

@@ -53,7 +53,20 @@ export default (post, opening, namespaceOf) => {
     call: async (skill, params = {}) => ask('call', { skill, params: parse(runtime.toJson(params, 'the parameters of ' + skill, 'output')) }),
   }
 
-  for (const [name, prefix] of Object.entries(kv)) env[name] = namespaceOf(prefix, ask, http.Response)
+  // Twelve of the largest values stay within what a request may have open. Further calls wait in the script's own memory.
+  const MAX_KV_CALLS = 12
+  async function askInTurn(op, args) {
+    const own = current
+    if (++own.kvCalls > MAX_KV_CALLS) await new Promise((resolve) => own.kvQueue.push(resolve))
+    try {
+      return await ask(op, args)
+    } finally {
+      own.kvCalls--
+      own.kvQueue.shift()?.()
+    }
+  }
+
+  for (const [name, prefix] of Object.entries(kv)) env[name] = namespaceOf(prefix, askInTurn, http.Response)
 
   async function write(chunk) {
     if (typeof chunk !== 'string' && !ArrayBuffer.isView(chunk) && !(chunk instanceof ArrayBuffer))
@@ -90,7 +103,7 @@ export default (post, opening, namespaceOf) => {
   }
 
   async function serve(head) {
-    const own = (current = { later: [] })
+    const own = (current = { later: [], kvCalls: 0, kvQueue: [] })
     try {
       if (handler === undefined) await load()
       if (head !== null) {
