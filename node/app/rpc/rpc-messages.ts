@@ -1,6 +1,7 @@
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { isObject } from '../../../protocols/shared/is-object.ts'
 import { errorBody, kindOf } from '../../base/host/errors.ts'
+import { findRepeatedKey } from '../../base/http/repeats.ts'
 import type { Params } from './calls.ts'
 import { MAX_OPEN_CALLS } from './limits.ts'
 
@@ -11,6 +12,8 @@ export interface Request {
   id: Id | undefined
   method: string
   params: Params
+  /** A key that an object of the message has twice. */
+  repeated?: string
 }
 
 /** A request that cannot be run, with the id of its response. */
@@ -38,8 +41,11 @@ export function parseMessage(text: string): Request | Refusal | (Request | Refus
   } catch (cause) {
     return { id: null, error: new CodedError('E_JSON', `the message is not valid JSON: ${messageOf(cause)}`) }
   }
-  if (!Array.isArray(value)) return requestOf(value)
-  if (value.length > 0 && value.length <= MAX_OPEN_CALLS) return value.map(requestOf)
+  const repeated = findRepeatedKey(text)
+  const read = (one: unknown): Request | Refusal =>
+    repeated === undefined ? requestOf(one) : { ...requestOf(one), repeated }
+  if (!Array.isArray(value)) return read(value)
+  if (value.length > 0 && value.length <= MAX_OPEN_CALLS) return value.map(read)
   return invalid(null, `a batch must hold between 1 and ${MAX_OPEN_CALLS} requests`)
 }
 

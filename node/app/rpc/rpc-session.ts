@@ -8,6 +8,7 @@ import type { Lobby } from './lobby.ts'
 import { isEndless } from '../../base/http/methods.ts'
 import { onSharedAbort } from '../../base/http/shared-abort.ts'
 import { RpcCall, type Respond } from './rpc-call.ts'
+import { checkRepeat } from '../../base/http/repeats.ts'
 import { errorText, parseMessage, resultText, type Id, type Refusal, type Request } from './rpc-messages.ts'
 
 /** The node reads ahead of the calls that it runs by this much, so that a cancellation can overtake them. */
@@ -121,6 +122,9 @@ export class RpcSession implements Receiver {
       throw new CodedError('E_NO_ROUTE', `there is no method ${JSON.stringify(request.method)}`, {
         hint: 'rpc.methods lists all methods',
       })
+    // JSON-RPC has no place for a warning.
+    if (request.repeated !== undefined)
+      backend.log.warn(checkRepeat(method.route, request.repeated), { method: method.name })
     if (id !== undefined && this.#open.has(id)) throw new CodedError('E_RPC_REQUEST', 'an open call has the same id')
     if (isEndless(method.route, params) && (id === undefined || this.#finishing !== undefined))
       throw this.#finishing ?? new CodedError('E_RPC_REQUEST', 'a stream needs an id')

@@ -2,6 +2,7 @@ import { CommanderError, type Command } from 'commander'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { setLongTimeout } from '../../../protocols/shared/pause.ts'
+import { reportDroppedOptions } from './dropped-options.ts'
 import { loaderOf, VERBS } from './verb-table.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { usageError, report } from '../../base/cli/failure.ts'
@@ -67,6 +68,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (isHelp) words.shift()
     if (!args.includes('--all')) useOverview(program)
     await registerVerbs(program, io, words[0])
+    reportDroppedOptions(program, io, args)
     program.hook('preAction', () => limitTime(io, timeout))
     if (isHelp) await showHelp(program, words)
     else await program.parseAsync(withValuesJoined(verbIn(program, words), args), { from: 'user' })

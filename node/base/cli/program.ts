@@ -57,7 +57,7 @@ export function createProgram(stdout: Streams['stdout'] = process.stdout): Comma
   // As Kubo and IPFS Cluster have it.
   const encoding = new Option('--enc <encoding>').choices(['json', 'text']).hideHelp()
   return program.addOption(encoding).on('option:enc', (given: string) => {
-    if (given === 'json') program.setOptionValue('json', true)
+    if (program.getOptionValueSource('json') !== 'cli') program.setOptionValue('json', given === 'json' || undefined)
   })
 }
 
@@ -130,8 +130,9 @@ export function listArgument(text: string, before: readonly string[] = []): stri
 }
 
 /** commander's argument parser for a flag that may be repeated, and whose values may contain commas. */
-export function repeatedArgument(text: string, before: readonly string[] = []): string[] {
-  return [...before, text]
+export function repeatedArgument(text: string, before?: readonly string[]): string[] {
+  // After the flag's `--no-` form, commander passes false.
+  return [...(before || []), text]
 }
 
 /** commander's argument parser for KEY=VALUE; the flag may be given again. */

@@ -24,9 +24,12 @@ export function verbIn(program: Command, words: readonly string[]): Command {
 
 /** For example ``Run `kairos help pin add`.`` */
 export function helpFor(verb: Command): string {
-  const words: string[] = []
-  for (let command = verb; command.parent !== null; command = command.parent) words.unshift(command.name())
-  return `Run \`${['kairos help', ...words].join(' ')}\`.`
+  return `Run \`${['kairos help', ...listWords(verb)].join(' ')}\`.`
+}
+
+/** Returns the words that call a verb, such as `pin` and `add`. */
+export function listWords(verb: Command): string[] {
+  return verb.parent === null ? [] : [...listWords(verb.parent), verb.name()]
 }
 
 /** During an upgrade, this program is installed while the node still runs an earlier release. */

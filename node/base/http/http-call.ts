@@ -68,7 +68,7 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
     const { route, outgoing } = this
     checkContentType(route, outgoing.req.headers['content-type'])
     const inPath = this.#context.router.pathValues(route, this.#target)
-    return readInput(route, inPath, this.#target.search, outgoing.req)
+    return readInput(route, inPath, this.#target.search, outgoing)
   }
 
   respond(answer: unknown): Reply | Upgrade | Promise<Reply> {

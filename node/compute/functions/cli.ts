@@ -25,7 +25,7 @@ const FILE_HELP = 'a script whose default export has fetch(request, env)'
 interface Flags {
   allow?: string[] | false
   env?: Record<string, string>
-  secret?: string[]
+  secret?: Record<string, string>
   assets?: string
   kv?: Record<string, string>
   cpu?: number
@@ -70,14 +70,15 @@ function settingFlags(command: Command): Command {
     .option(
       '--secret <key=@file>',
       'a secret in env, from a file or from stdin (@-); may be repeated',
-      repeatedArgument,
+      // `pairArgument` would print a secret that was typed here by mistake.
+      (text, before: Flags['secret']) => ({ ...before, [text.split('=')[0]!]: text }),
     )
 }
 
 /** A value on the command line would stay in the shell's history, so it is refused, and not repeated in the error. */
-async function readSecrets(io: Io, given: readonly string[] = []): Promise<Record<string, string>> {
+async function readSecrets(io: Io, given: Flags['secret'] = {}): Promise<Record<string, string>> {
   const secrets: Record<string, string> = {}
-  for (const text of given) {
+  for (const text of Object.values(given)) {
     const [, key, file] = /^(\w+)=@(.+)$/.exec(text) ?? []
     if (key === undefined || file === undefined)
       throw new CodedError('E_USAGE', 'a secret must come from a file', {

@@ -152,13 +152,13 @@ function registerPolicy(move: Command, io: Io): void {
     move
       .command('policy <key=value...>')
       .description(`change the policy: ${Object.keys(POLICY).join(', ')}; times are written like 500ms, 2s or 21d`),
-  ).action((given: string[], when: When) =>
-    sendMotion(
-      io,
-      { type: 'policy-set', policy: Object.assign({}, ...given.map(policyArgument)) as Partial<Policy> },
-      when,
-    ),
-  )
+  ).action((given: string[], when: When) => {
+    const parts = given.map(policyArgument)
+    const policy = Object.assign({}, ...parts) as Partial<Policy>
+    if (parts.flatMap(Object.keys).length > Object.keys(policy).length)
+      io.stderr.write('warning: a key of the policy is given more than once, and only the last value counts\n')
+    return sendMotion(io, { type: 'policy-set', policy }, when)
+  })
   examples(
     command,
     'kairos validator move policy epochMs=500ms idleEpochMs=5s',

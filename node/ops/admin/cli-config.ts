@@ -63,6 +63,7 @@ function registerSet(config: Command, io: Io): void {
     // A value may begin with a dash: a negative number, a list.
     .allowUnknownOption()
     .action(async (key: string, value: string) => {
+      if (value === '--dry-run') config.error(`error: unknown option '${value}'`)
       const [{ readConfigFile }, { resolvePaths }] = await load()
       const { dirname } = await import('node:path')
       const { ensureDirectory } = await import('../../base/storage/files.ts')

@@ -62,7 +62,10 @@ describe('learning and tallies between three operators', () => {
 
   it('refund a plan that ends before any vector has left, and warn about its scale', async () => {
     const plan = await propose(`name: unused\n${SHAPES}scale: [0.001, 1000]\nepsilon: 2\n`)
-    expect(await did('beta', 'learn', 'join', plan, '--data', 'mine', '--dry-run')).to.match(/far from 1.*: x .*, y /)
+    expect(await did('beta', 'learn', 'join', plan, '--data', 'mine', '--dry-run', '-y')).to.match(
+      /far from 1.*: x .*, y /,
+    )
+    expect((await budgetAt('beta')).spent.epsilon, 'a dry run spends nothing').to.equal(6)
     for (const node of ['alpha', 'beta']) await join(node, plan)
     expect(await did('beta', 'learn', 'leave', plan)).to.include('the budget was refunded')
     await refused('alpha', 'learn', 'status', plan, '--wait')

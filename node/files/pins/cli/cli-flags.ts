@@ -38,9 +38,8 @@ export function replicationFlags(command: Command): Command {
     ['replication-max', 'rmax'],
   ] as const) {
     const option = new Option(`--${name} <n>`).hideHelp().argParser(copiesArgument)
-    command.addOption(option).on(`option:${name}`, () => {
-      command.setOptionValue(bound, command.getOptionValue(option.attributeName()))
-    })
+    option.attributeName = () => bound
+    command.addOption(option)
   }
   return command
 }
