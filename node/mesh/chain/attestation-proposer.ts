@@ -36,7 +36,7 @@ import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { type CellState, currentMembers } from '../cell/index.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { signalSites } from './commands.ts'
-import { heldBack, type Newcomers } from './newcomers.ts'
+import { listReleased, type Newcomers } from './newcomers.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
 export const RETRY_AFTER_EPOCHS = 4
@@ -91,12 +91,10 @@ export class AttestationProposer {
     const operator = operatorOf(name, chain.state)
     const facts = cell.isLeader ? factsOf(name, cell.tree, chain.state) : undefined
     if (operator === undefined || facts === undefined) return false
-    const isLeftOut = ({ peerId }: { peerId: string }) =>
-      (memberOf(cell.tree, peerId)?.leaving ?? 0) > chain.state.height && !heldBack(cell.tree).includes(peerId)
     return (
       !hasAttestedFacts(operator, facts) ||
       this.#unattestedChange(operator) > 0 ||
-      currentMembers(cell.tree).some(isLeftOut)
+      listReleased(cell.tree, chain.state.height).length > 0
     )
   }
 

@@ -2,7 +2,7 @@ import { isOverdue } from '../../../consensus/chain/age.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Confidence } from './catch-up/trust.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import { heldBack } from './newcomers.ts'
+import { heldBack, listReleased } from './newcomers.ts'
 import { explainMissingVote } from './participation-text.ts'
 import { entryOf, isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
 import type { ChainService } from './types.ts'
@@ -139,7 +139,14 @@ export function checkSigners({
     const remedy = `run \`kairos recover\`; by hand, a validator runs \`kairos validator move members ${cell} --member ${members}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
     return [bad('record members', message, remedy)]
   }
-  const names = heldBack(tree).map((peerId) => membership.recall(peerId)?.name ?? peerId)
+  const findName = (peerId: string): string => membership.recall(peerId)?.name ?? peerId
+  const [released] = listReleased(tree, state.height)
+  if (released !== undefined) {
+    const message = `${findName(released)} does not sign for the cell, because a command has begun to take its vote`
+    const remedy = `if that command was interrupted, repeat it, or withdraw it with \`kairos member always-on ${released}\``
+    return [warning('record members', message, remedy)]
+  }
+  const names = heldBack(tree).map(findName)
   if (names.length === 0) return []
   const message = `these members have not caught up with the chain, and do not sign for the cell yet: ${someOf(names)}`
   return [warning('record members', message, 'if this lasts, upgrade them and run `kairos doctor` there')]

@@ -31,6 +31,14 @@ export function heldBack(tree: Tree): string[] {
     .filter((peerId) => memberOf(tree, peerId)?.leaving === UNTIL_CAUGHT_UP)
 }
 
+/** The peer ids of the members that the cell leaves out of its attestations, because they are about to lose their vote. */
+export function listReleased(tree: Tree, height: number): string[] {
+  return currentMembers(tree).flatMap(({ peerId }) => {
+    const { leaving = 0 } = memberOf(tree, peerId)!
+    return leaving > height && leaving !== UNTIL_CAUGHT_UP ? peerId : []
+  })
+}
+
 /**
  * Keeps a new member off the chain until it has caught up. Summaries and attestations need a majority of the members on
  * the chain, and a member without the newest epoch can sign neither.

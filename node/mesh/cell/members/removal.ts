@@ -110,7 +110,7 @@ export class Removals {
     const name = this.#nameOf(peerId)
     const member = currentMembers(this.#tree).find((one) => one.peerId === peerId)
     if (member === undefined) throw unknownMember(name)
-    if (!on && !sleeps(this.#tree, peerId)) return
+    if (!on && !sleeps(this.#tree, peerId)) return this.#withdrawRelease(peerId)
     await commands.requireKnown(memberSleeps.type)
     if (on) await this.#requireDispensable(peerId)
     if (on && !(await this.#release(peerId)))
@@ -248,6 +248,12 @@ export class Removals {
     const { membership, chain } = this.#init
     const ms = isRequired || peerId === membership.self.peerId ? DEPARTURE_TIMEOUT_MS : RELEASE_TIMEOUT_MS
     return (await chain()?.release(peerId, AbortSignal.timeout(ms), isRequired)) ?? true
+  }
+
+  /** Undoes step 3 of an interrupted command. The leader holds a member back again if it has not caught up. */
+  async #withdrawRelease(peerId: string): Promise<void> {
+    if (memberOf(this.#tree, peerId)?.leaving)
+      await this.#init.running().commands.submit({ type: 'member-leaving', peerId, until: 0 })
   }
 
   #nameOf(peerId: string): string {

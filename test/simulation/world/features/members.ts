@@ -202,6 +202,12 @@ export function createFeature(world: World): Feature {
         follow: ({ node }) => world.type(node, `member grant ${node.peerId} issue`),
       },
       {
+        advice: /withdraw it with `kairos member always-on/,
+        heedsWarning: true,
+        applies: ({ node }) => !world.members(node.cell).some(({ replaces }) => replaces),
+        follow: ({ node, text }) => world.type(node, /member always-on \w+/.exec(text)![0]),
+      },
+      {
         advice: /kairos peer connect ADDR/,
         async follow({ node }) {
           const answers = []
