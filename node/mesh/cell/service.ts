@@ -95,7 +95,7 @@ export class NodeCell implements CellService {
       ...init,
       machine: () => this.#machine,
       peers: this.#peers,
-      leader: () => this.roster.leader,
+      leader: () => (this.#cell?.isLeaderSilent ? undefined : this.roster.leader),
     })
     const { store, headsOf, membership } = init
     this.#versions = new CommandVersions({

@@ -123,12 +123,13 @@ export class GenerationWatch {
     return applied > 0 && peers.isOfCell(peerIdFromString(peerId)) ? readRival(headsOf(peerId), tree) : undefined
   }
 
-  /** A member without a vote starts no election, so it remembers a leader that has gone. */
+  /** A member without a vote starts no election, so it remembers a leader that has gone, or runs another generation. */
   get #hasLeader(): boolean {
     const { leader, membership, libp2p } = this.#init
     const peerId = leader()
     if (peerId === undefined) return false
-    return peerId === membership.self.peerId || libp2p.getConnections(peerIdFromString(peerId)).length > 0
+    if (peerId === membership.self.peerId) return true
+    return libp2p.getConnections(peerIdFromString(peerId)).length > 0 && this.#readRival(peerId) === undefined
   }
 
   /** Stops this node, durably, when the chain names another generation. */

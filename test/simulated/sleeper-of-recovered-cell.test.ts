@@ -1,0 +1,26 @@
+import { expect } from 'chai'
+import { Household } from '../helpers/cell/household.ts'
+import { eventually } from '../helpers/processes.ts'
+
+describe('a laptop whose last leader has started a new generation', function () {
+  this.timeout(300_000)
+
+  it('claims no leader, and so does not pause the writes of that generation', async () => {
+    const mesh = await Household.open()
+    try {
+      await mesh.found('desk')
+      await mesh.join('laptop', 'desk', '--sleeps')
+      await mesh.succeeds('laptop', 'kv', 'put', 'key', 'before')
+      await mesh.end('desk')
+      await mesh.did('desk', 'cell', 'recover', '--yes')
+      await mesh.run('desk')
+      await eventually('the desk sees a history without a leader', async () =>
+        (await mesh.kairos('desk', 'recover', '--dry-run')).stdout.includes('To bring laptop into this history'),
+      )
+      await mesh.did('desk', 'kv', 'put', 'key', 'after')
+      expect(await mesh.did('desk', 'kv', 'get', 'key')).to.include('after')
+    } finally {
+      await mesh.close()
+    }
+  })
+})
