@@ -46,7 +46,7 @@ export const REFUSALS = {
   E_CERT_NOT_FROM_GENESIS: refusal(
     'the certificate chain does not start at a founder of this mesh, or at a node that is known to be granted the right to invite',
     NEW_TICKET,
-    ATTACK,
+    'if the peer is a full node that you trust, run `kairos recover --line` there, and accept its line here',
   ),
   E_CERT_RIGHTS: refusal('a certificate gives more than its issuer has', 'ask a node that has the right', ATTACK),
   E_CERT_SUBJECT: refusal(
