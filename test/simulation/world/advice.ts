@@ -83,7 +83,11 @@ export async function followAdvice(world: World): Promise<void> {
       .flatMap((one) => findOptions(world, one))
       .filter((option) => triesOf(option) < MAX_TRIES && followed < MAX_FOLLOWED)
       .sort((a, b) => triesOf(a) - triesOf(b))
-    if (next !== undefined) {
+    // A finding that has just appeared may be the reason why earlier advice has failed, so nothing is repeated before it.
+    const isNewsDue =
+      system.nowMs - lastActedMs < 2 * SECOND_LOOK_MS &&
+      complaints.flatMap((one) => findOptions(world, one)).some((option) => triesOf(option) === 0)
+    if (next !== undefined && (triesOf(next) === 0 || !isNewsDue)) {
       const { complaint } = next
       world.note(`${complaint.node.id} is told: ${complaint.text}`, true)
       tries.set(keyOf(next), triesOf(next) + 1)

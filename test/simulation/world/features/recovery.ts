@@ -9,6 +9,7 @@ const REFUSED = 4
 /** Once the faults have ended, no node needs more commands that change something, apart from votes for other cells. */
 const MAX_COMMANDS = 5
 const TOLD_REVOKED = /key of this node is revoked.*--new-key/
+const TOLD_TO_CARRY = /Have the line below accepted on (.*?)\. If that node/
 
 export function createFeature(world: World): Feature {
   /** The generation of each cell at the last checks. */
@@ -50,7 +51,11 @@ export function createFeature(world: World): Feature {
     if (answer.code === null || /generation/.test(String(done))) node.cell.isRecovered = true
     if (/state.* aside/.test(String(done)) && node.cell.isRecovered) world.ledger.yieldHistory(node)
     await world.start(node)
-    if (flags.includes('--new-key')) node.peerId = (await world.get(node, 'id'))?.peerId ?? node.peerId
+    if (flags.includes('--new-key')) {
+      // Its backups keep the former key.
+      for (const backup of node.cell.backups) if (backup.of === node) backup.of = { ...node }
+      node.peerId = (await world.get(node, 'id'))?.peerId ?? node.peerId
+    }
     if (commands === undefined) return answer
     if (done.length > 0 && commands.set(node, (commands.get(node) ?? 0) + 1).get(node)! > MAX_COMMANDS)
       world.report('a recovery takes too many commands', `${node.id} has needed more than ${MAX_COMMANDS}`)
@@ -84,6 +89,10 @@ export function createFeature(world: World): Feature {
     world
       .members()
       .filter(({ names, peerId }) => findWords(pattern.exec(text)?.[1] ?? '', [...names, peerId]).length > 0)
+
+  /** The full nodes of other operators get their line from `recover`. */
+  const findRefuser = ({ node, text }: Complaint): Node | undefined =>
+    findNamed(text, TOLD_TO_CARRY).find((one) => one !== node && (one.cell === node.cell || !isFull(one)))
 
   /** The operator keeps the history that the other operators know, or else the latest, and all other members yield. */
   async function chooseHistory({ node }: Complaint): Promise<void> {
@@ -301,6 +310,13 @@ export function createFeature(world: World): Feature {
     },
     remedies: [
       {
+        advice: /Every other node of this cell must accept the line/,
+        heedsWarning: true,
+        async follow({ node }) {
+          for (const other of world.members(node.cell)) if (other !== node) await introduce(node, other)
+        },
+      },
+      {
         advice: /were replaced, run `kairos recover --line`/,
         applies: ({ node }) =>
           findLost(node.cell).length > 0 &&
@@ -381,6 +397,15 @@ export function createFeature(world: World): Feature {
         async follow({ node, text }) {
           for (const other of world.fullNodes(node.cell))
             if (findWords(text, other.names).length > 0) await recover(other)
+        },
+      },
+      {
+        advice: TOLD_TO_CARRY,
+        applies: (complaint) => !complaint.node.mayBeOut && findRefuser(complaint) !== undefined,
+        async follow(complaint) {
+          const answer = await introduce(complaint.node, findRefuser(complaint)!)
+          const isRevoked = explain(answer).includes(`${complaint.node.peerId} is revoked`)
+          return isRevoked ? recover(complaint.node, '--new-key') : answer
         },
       },
       {
