@@ -1,13 +1,14 @@
 import { appendFile, readFile, writeFile } from 'node:fs/promises'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'chai'
 import { Household } from '../helpers/cell/household.ts'
 import { eventually } from '../helpers/processes.ts'
 
+const POLICY = 'forbid(principal, action == Action::"kv.write", resource);'
+
 describe('a desktop that yields to the recovery of a laptop', function () {
   this.timeout(300_000)
   let mesh: Household
-  let [cid, unpinned, file] = ['', '', '']
+  let [cid, unpinned, removed, file] = ['', '', '', '']
   const add = async (at, input) => (await mesh.stage.did(at, ['add', '-', '-Q', '--pin'], { input })).trim()
   const put = async (at, ...keys) => {
     for (const key of keys) await mesh.succeeds(at, 'kv', 'put', key, at)
@@ -19,7 +20,11 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.join('laptop', 'desk', '--sleeps')
     await put('laptop', 'deleted')
     unpinned = await add('desk', 'old')
-    await sleep(10_000) // The cell allocates the second copy.
+    removed = await add('desk', 'unwanted')
+    await mesh.did('desk', 'name', 'set', 'draft', removed)
+    await eventually('the cell allocates the second copies', async () =>
+      (await mesh.json('desk', 'pin', 'ls')).pins.every(({ allocations }) => allocations.length === 2),
+    )
     await put('desk', 'stale', 'dropped')
     await put('laptop', 'deleted')
     await mesh.end('laptop')
@@ -27,12 +32,17 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.did('desk', 'kv', 'rm', 'deleted')
     cid = await add('desk', 'precious')
     await mesh.did('desk', 'name', 'set', 'site', cid)
+    await mesh.did('desk', 'name', 'rm', 'draft')
+    await mesh.did('desk', 'pin', 'rm', removed)
+    await mesh.stage.did('desk', ['policy', 'set', '-'], { input: POLICY })
+    await mesh.stage.did('desk', ['schema', 'add', 'order', '-'], { input: '{"type":"object"}' })
     await mesh.end('desk')
     await mesh.did('laptop', 'cell', 'recover', '--yes')
     await mesh.run('laptop')
     await put('laptop', 'stale', 'both')
     await mesh.did('laptop', 'kv', 'rm', 'dropped')
     await mesh.did('laptop', 'pin', 'rm', unpinned)
+    await mesh.did('laptop', 'name', 'set', 'fresh', await add('laptop', 'fresh'))
     await mesh.run('desk')
   })
   after(() => mesh.close())
@@ -45,21 +55,27 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.run('desk')
     await mesh.succeeds('desk', 'repo', 'gc')
     const { problems, losses } = await mesh.json('desk', 'recover', '--import', '--dry-run')
-    expect(problems[0]).to.include('lacks: 1 pin, 1 name, 4 keys.')
+    expect(problems[0]).to.include('lacks: 1 pin, 1 name, 4 keys, 4 changes to check by hand.')
     expect(losses[0]).to.include('values of both,')
     file = /\S+\.jsonl/.exec(problems[0])![0]
+    expect(losses[1]).to.include(
+      `the policy, the schema order, the removal of the name draft, the removal of the pin ${removed}.`,
+    )
   })
 
   it('refuses an export with a damaged line', async () => {
     const whole = await readFile(file, 'utf8')
     await appendFile(file, '{"type":\n')
-    expect((await mesh.kairos('desk', 'recover', '--import', '--yes')).stderr).to.include('line 7 of')
+    expect((await mesh.kairos('desk', 'recover', '--import', '--yes')).stderr).to.include('line 11 of')
     await writeFile(file, `\uFEFF${whole.replaceAll('\n', '\r\n')}`)
   })
 
   it('brings the export over with its blocks, but keeps what was written after it', async () => {
     await put('laptop', 'later')
-    expect(await mesh.did('desk', 'recover', '--import', '--yes')).to.include('such as later')
+    expect(await mesh.did('desk', 'recover', '--import', '--yes'))
+      .to.include('such as later')
+      .and.include(`${file}.imported`)
+    expect(await readFile(`${file}.imported`, 'utf8')).to.include(JSON.stringify(POLICY))
     const rows = (await mesh.did('laptop', 'kv', 'ls', '--json'))
       .trim()
       .split('\n')
@@ -81,7 +97,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
 describe('a recovered laptop that yields to the desktop', function () {
   this.timeout(300_000)
 
-  it('brings over its revocation of a token, and leaves the other tokens alone', async () => {
+  it('revokes its revoked token again without an import, and leaves the other tokens alone', async () => {
     const mesh = await Household.open()
     try {
       await mesh.found('desk')
@@ -97,11 +113,7 @@ describe('a recovered laptop that yields to the desktop', function () {
       await mesh.run('desk')
       await mesh.did('laptop', 'recover', '--keep', 'desk', '--yes')
       await mesh.run('laptop')
-      const { problems } = await mesh.json('laptop', 'recover', '--import', '--dry-run')
-      expect(problems[0]).to.include('lacks: 1 token revocation.')
-      const read = (token) => mesh.kairos('laptop', 'kv', 'get', 'key', '--token', token)
-      expect((await read(leaked)).code).to.equal(0)
-      await mesh.did('laptop', 'recover', '--import', '--yes')
+      const read = (token) => mesh.kairos('desk', 'kv', 'get', 'key', '--token', token)
       expect((await read(leaked)).stderr).to.include('the token was revoked')
       expect((await read(sound)).code).to.equal(0)
       expect((await mesh.json('laptop', 'recover', '--import', '--yes')).done).to.deep.equal([])

@@ -7,8 +7,10 @@ import type { CellFacts, ExportFacts, RunningFacts } from './routes.ts'
 
 type Rival = CellFacts['rivals'][number]
 
+const MAX_MANUAL = 5
+
 export const YIELDED =
-  'Changes that only this node has, apart from its pins, names, keys and revocations, which it keeps in an export. Its removals of pins and names, its new tokens, and its changes to the policy and to the sharing of folders are not kept.'
+  'Changes that only this node has, apart from its pins, names, keys and revocations, which it keeps in an export. The export also lists its removals and settings, such as the policy and the sharing of folders, for you to repeat. Its new tokens and its leases end.'
 
 function listLedRivals({ rivals }: CellFacts, { stolen }: Request): Rival[] {
   return rivals.filter((one) => one.hasLeader && !isAmong(stolen, one))
@@ -105,23 +107,30 @@ function yieldPlan({ chain }: RunningFacts, cell: CellFacts, { id, name }: Rival
 
 export function describeExport({
   file,
-  counts: { pin, name, key, blocks, revocation, token, gap },
+  counts: { pin, name, key, blocks, revocation, token, manual, gap },
   isDamaged,
 }: ExportFacts): string {
   const parts = Object.entries({ pin, name, key, revocation, 'token revocation': token }).flatMap(([noun, count]) =>
     count ? counted(count, noun) : [],
   )
+  if (manual > 0) parts.push(`${counted(manual, 'change')} to check by hand`)
   if (blocks > 0) parts.push('blocks of folders or other features')
   if (gap > 0) parts.push('perhaps more, which damage has made unreadable')
   return `the export ${file} ${isDamaged ? 'has a damaged line' : `has changes that the cell lacks: ${parts.join(', ') || 'none'}`}`
 }
 
-export function adviseOnExport({ counts: { pin, name, key, token }, revoked, isDamaged }: ExportFacts): string {
-  const discard = 'give them up with `kairos recover --discard`'
+function nameManual(first: readonly string[]): string {
+  return `${first.slice(0, MAX_MANUAL).join(', ')}${first.length > MAX_MANUAL ? ', and more in the export' : ''}`
+}
+
+export function adviseOnExport({ counts: { pin, name, key, token }, revoked, manual, isDamaged }: ExportFacts): string {
+  const discard = 'give the export up with `kairos recover --discard`'
   if (isDamaged || pin + name + key + token > 0)
-    return `run \`kairos recover --import\` to bring them into the cell, or ${discard}`
-  if (revoked.length === 0) return `when your devices have sent their files again and nothing is missing, ${discard}`
-  return `revoke ${someOf(revoked)} with \`kairos member rm NAME\` (\`kairos recover --import\` revokes those that the cell does not know), or ${discard}`
+    return `run \`kairos recover --import\` to bring the exported changes into the cell, or ${discard}`
+  const check = manual.length > 0 ? `check ${nameManual(manual)}, and repeat what you still want; ` : ''
+  if (revoked.length === 0)
+    return `${check}when your devices have sent their files again and nothing is missing, ${discard}`
+  return `${check}revoke ${someOf(revoked)} with \`kairos member rm NAME\`, and --stolen after a theft (\`kairos recover --import\` revokes those that the cell does not know), or ${discard}`
 }
 
 /** Carries out `--import` and `--discard`. */
@@ -135,7 +144,7 @@ export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish,
   if (problems.length === 0) return planOf({})
   const [conflicts, revoked] = [exports.flatMap((one) => one.conflicts), exports.flatMap((one) => one.revoked)]
   const ifRevoked = (text: string): string[] => (revoked.length > 0 ? [text] : [])
-  const ifAny = (type: 'pin' | 'token', text: string): string[] =>
+  const ifAny = (type: 'pin' | 'token' | 'manual', text: string): string[] =>
     exports.some(({ counts }) => counts[type] > 0) ? [text] : []
   if (wish === 'discard')
     return planOf({
@@ -153,6 +162,10 @@ export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish,
     steps: [{ kind: 'import', text: 'Bring the pins, names, keys and revocations of the export into the cell.' }],
     losses: [
       ...(conflicts.length > 0 ? [replaced] : []),
+      ...ifAny(
+        'manual',
+        `Removals and differing settings, unless you repeat them: ${nameManual(exports.flatMap((one) => one.manual))}.`,
+      ),
       ...ifAny(
         'pin',
         'The cell’s removals and changes of the pins in the export. To keep one, delete the line of that pin.',

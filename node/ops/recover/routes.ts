@@ -116,9 +116,19 @@ export type Unfinished = z.output<typeof unfinished>
 
 const exported = z.object({
   file: z.string(),
-  counts: z.object({ pin: count, blocks: count, name: count, key: count, revocation: count, token: count, gap: count }),
+  counts: z.object({
+    pin: count,
+    blocks: count,
+    name: count,
+    key: count,
+    revocation: count,
+    token: count,
+    manual: count,
+    gap: count,
+  }),
   conflicts: z.array(z.string()).describe('The first names and keys that both histories have changed'),
   revoked: z.array(z.string()).describe('The first members that only the other history has revoked'),
+  manual: z.array(z.string()).describe('The first removals and differing settings, which a person must repeat'),
   isDamaged: z.boolean(),
 })
 export type ExportFacts = z.output<typeof exported>

@@ -22,6 +22,7 @@ import { showFacts, takeStep, trustKey } from './routes.ts'
 const DIAL_TIMEOUT_MS = 10_000
 const STATUS_TIMEOUT_MS = 3_000
 const POLL_MS = 100
+const EXPORT_RETRY_MS = 1_000
 
 export function create(node: NodeContext): RunningFeature {
   const exports = new Exports(node)
@@ -33,7 +34,10 @@ export function create(node: NodeContext): RunningFeature {
     folders: (signal: AbortSignal) => giveFoldersNewKey(node, signal),
     forget: () => forget(node),
   }
+  let isSettled = false
+  const settle = async () => void (isSettled = await exports.settle())
   return {
+    tasks: [{ name: 'export', everyMs: EXPORT_RETRY_MS, isNeeded: () => !isSettled, run: settle }],
     async start() {
       for (const { peerId, addresses } of node.membership.verifier.carried.all)
         await keepDialling(node, peerId, addresses)

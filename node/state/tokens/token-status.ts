@@ -51,11 +51,11 @@ export function withdrawalOf(tree: Tree, name: string, signer: string | undefine
   return end && REASONS[end]
 }
 
-/** Yields the tokens that a person has revoked in one history of the cell, and that still work in another. */
+/** Yields the tokens that a person has ended in one history, also by reporting a theft, and that still work in another. */
 export function* listLostRevocations(yielded: Tree, kept: Tree): Generator<string> {
   for (const [name, record] of records.entries(kept)) {
     if (endOf(kept, record) !== undefined) continue
-    if (records.get(yielded, name)?.isRevoked === true) yield name
+    if (records.get(yielded, name)?.isRevoked === true || stolen.get(yielded, record.by) !== undefined) yield name
   }
 }
 

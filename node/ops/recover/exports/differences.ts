@@ -4,10 +4,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import {
   findFork,
+  generationOf,
   pinOf,
   pins,
   revocations,
   rosterEntry,
+  stateOf,
   versionOfPin,
 } from '../../../../consensus/cell-state/index.ts'
 import type { AgreedPin, Origin, Tree } from '../../../../consensus/cell-state/index.ts'
@@ -16,6 +18,7 @@ import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { agreedNames } from '../../../files/names/index.ts'
 import { claimsOn, exportRowOf, pinExportRow } from '../../../files/pins/index.ts'
 import { listLostRevocations } from '../../../state/tokens/index.ts'
+import { compareSettings } from './settings.ts'
 
 const ALL_KEYS = { from: '', to: undefined }
 /** Other claims belong to records of features, which are not brought over. */
@@ -43,11 +46,12 @@ export const exportRow = z.discriminatedUnion('type', [
   }),
   z.object({ type: z.literal('revocation'), peerId: z.string(), name: z.string() }),
   z.object({ type: z.literal('token'), revoked: z.string().regex(/^[a-z0-9._-]{1,64}\/[0-9a-f]{16}$/) }),
+  z.object({ type: z.literal('manual'), what: z.string(), text: z.string().optional() }),
   z.object({ type: z.literal('gap'), part: z.string() }),
 ])
 export type ExportRow = z.output<typeof exportRow>
 
-type Rows = Generator<ExportRow | undefined>
+export type Rows = Generator<ExportRow | undefined>
 
 export const isDamage = (error: unknown): boolean => /_(CORRUPT|MISSING|DIVERGED|FOREIGN)$/.test(codeOf(error))
 
@@ -59,6 +63,8 @@ export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin): Row
   yield* despiteDamage('pins', comparePins(yielded, kept, sharedIndex))
   yield* despiteDamage('names', compareNames(yielded, kept))
   yield* despiteDamage('keys', compareKeys(new KeyView(yielded), new KeyView(kept)))
+  yield* despiteDamage('settings', compareSettings(yielded, kept))
+  yield* despiteDamage('removals', listRemovals(yielded, kept, sharedIndex))
 }
 
 function* despiteDamage(part: string, rows: Rows): Rows {
@@ -93,6 +99,21 @@ function* compareNames(yielded: Tree, kept: Tree): Rows {
     const isKnown = was === own[0] || theirs.some((one) => isDeepStrictEqual(one, own))
     const isConflict = was !== null && !versions.some((one) => isDeepStrictEqual(one, theirs[0]))
     yield isKnown ? undefined : { type: 'name', name, cid: own[0], was, isConflict }
+  }
+}
+
+/** Only its time suggests that an entry is older than the fork, so a person confirms each removal by repeating it. */
+function* listRemovals(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
+  const forks = [yielded, kept].flatMap((tree) => generationOf(tree) ?? []).filter(({ index }) => index > sharedIndex)
+  const forkMs = Math.min(stateOf(yielded).applied.time, ...forks.map(({ previous }) => previous.time))
+  for (const [name, [newest]] of agreedNames.entries(kept)) {
+    const isRemoved = newest![2] <= forkMs && agreedNames.get(yielded, name) === undefined
+    yield isRemoved ? { type: 'manual', what: `the removal of the name ${name}` } : undefined
+  }
+  for (const pin of pins(kept)) {
+    const isGone = pin.created <= forkMs && pin.metadata['kind'] !== 'epochs' && pinOf(yielded, pin.cid) === undefined
+    const isRemoved = isGone && claimsOn(kept, pin).some(({ by }) => OF_PEOPLE.test(by))
+    yield isRemoved ? { type: 'manual', what: `the removal of the pin ${pin.cid}` } : undefined
   }
 }
 

@@ -15,7 +15,7 @@ import { refusal } from '../plan.ts'
 import type { ExportFacts, RunningFacts } from '../routes.ts'
 import { exportRow, isDamage, listDifferences, type ExportRow } from './differences.ts'
 import { listExportFiles } from './files.ts'
-import { importRows, labelRow } from './import.ts'
+import { importRows, labelRow, revokeToken } from './import.ts'
 
 const ENTRIES_PER_TURN = 512
 const MAX_NAMED = 16
@@ -31,7 +31,7 @@ export class Exports {
 
   /** Yields the roots whose blocks gc must spare. @throws {CodedError} E_NO_QUORUM while they are not known */
   async *listRoots(): AsyncGenerator<string> {
-    if (!(await this.#settle()))
+    if (!(await this.settle()))
       throw new CodedError('E_NO_QUORUM', 'this node frees no blocks until it has joined its cell again')
     for (const file of await listExportFiles(this.#node.paths))
       for await (const row of readRows(file)) {
@@ -42,7 +42,7 @@ export class Exports {
   }
 
   async describe(): Promise<Pick<RunningFacts, 'exports' | 'isExportDue'>> {
-    const isExportDue = !(await this.#settle())
+    const isExportDue = !(await this.settle())
     const describe = (file: string) => describeFile(file, this.#readOpenRows(file))
     const all = await this.#turn.run(async () => Promise.all((await listExportFiles(this.#node.paths)).map(describe)))
     return { isExportDue, exports: all.filter((one) => one.isDamaged || Object.values(one.counts).some(Boolean)) }
@@ -55,7 +55,12 @@ export class Exports {
       for (const file of await listExportFiles(this.#node.paths)) {
         notes.push(...(await importRows(this.#node, () => this.#readOpenRows(file), signal)))
         if (!existsSync(`${file}.imported`)) await writeRows(`${file}.imported`, readRows(file))
-        await writeRows(file, this.#readOpenRows(file, ['pin', 'name', 'key', 'token']))
+        const { counts } = await describeFile(file, readRows(file))
+        if (counts.manual > 0)
+          notes.push(
+            `Repeat the removals and settings that you still want. They have the type "manual" in ${file}.imported.`,
+          )
+        await writeRows(file, this.#readOpenRows(file, ['pin', 'name', 'key', 'token', 'manual']))
       }
       return notes
     })
@@ -76,7 +81,7 @@ export class Exports {
   }
 
   /** Writes the exports that are due. @returns false if one has to wait for the cell */
-  #settle(): Promise<boolean> {
+  settle(): Promise<boolean> {
     const { paths, cell, cellState } = this.#node
     return this.#turn.run(async () => {
       for (const { directory, generation, isOnTrial } of cell ? await listYielded(placesOf(paths).cell) : []) {
@@ -96,12 +101,15 @@ export class Exports {
     const { membership, cellState } = this.#node
     const { peerId, cell } = membership.self
     let seen = 0
+    let canRevoke = true
     let survived: Awaited<ReturnType<typeof openSurvived>>
     try {
       survived = await openSurvived({ directory, owner: { meshId: membership.meshId, peerId, cell } })
       for (const row of survived ? listDifferences(survived.state.tree, cellState!.tree, originOf(membership)) : []) {
         if (++seen % ENTRIES_PER_TURN === 0) await nextTurn()
-        if (row !== undefined) yield row
+        // A revoked token must not wait for the import, which gets only those that the cell could not revoke now.
+        if (row?.type === 'token' && canRevoke) await revokeToken(this.#node, row).catch(() => (canRevoke = false))
+        if (row !== undefined && !(row.type === 'token' && canRevoke)) yield row
       }
     } catch (error) {
       if (!isDamage(error)) throw error
@@ -153,12 +161,13 @@ async function* readRows(file: string): AsyncGenerator<ExportRow> {
 }
 
 async function describeFile(file: string, rows: AsyncIterable<ExportRow>): Promise<ExportFacts> {
-  const counts = { pin: 0, blocks: 0, name: 0, key: 0, revocation: 0, token: 0, gap: 0 }
-  const found: ExportFacts = { file, counts, conflicts: [], revoked: [], isDamaged: false }
+  const counts = { pin: 0, blocks: 0, name: 0, key: 0, revocation: 0, token: 0, manual: 0, gap: 0 }
+  const found: ExportFacts = { file, counts, conflicts: [], revoked: [], manual: [], isDamaged: false }
   try {
     for await (const row of rows) {
       counts[row.type]++
       if (row.type === 'revocation' && found.revoked.length < MAX_NAMED) found.revoked.push(row.name)
+      if (row.type === 'manual' && found.manual.length < MAX_NAMED) found.manual.push(row.what)
       if ('was' in row && row.isConflict && found.conflicts.length < MAX_NAMED) found.conflicts.push(labelRow(row))
     }
   } catch (error) {

@@ -49,7 +49,7 @@ async function revokeStranger({ cellState, membership }: NodeContext, { peerId }
   await cellState!.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
 }
 
-async function revokeToken({ cellState }: NodeContext, { revoked }: Row<'token'>): Promise<void> {
+export async function revokeToken({ cellState }: NodeContext, { revoked }: Row<'token'>): Promise<void> {
   try {
     await cellState!.submit(requestOf(tokenRevoke, { start: revoked }))
   } catch (error) {

@@ -1,0 +1,39 @@
+// Two states do not show which history has changed a setting. So the export lists those that differ, and a person repeats them.
+import { entries, featureMapKeys, get, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { agreedPolicy } from '../../../state/tokens/index.ts'
+import type { Rows } from './differences.ts'
+
+/** The values of a busy map also change without a person, so only its keys are compared. */
+const SETTINGS: { map: string; label: string; start?: string; isBusy?: true }[] = [
+  { map: 'folder-roles', label: 'the sharing of the folder' },
+  { map: 'folder-links', label: 'the link' },
+  { map: 'token-authority', label: 'the certificate authority' },
+  { map: 'pin-public', label: 'the publication of the pin', isBusy: true },
+  { map: 'name-published', label: 'the publication of the name', isBusy: true },
+  { map: 'kv-shared', label: 'the sharing of the key', isBusy: true },
+  { map: 'host-guests', label: 'the hosting for', isBusy: true },
+  { map: 'learn-consents', label: 'the consent to learning' },
+  { map: 'folder-retention', label: 'the retention of the folder' },
+  { map: 'channels', label: 'the channel' },
+  { map: 'alerts', label: 'the recipients of alerts', start: 'to/' },
+  { map: 'schemas', label: 'the schema' },
+  { map: 'schema-bindings', label: 'the schema of' },
+  { map: 'functions', label: 'the function' },
+  { map: 'agents', label: 'the agent', isBusy: true },
+]
+
+export function* compareSettings(yielded: Tree, kept: Tree): Rows {
+  const [text, other] = [yielded, kept].map((tree) => agreedPolicy(tree)?.text ?? '')
+  if (text !== other) yield { type: 'manual', what: 'the policy', text }
+  for (const { map, label, start = '', isBusy } of SETTINGS) {
+    const prefix = featureMapKeys(map) + start
+    const describe = (key: string): string => `${label} ${key.slice(prefix.length)}`.trim()
+    for (const [key, own] of entries(yielded, { prefix })) {
+      const theirs = get(kept, key)
+      const isSame = theirs !== undefined && (isBusy ?? Buffer.compare(own, theirs) === 0)
+      yield isSame ? undefined : { type: 'manual', what: describe(key) }
+    }
+    for (const [key] of entries(kept, { prefix }))
+      yield get(yielded, key) ? undefined : { type: 'manual', what: `${describe(key)} (only the cell has it)` }
+  }
+}
