@@ -37,6 +37,7 @@ describe('an operator that leaves', function () {
     await mesh.run('founder')
     const isTold = async () => (await mesh.kairos('founder', 'doctor')).stdout.includes('has lost its seat')
     await eventually('doctor says so', isTold)
+    expect(await mesh.did('founder', 'recover', '--dry-run')).to.include('no longer an operator')
     expect((await mesh.kairos('beta', 'leave', '--operator', '--yes')).stderr).to.include('is the only operator')
   })
 })

@@ -97,26 +97,31 @@ describe('a desktop that yields to the recovery of a laptop', function () {
 describe('a recovered laptop that yields to the desktop', function () {
   this.timeout(300_000)
 
-  it('revokes its revoked token again without an import, and leaves the other tokens alone', async () => {
+  it('ends a revoked token and that of a stolen member without an import, and leaves the others alone', async () => {
     const mesh = await Household.open()
     try {
       await mesh.found('desk')
       await mesh.join('laptop', 'desk', '--sleeps')
       await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
-      const create = async (name) => (await mesh.json('desk', 'token', 'create', name, '--allow', 'kv.read')).token
+      const create = async (name, at = 'desk') =>
+        (await mesh.json(at, 'token', 'create', name, '--allow', 'kv.read')).token
       const [leaked, sound] = [await create('leaked'), await create('sound')]
+      await mesh.join('bag', 'desk', '--sleeps')
+      await mesh.succeeds('bag', 'kv', 'get', 'key')
+      const taken = await create('taken', 'bag')
       await mesh.succeeds('laptop', 'kv', 'put', 'key', '2')
-      for (const name of ['laptop', 'desk']) await mesh.end(name)
+      for (const name of ['bag', 'laptop', 'desk']) await mesh.end(name)
       await mesh.did('laptop', 'cell', 'recover', '--yes')
       await mesh.run('laptop')
       await mesh.succeeds('laptop', 'token', 'revoke', 'leaked')
+      await mesh.did('laptop', 'member', 'rm', 'bag', '--stolen')
       await mesh.run('desk')
       await mesh.did('laptop', 'recover', '--keep', 'desk', '--yes')
       await mesh.run('laptop')
       const read = (token) => mesh.kairos('desk', 'kv', 'get', 'key', '--token', token)
-      expect((await read(leaked)).stderr).to.include('the token was revoked')
+      for (const token of [leaked, taken]) expect((await read(token)).stderr).to.include('the token was revoked')
       expect((await read(sound)).code).to.equal(0)
-      expect((await mesh.json('laptop', 'recover', '--import', '--yes')).done).to.deep.equal([])
+      expect((await mesh.kairos('laptop', 'doctor')).stdout).to.match(/lacks: 1 revocation\n.*revoke bag .*--stolen/)
     } finally {
       await mesh.close()
     }

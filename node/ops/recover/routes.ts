@@ -106,6 +106,7 @@ const unfinished = named.extend({
       'drain',
       'ticket',
       'exit',
+      'unseated',
     ])
     .describe(
       'The first three are stages of a replacement. A member is `orphaned` if its successor removed it and has gone',

@@ -35,9 +35,9 @@ export function create(node: NodeContext): RunningFeature {
     forget: () => forget(node),
   }
   let isSettled = false
-  const settle = async () => void (isSettled = await exports.settle())
+  const settle = async (signal: AbortSignal) => void (isSettled = await exports.settle(signal))
   return {
-    tasks: [{ name: 'export', everyMs: EXPORT_RETRY_MS, isNeeded: () => !isSettled, run: settle }],
+    tasks: [{ name: 'export a yielded history', everyMs: EXPORT_RETRY_MS, isNeeded: () => !isSettled, run: settle }],
     async start() {
       for (const { peerId, addresses } of node.membership.verifier.carried.all)
         await keepDialling(node, peerId, addresses)

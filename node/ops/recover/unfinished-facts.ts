@@ -8,7 +8,7 @@ import {
   successorIn,
 } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { findRemoval, isAway, listHalfRemoved, namesOf } from '../../mesh/cell/index.ts'
+import { findRemoval, hasLostSeat, isAway, listHalfRemoved, namesOf } from '../../mesh/cell/index.ts'
 import type { Unfinished } from './routes.ts'
 
 export function listUnfinished(node: NodeContext): Unfinished[] {
@@ -30,6 +30,7 @@ export function listUnfinished(node: NodeContext): Unfinished[] {
     }
     if (record && !isOver(tree, peerId, record, node.clock.earliest())) return report('ticket')
     if (peerId === self.peerId && findRemoval(node.chain.state, self.cell)) return report('exit')
+    if (peerId === self.peerId && hasLostSeat(node)) return report('unseated')
     if (halfRemoved.includes(peerId))
       return report(reason === 'replaced' ? 'orphaned' : reason === 'stolen' ? 'theft' : 'removal')
     if (reason === 'left' && configurationOf(tree).voters.includes(id)) return report('departure')

@@ -48,6 +48,8 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
     return planOf({ advice: [`No successor of ${name} has joined with the ticket yet. \`${cancel}\` voids it.`] })
   }
   if (kind === 'exit') return planOf({ advice: [`The operators are voting on the removal of this cell. ${EXITS}`] })
+  if (kind === 'unseated')
+    return planOf({ advice: ['This cell is no longer an operator. `kairos doctor` prints the motion for its return.'] })
   if (kind === 'drain') {
     const exits = `To finish its departure, run \`kairos leave\` there. To keep it, run \`kairos member undrain ${shellWord(name)}\`.`
     return planOf({ advice: [{ elsewhere: `${name} is being drained. ${exits}` }] })

@@ -29,7 +29,7 @@ function mayVote({ chain: { state }, membership }: NodeContext, motion: Motion):
 }
 
 /** A cell starts only when its operator has a seat, so a cell that has worked and is not on the chain has lost it. */
-function hasLostSeat({ chain, cellState, membership }: NodeContext): boolean {
+export function hasLostSeat({ chain, cellState, membership }: NodeContext): boolean {
   const { self, genesis, certificate } = membership
   if (findOperator(chain.state, self.cell) !== undefined || !chain.isCurrent) return false
   if (genesis.operators.some(({ cell }) => cell === self.cell)) return true

@@ -81,7 +81,7 @@ export class Exports {
   }
 
   /** Writes the exports that are due. @returns false if one has to wait for the cell */
-  settle(): Promise<boolean> {
+  settle(signal?: AbortSignal): Promise<boolean> {
     const { paths, cell, cellState } = this.#node
     return this.#turn.run(async () => {
       for (const { directory, generation, isOnTrial } of cell ? await listYielded(placesOf(paths).cell) : []) {
@@ -89,7 +89,7 @@ export class Exports {
         if (generation !== identifyGeneration(cellState!.tree)) {
           if (!cell!.status.hasQuorum || (await cellState!.read().catch(() => false)) === false) return false
           const name = `yielded-${extname(directory).slice('.old-'.length).padStart(3, '0')}-${generation.slice(0, 8)}.jsonl`
-          await writeRows(join(dirname(directory), name), this.#compare(directory))
+          await writeRows(join(dirname(directory), name), this.#compare(directory, signal))
         }
         await unmarkYielded(directory)
       }
@@ -97,7 +97,7 @@ export class Exports {
     })
   }
 
-  async *#compare(directory: string): AsyncGenerator<ExportRow> {
+  async *#compare(directory: string, signal?: AbortSignal): AsyncGenerator<ExportRow> {
     const { membership, cellState } = this.#node
     const { peerId, cell } = membership.self
     let seen = 0
@@ -106,6 +106,7 @@ export class Exports {
     try {
       survived = await openSurvived({ directory, owner: { meshId: membership.meshId, peerId, cell } })
       for (const row of survived ? listDifferences(survived.state.tree, cellState!.tree, originOf(membership)) : []) {
+        signal?.throwIfAborted()
         if (++seen % ENTRIES_PER_TURN === 0) await nextTurn()
         // A revoked token must not wait for the import, which gets only those that the cell could not revoke now.
         if (row?.type === 'token' && canRevoke) await revokeToken(this.#node, row).catch(() => (canRevoke = false))
