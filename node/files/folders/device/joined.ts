@@ -204,12 +204,13 @@ export class Joined {
 
   async #accept({ access: { hashes } }: Version): Promise<void> {
     const { id, lists, cell } = this.record
-    const rejoin = 'run "kairos folder rm" and "kairos folder join", and repeat any unshare'
+    // A join sends the newer files to everybody on the older list.
+    const rejoin = 'run "kairos folder rm", repeat any unshare, and only then run "kairos folder join"'
     if (lists.some((hash, index) => hashes[index] !== hash))
       throw new CodedError('E_FOLDER_INVALID', `the cell ${cell} offers an older or forked access list`, {
         hint: this.vault.mayBeBehindHosts
           ? `that cell was restored, and syncing continues by itself when an owner's device has fetched the later lists from a host. If no host has them, ${rejoin}`
-          : `if that cell was restored from a backup, ${rejoin}`,
+          : `if that cell was restored or recovered, ${rejoin}`,
       })
     if (hashes.length === lists.length || this.#stop.signal.aborted) return
     await storeOf(this.#device.node).put(id, codec.encode({ ...this.record, lists: hashes }))
