@@ -35,6 +35,7 @@ export class RpcSession implements Receiver {
   /** Stops waiting for the end of the caller's token. */
   #stopListening: (() => void) | undefined
   #isAuthenticating = false
+  #hasWarned = false
   #isAwaitingDrain = false
   #window = Infinity
   #finishing: CodedError | undefined
@@ -122,9 +123,12 @@ export class RpcSession implements Receiver {
       throw new CodedError('E_NO_ROUTE', `there is no method ${JSON.stringify(request.method)}`, {
         hint: 'rpc.methods lists all methods',
       })
-    // JSON-RPC has no place for a warning.
-    if (request.repeated !== undefined)
-      backend.log.warn(checkRepeat(method.route, request.repeated), { method: method.name })
+    if (request.repeated !== undefined) {
+      // JSON-RPC has no place for a warning, so the log gets the first of each connection.
+      const warning = checkRepeat(method.route, request.repeated)
+      if (!this.#hasWarned) backend.log.warn(warning, { method: method.name })
+      this.#hasWarned = true
+    }
     if (id !== undefined && this.#open.has(id)) throw new CodedError('E_RPC_REQUEST', 'an open call has the same id')
     if (isEndless(method.route, params) && (id === undefined || this.#finishing !== undefined))
       throw this.#finishing ?? new CodedError('E_RPC_REQUEST', 'a stream needs an id')

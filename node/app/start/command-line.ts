@@ -61,6 +61,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
   const timeout = new AbortController()
   const signal = anySignal([interrupt, timeout.signal])
   const io = createIo(streams, () => globalFlags(program), signal)
+  const warnings = reportDroppedOptions(program, io, args)
   let words: string[] = []
   try {
     words = createProgram(streams.stdout).parseOptions(args).operands
@@ -68,7 +69,6 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (isHelp) words.shift()
     if (!args.includes('--all')) useOverview(program)
     await registerVerbs(program, io, words[0])
-    reportDroppedOptions(program, io, args)
     program.hook('preAction', () => limitTime(io, timeout))
     if (isHelp) await showHelp(program, words)
     else await program.parseAsync(withValuesJoined(verbIn(program, words), args), { from: 'user' })
@@ -76,7 +76,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
     const verb = verbIn(program, words)
-    if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb))
+    if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb), warnings)
     // A flag that cannot be read may stand before --json.
     if (args.includes('--json')) program.setOptionValue('json', true)
     return report(io, calledElsewhere(words, error) ?? usageError(error, verb))

@@ -10,24 +10,32 @@ import { listWords } from '../../base/cli/typed-words.ts'
 /** A repeat is refused if one of these matches the verb and the option, as in `signal erase --where`. */
 const REFUSED = [
   // These delete something.
-  /\b(rm|remove-\w+|erase|forget|prune|empty|gc|compact|revoke|unlink|unshare|leave|settle|observe|relearn|reset) -/,
-  /^(recover|restore|cell (recover|rejoin)|member replace|journal renew|(agent|collective) stop) -/,
-  /^(folder keep -|signal set --keep$|host allow --retain$)/,
+  /\b(rm|remove-\w+|erase|forget|prune|empty|gc|compact|revoke|unlink|unshare|unpublish|unbind|txn|leave|settle|observe|relearn|reset) -/,
+  /^((chain )?recover|restore|pin update|cell (recover|rejoin)|member replace|journal renew|(agent|collective) stop) -/,
+  /^(folder (keep|only) -|signal set --keep$|host allow --retain$)/,
   // No release has let the last value of these count.
   /^signal (events|feed) -|^signal \w+ --(pmu|pmu-id|station|channel)$/,
 ]
+/** These select nothing to delete, and wrapper scripts repeat them. */
+const HARMLESS = ['--timeout', '--enc']
 /** A verb deletes if one of these switches is set. */
 const DELETING_SWITCHES = ['drop', 'deleteIndex']
 
-/** Call this after the verbs are registered, and before `args` are parsed. Messages show no value, which may be a secret. */
-export function reportDroppedOptions(program: Command, io: Io, args: readonly string[]): void {
-  const repeats = new Map<string, Option>()
-  const warn = (text: string): boolean => io.stderr.write(`warning: ${printable(text)}\n`)
+/**
+ * Call this before `args` are parsed. Messages show no value, which may be a secret.
+ *
+ * @returns the warnings that wait for the verb's end under --json, where stderr must stay one document if the verb fails
+ */
+export function reportDroppedOptions(program: Command, io: Io, args: readonly string[]): string[] {
+  const [repeats, waiting] = [new Map<string, Option>(), [] as string[]]
+  const print = (text: string): unknown => io.stderr.write(`warning: ${printable(text)}\n`)
+  const warn = (text: string): unknown => (io.flags.json ? waiting.push(text) : print(text))
+  program.hook('postAction', () => waiting.forEach(print))
   const watch = (command: Command): void => {
     const given = new Map<string, { option: Option; text: unknown; value: unknown }>()
     for (const option of command.options)
       command.on(`option:${option.name()}`, (text: unknown) => {
-        if ((text === '--help' || text === '--dry-run') && args.includes(text))
+        if ((text === '-h' || text === '--help' || text === '--dry-run') && args.includes(text))
           throw new CodedError('E_USAGE', `${option.long} needs a value, but ${text} follows it`, {
             hint: `give the value, or write ${option.long}=${text} if that is the value`,
           })
@@ -46,7 +54,7 @@ export function reportDroppedOptions(program: Command, io: Io, args: readonly st
     const name = listWords(verb).join(' ')
     const isDeleting = DELETING_SWITCHES.some((key) => verb.getOptionValue(key) === true)
     for (const [what, { long }] of repeats)
-      if (isDeleting || REFUSED.some((pattern) => pattern.test(`${name} ${long}`)))
+      if (!HARMLESS.includes(long!) && (isDeleting || REFUSED.some((pattern) => pattern.test(`${name} ${long}`))))
         throw new CodedError('E_USAGE', `${what} is given more than once, so nothing was done`, {
           hint: 'give one value, and run the command again for each further one',
         })
@@ -56,6 +64,7 @@ export function reportDroppedOptions(program: Command, io: Io, args: readonly st
       if (verb.parent!.getOptionValueSource(option.attributeName()) === 'cli' && option.long !== '--roots')
         warn(`${option.long} has no effect on ${name}`)
   })
+  return waiting
 }
 
 /** Returns the keys of KEY=VALUE whose values were replaced, or an empty key if the whole value was. */

@@ -3,7 +3,7 @@ import type { Route } from './route.ts'
 
 /** The paths of routes that delete something, besides those with the method DELETE. */
 const DELETING =
-  /\/(rm|remove(-site)?|delete|erase|prune|gc|compact|revoke|leave|settle|observe|relearn|reset|retention|txn|recovery|replacements|journal\/renew|(agents|collectives)\/stop)(\/|$)/
+  /\/(rm|remove(-site)?|delete|erase|prune|gc|compact|revoke|leave|settle|observe|relearn|reset|retention|txn|unpublish|unbind|only|recovery|chain\/recover|pins\/update|replacements|journal\/renew|(agents|collectives)\/stop)(\/|$)/
 
 /**
  * Decides on a request in which a later value has replaced an earlier one. Released programs may rely on that.
@@ -13,7 +13,8 @@ const DELETING =
  */
 export function checkRepeat({ method, path }: Route, name: string): string {
   const shown = encodeURIComponent(name.slice(0, 64).toWellFormed())
-  if (method === 'DELETE' || (method !== 'GET' && DELETING.test(path)))
+  const setsRetention = /\/(signals|hosting)\//.test(path) && /^(keep|retain)/.test(name)
+  if (method === 'DELETE' || setsRetention || (method !== 'GET' && DELETING.test(path)))
     throw new CodedError('E_PARAMETER', `${shown}: give it only once`)
   return `${shown} is given more than once, and only the last value counts`
 }

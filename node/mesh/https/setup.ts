@@ -24,6 +24,8 @@ const ASK_MS = 10_000
 const FORWARDED_PORTS = [8443, 8444, 8445]
 const WAYS_OUT =
   'If nothing can reach your home, as behind a provider’s shared address, let a small rented server join the cell and set HTTPS up there (docs/features/https.md has the steps), or ask your provider for a public IPv4 address'
+const BY_DNS =
+  'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01, with which a high port works (docs/features/https.md)'
 
 type Request = ParamsOf<typeof setUpHttps>
 interface Ports {
@@ -85,6 +87,8 @@ export async function setUp(node: NodeContext, ports: Ports, request: Request): 
     // The port stays if the operator has named it, or if phones may have joined at it.
     const isFixed = outer !== 443 || /:443\/?$/.test(request.name ?? '') || current.url?.origin === url.origin
     if (isFixed || tried?.isRefusedByRouter !== true) throw error
+    // This order could only fail, and the authority would count it.
+    if (directory === LETS_ENCRYPT && acme.challenge !== 'dns-01') throw refusal(messageOf(error), BY_DNS)
     return setUpHighPort(node, ports, { ...request, name: `${url.host}:${port < 1024 ? FORWARDED_PORTS[0] : port}` })
   }
   steps.push(`The settings are saved in ${node.paths.config}.`, await visit(ports.current))
@@ -95,10 +99,8 @@ async function setUpHighPort(node: NodeContext, ports: Ports, request: Request):
   const reason = `router forbids port 443, so the node has tried ${request.name}`
   const done = await setUp(node, ports, request).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error
-    const byDns =
-      'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01 (docs/features/https.md)'
     throw new CodedError(error.code, `the ${reason}: ${error.message}`, {
-      hint: error.cause instanceof Unreached ? byDns : error.hint,
+      hint: error.cause instanceof Unreached ? BY_DNS : error.hint,
     })
   })
   return { ...done, steps: [`The ${reason}.`, ...done.steps] }

@@ -23,7 +23,7 @@ export function selectionFlags(command: Command): Command {
     )
     .option('--to <time>', 'end before this time, or this long ago', timeArgument)
     .option('--site <site>', 'only this site; by default all sites')
-    .option('--where <tag=value>', 'only the series with this tag; repeatable', pairArgument)
+    .option('--where <tag=value>', 'only the series with this tag; repeat it for other tags', pairArgument)
 }
 
 export function spanFlags(command: Command): Command {

@@ -112,7 +112,11 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
     .option('--reference <site>', 'the site that lags are measured against; by default this node')
     .option('--from <time>', 'compare the kept readings from this time on, or from this long ago', timeArgument)
     .option('--to <time>', 'compare the kept readings before this time, or this long ago', timeArgument)
-    .option('--where <tag=value>', 'with --from or --to: only the series with this tag; repeatable', pairArgument)
+    .option(
+      '--where <tag=value>',
+      'with --from or --to: only the series with this tag; repeat it for other tags',
+      pairArgument,
+    )
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
     .action(async (name: string | undefined, { from, to, where, ...flags }: ShowFlags) => {

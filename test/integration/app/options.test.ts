@@ -1,6 +1,6 @@
 // The cases are generated from the tables of verbs and routes, and run in this process.
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { loadRoutes } from '../../../node/app/start/api-document.ts'
 import { reportDroppedOptions } from '../../../node/app/start/dropped-options.ts'
@@ -33,6 +33,7 @@ const SAMPLES = [
   'k=1 k=2',
   'a=1 b=2',
 ]
+const RELEASED = JSON.parse(readFileSync('test/fixtures/released/0ff44b8/surface.json', 'utf8')).commands
 const SAYS_IT_DELETES = /^(remove|delete|discard|revoke|erase|abandon|forget)s? /i
 
 const listVerbs = (group) => group.commands.flatMap((one) => [...(one._actionHandler ? [one] : []), ...listVerbs(one)])
@@ -74,6 +75,7 @@ describe('the options of all verbs and routes', () => {
   after(() => stage.close())
 
   it('add up when they are repeated, or warn, or are refused if the verb deletes', async () => {
+    const unreleased: string[] = []
     const path = program.options.find(({ long }) => long === '--path')
     for (const verb of verbs)
       for (const option of [path, ...verb.options].filter((one) => one.required || one.optional)) {
@@ -87,10 +89,18 @@ describe('the options of all verbs and routes', () => {
           else {
             assert.ok(said.startsWith(`warning: ${option.long} `), about)
             assert.doesNotMatch(verb.description(), SAYS_IT_DELETES, about)
+            const released = Object.keys(RELEASED[`kairos ${listWords(verb).join(' ')}`]?.options ?? {})
+            if (option !== path && !released.some((flags) => flags.includes(`${option.long} `))) unreleased.push(about)
             if (!option.parseArg) assert.equal(value, last, about)
           }
         }
       }
+    assert.deepEqual(unreleased, [], 'a new option must add up, or be in REFUSED of dropped-options.ts')
+  })
+
+  it('keep an error under --json one document', async () => {
+    const { stderr } = await stage.kairos('none', 'pin ls --limit 1 --limit 2 --json'.split(' '))
+    assert.match(JSON.parse(stderr).warnings[0], /^--limit is given/)
   })
 
   it('warn of two spellings, of opposites and of a group’s option, but not of the same value', async () => {
@@ -100,6 +110,7 @@ describe('the options of all verbs and routes', () => {
       'pin add x --public --no-public': /--public or --no-public is given/,
       'function deploy a b --no-allow --allow x': /--no-allow or --allow is given/,
       'function deploy a b --secret K=@a --secret K=@b': /--secret K is given/,
+      'pin rm x --timeout 1 --timeout 2': /--timeout is given/,
       'memory snapshot --peer a': /--peer has no effect/,
       'signal erase a --from 1h --from 1h --where a=1 --where b=1 --where a=1 -y -y': /^$/,
     })) {
@@ -178,6 +189,8 @@ describe('the options of all verbs and routes', () => {
       assert.match(stderr, /--where room is given more than once/)
       assert.deepEqual(await listRooms(' --where room=bath --where room=bed'), ['bed'])
       assert.deepEqual(await listRooms(' --where room=bath --where floor=1'), ['bath'])
+      assert.match((await run('signal series home --to 1s --to 2s --json')).stderr, /^warning: --to/)
+      assert.match((await run(`signal import home ${table} --where value=1 --where value=2`)).stderr, /two values/)
     })
 
     it('delete nothing for a repeated key in JSON-RPC', async () => {

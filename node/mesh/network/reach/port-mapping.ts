@@ -115,6 +115,9 @@ export class PortMapping implements Service {
           failures.push(error)
           // Routers do not agree on the number with which they forbid a port.
           if (!(error instanceof RouterRefusal)) break
+          // A renewal that fails in passing must not leave its mapping behind.
+          const isRenewal = this.state.state === 'mapped' && externalPort === this.#mapping?.externalPort
+          if (isRenewal && error.number !== PORT_IS_TAKEN) break
           externalPort = randomInt(10_000, 20_000)
         }
       }

@@ -38,6 +38,12 @@ export class SeriesRows {
       if (column < 0) throw noColumn(from, name, names)
       return [column, normalize(value.trim())] as const
     })
+    const last = new Map(this.#wanted)
+    for (const [column, value] of this.#wanted)
+      if (last.get(column) !== value)
+        throw new CodedError('E_INPUT_COLUMN', '--where gives two values for one column, so no row can match', {
+          hint: 'give one value for each column',
+        })
     const isKey = (name: string): boolean => SERIES_NAME.test(name) || (heedsPlaces && PLACE_NAME.test(name))
     const named = [...names.keys()].filter((at) => isKey(names[at]!) && !values.includes(at))
     // InfluxDB gives each combination of tags a table of its own.
