@@ -1,3 +1,5 @@
+import type { Folder } from './folder.ts'
+import { findCheckouts } from './git-checkouts.ts'
 import type { Step, Trees } from './plan.ts'
 
 const MIN_FILES = 100
@@ -9,15 +11,47 @@ const GIT_PACK = /(?:^|\/)(?:objects\/pack\/[^/]+\.pack|packed-refs)$/
 /** Package managers and compilers empty these directories and fill them again. */
 const GENERATED = /(?:^|\/)(?:node_modules|__pycache__)\//
 
+interface Loss {
+  hash: string
+  atMs: number
+  writtenMs: number
+  isErased: boolean
+  /** The pack or the `.git` that has the content now. */
+  keeper?: string | undefined
+}
+
 /** Notices when much of a folder vanishes or changes, also when that is spread over many small rounds. */
 export class MassChange {
   /** The synced content that local changes have replaced lately, by path. */
-  readonly #lost = new Map<string, { hash: string; atMs: number; isErased: boolean; pack?: string | undefined }>()
+  readonly #lost = new Map<string, Loss>()
   /** When each pack or `packed-refs` was last written, by path. */
   readonly #packs = new Map<string, number>()
   #filesBefore = 0
+  #hasLookedAgain = false
 
-  isSeenIn(steps: Step[], { base, local }: Trees, now: number): boolean {
+  /** `unsure` asks for another scan, because a scan can see what Git has removed before it sees the pack or the reflog. */
+  async judge(steps: Step[], folder: Folder, signal: AbortSignal): Promise<'ordinary' | 'unsure' | 'mass change'> {
+    const hasLookedAgain = this.#hasLookedAgain
+    this.#hasLookedAgain = false
+    this.#note(steps, folder)
+    if (!this.#isOverLimit(this.#lost.size)) return 'ordinary'
+    // A file that was only moved has not vanished.
+    const kept = new Set(folder.local.entries().map(([, entry]) => (entry.kind === 'file' ? entry.hash : '')))
+    for (const [path, { hash, isErased }] of this.#lost) if (isErased && kept.has(hash)) this.#lost.delete(path)
+    const open = [...this.#lost].flatMap(([path, { keeper, writtenMs }]) =>
+      keeper !== undefined || GENERATED.test(path) ? [] : { path, writtenMs },
+    )
+    if (!this.#isOverLimit(open.length)) return 'ordinary'
+    const { explained, isRunning, hasRepository } = await findCheckouts(folder, open, signal)
+    for (const [path, git] of explained) this.#lost.get(path)!.keeper = git
+    if (!this.#isOverLimit(open.length - explained.size)) return 'ordinary'
+    if (isRunning) return 'unsure'
+    this.#hasLookedAgain = !hasLookedAgain && (hasRepository || open.some(({ path }) => GIT_OBJECT.test(path)))
+    return this.#hasLookedAgain ? 'unsure' : 'mass change'
+  }
+
+  #note(steps: Step[], { index: { base }, local, remote, options }: Folder): void {
+    const now = options.now()
     for (const [path, { atMs }] of this.#lost) if (Math.abs(now - atMs) > WINDOW_MS) this.#lost.delete(path)
     for (const [path, atMs] of this.#packs) if (Math.abs(now - atMs) > WINDOW_MS) this.#packs.delete(path)
     this.#filesBefore = Math.max(this.#lost.size === 0 ? 0 : this.#filesBefore, base.files)
@@ -26,30 +60,22 @@ export class MassChange {
       const old =
         step.do === 'erase' || step.do === 'upload' || step.do === 'add directory' ? base.get(step.path) : undefined
       if (old?.kind !== 'file' || (step.do === 'upload' && step.file.hash === old.hash)) continue
-      this.#lost.set(step.path, { hash: old.hash, atMs: now, isErased: step.do === 'erase' })
+      const stored = remote.get(step.path)
+      const writtenMs = stored?.kind === 'file' ? stored.mtimeMs : 0
+      this.#lost.set(step.path, { hash: old.hash, atMs: now, writtenMs, isErased: step.do === 'erase' })
     }
-    // Packed files stay noted, because they count after all if their pack goes too.
+    // These files stay noted, because they count after all if their keeper goes too.
     for (const [path, lost] of this.#lost)
-      if (lost.isErased && (lost.pack === undefined || !local.get(lost.pack))) lost.pack = this.#findPack(path, local)
-    if (!this.#isOverLimit()) return false
-    // A file that was only moved has not vanished.
-    const kept = new Set(local.entries().map(([, entry]) => (entry.kind === 'file' ? entry.hash : '')))
-    for (const [path, { hash, isErased }] of this.#lost) if (isErased && kept.has(hash)) this.#lost.delete(path)
-    const routine = [...this.#lost].filter(([path, { pack }]) => pack !== undefined || GENERATED.test(path))
-    return this.#isOverLimit(routine.length)
-  }
-
-  /** A scan during `git gc` can see that objects have gone before it sees their pack. */
-  get hasGitObjects(): boolean {
-    return this.#lost.keys().some((path) => GIT_OBJECT.test(path))
+      if (lost.keeper === undefined || !local.get(lost.keeper))
+        lost.keeper = lost.isErased ? this.#findPack(path, local) : undefined
   }
 
   forget(): void {
     this.#lost.clear()
   }
 
-  #isOverLimit(excused = 0): boolean {
-    const lost = this.#lost.size - excused
+  #isOverLimit(lost: number): boolean {
+    const excused = this.#lost.size - lost
     return lost > MIN_FILES && lost > (this.#filesBefore - excused) / 4
   }
 

@@ -45,8 +45,6 @@ export class Merger {
   readonly #writer: Writer
   readonly #mirror: Mirror
   readonly #massChange = new MassChange()
-  /** The folder is scanned once more before it is paused for the loss of Git's objects. */
-  #seeksPack = false
   readonly #uploaded = new Map<string, StoredFile>()
   readonly #memory = { isStoreDamaged: false, unsent: new Set<string>() }
   readonly #oversized = new Oversized()
@@ -111,13 +109,12 @@ export class Merger {
     folder.unsettled = new Set(steps.map((step) => step.path))
     if (this.#mustLookAgain(steps)) return 'again'
     if (this.acceptsMassChange) this.#massChange.forget()
-    else if (this.#massChange.isSeenIn(steps, trees, folder.options.now())) {
-      this.#seeksPack = !this.#seeksPack && this.#massChange.hasGitObjects
-      if (!this.#seeksPack) return 'mass change'
+    const verdict = this.acceptsMassChange ? 'ordinary' : await this.#massChange.judge(steps, folder, signal)
+    if (verdict === 'mass change') return verdict
+    if (verdict === 'unsure') {
       this.scanner.hint()
       return 'again'
     }
-    this.#seeksPack = false
     await this.#record(steps)
     const pushes = steps.filter(isRemote)
     const { hasMore, failures, causes } = await this.#carryOut(
