@@ -40,6 +40,10 @@ export class KeyedLock {
     }
   }
 
+  isBusy(key: string): boolean {
+    return this.#queues.has(key)
+  }
+
   /** Aborts all that runs or waits for the key, then runs the task. */
   async takeOver<T>(key: string, reason: Error, task: () => Promise<T>): Promise<T> {
     for (const controller of this.#queues.get(key)?.controllers ?? []) controller.abort(reason)

@@ -29,6 +29,9 @@ export class LostBlockScan {
   readonly #init: LostBlockScanInit
   /** By name. */
   readonly #blocks = new Map<string, CID>()
+  /** The lost blocks that wait for the turn of their pin, by its root. */
+  readonly #waiting = new Map<string, Map<string, CID>>()
+  readonly #marking = new Set<Promise<void>>()
   #looking: Promise<void> | undefined
 
   constructor(init: LostBlockScanInit) {
@@ -46,6 +49,7 @@ export class LostBlockScan {
   /** Resolves when nothing is looked for. */
   async settled(): Promise<void> {
     await this.#looking
+    await Promise.all(this.#marking)
   }
 
   async #look(signal: AbortSignal): Promise<void> {
@@ -70,7 +74,7 @@ export class LostBlockScan {
       for (const root of keys.map((key) => rows.keyEnd(key).slice())) {
         for (const [cid, left] of sought) {
           if (!(await sublevel.has(rows.memberKey(root, cid.multihash.bytes)))) continue
-          await this.#loseOf(root, cid)
+          await this.#queue(root, cid)
           if (left > 1) sought.set(cid, left - 1)
           else sought.delete(cid)
         }
@@ -79,14 +83,34 @@ export class LostBlockScan {
     }
   }
 
-  async #loseOf(root: Uint8Array, cid: CID): Promise<void> {
-    const { turns, ledger, store, now, onLost } = this.#init
-    await turns.run(keyOf(root), undefined, async () => {
+  /** A pin that waits for a block keeps its turn for long, and the other pins must not pass for whole meanwhile. */
+  async #queue(root: Uint8Array, cid: CID): Promise<void> {
+    const [{ turns }, key, name] = [this.#init, keyOf(root), keyOf(cid.multihash.bytes)]
+    if (this.#waiting.get(key)?.set(name, cid)) return
+    const [blocks, isBusy] = [new Map([[name, cid]]), turns.isBusy(key)]
+    this.#waiting.set(key, blocks)
+    const close = (): boolean => this.#waiting.get(key) === blocks && this.#waiting.delete(key)
+    const marking: Promise<void> = turns
+      .run(key, undefined, (signal) => {
+        close()
+        return this.#mark(root, blocks.values(), signal)
+      })
+      // The pin was removed, or the node is stopping.
+      .catch(() => void close())
+      .finally(() => this.#marking.delete(marking))
+    this.#marking.add(marking)
+    if (!isBusy) await marking
+  }
+
+  async #mark(root: Uint8Array, blocks: Iterable<CID>, signal: AbortSignal): Promise<void> {
+    const { ledger, store, now, onLost } = this.#init
+    for (const cid of blocks) {
       // Somebody may have fetched it meanwhile.
-      if (await store.has(cid)) return
+      if (await store.has(cid)) continue
       const error = { code: 'E_BLOCK_CORRUPT', message: `block ${cid} of it is damaged or cannot be read` }
       const change = { state: 'failed' as const, since: now(), error }
       if (await ledger.run((tx) => steps.lose(tx, root, cid, change))) onLost(CID.decode(root))
-    })
+      signal.throwIfAborted()
+    }
   }
 }

@@ -60,6 +60,26 @@ describe('content on a disk that half works', () => {
     assert.equal((await pin(cid)).state, 'pinned')
   })
 
+  it('notices the damage of one pin while another waits for a block that nobody sends', async () => {
+    const [first, second, other] = await randomBlocks(3, SMALL)
+    const node = await blockOf(dagPb.encode({ Links: [{ Hash: first.cid }, { Hash: second.cid }] }))
+    const root = CID.createV1(dagPb.code, node.cid.multihash)
+    for (const { cid, bytes } of [first, second, other, node]) await store.put(cid, bytes)
+    for (const cid of [root, other.cid]) await pin(cid)
+    const lose = ({ cid }: { cid: CID }) => store.delete(cid).then(() => local.damaged(cid))
+    await lose(first)
+    await local.traced()
+    const sent = Promise.withResolvers<Uint8Array>()
+    const waiting = local.pin(root, { mode: 'recursive', get: () => sent.promise, signal })
+    const noticed = new Promise((resolve) => local.onLost(resolve))
+    for (const block of [second, other]) await lose(block)
+    assert.equal(String(await noticed), String(other.cid))
+    sent.resolve(first.bytes)
+    await waiting
+    await local.traced()
+    assert.equal((await local.get(root))!.state, 'failed')
+  })
+
   it('finds a block again whose directory has come back', async () => {
     const { cid, bytes } = await blockOf(randomBytes(LARGE))
     await store.put(cid, bytes)
