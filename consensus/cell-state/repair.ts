@@ -110,7 +110,7 @@ function spread(pin: AgreedPin, copies: Copies): Change {
 function repair(pin: AgreedPin, copies: Copies): Change {
   const { gone, leaving, sound, weak, failed, hasSource } = copies
   const isBelow = domainsOf(sound) < pin.min
-  const isMoving = isBelow || gone.length > 0 || leaving.length > 0 || failed.length > 0
+  const isMoving = isBelow || gone.length > 0 || leaving.length > 0 || failed.length > 0 || copies.isOwed
   // A weak copy may come back, so it is replaced only below min, and counts until then.
   const most = pin.max - (isBelow ? 0 : weak.length - failed.length)
   const filled = isMoving ? refill(pin, copies, isBelow ? most : Math.max(most, sound.length)) : NOTHING
@@ -154,7 +154,7 @@ function surplus(pin: AgreedPin, { sound, pinned }: Copies): string[] {
 
 function reasonOf(
   pin: AgreedPin,
-  { gone, leaving, weak, bad, failed, sound }: Copies,
+  { gone, leaving, weak, bad, failed, sound, isOwed }: Copies,
   { add, drop }: Change,
 ): RepairReason {
   if (pin.max === EVERYWHERE && add.length > 0) return 'everywhere'
@@ -166,7 +166,7 @@ function reasonOf(
   const isBelow = domainsOf(sound) < pin.min
   if (failed.length > 0) return isBelow ? 'below_min' : 'lost'
   if (isBelow && weak.some(({ peerId }) => bad.has(peerId))) return 'proof_failed'
-  if (gone.length > 0 || (isBelow && weak.length > 0)) return 'lost'
+  if (gone.length > 0 || (isBelow ? weak.length > 0 : isOwed)) return 'lost'
   return leaving.length > 0 ? 'draining' : 'below_min'
 }
 
@@ -182,6 +182,8 @@ export interface RepairFacts {
   failedCopies?(cid: string): readonly string[]
   /** Whether a member could not store a copy of this pin. */
   lacksRoom?(peerId: string, cid: string): boolean
+  /** Whether a member has once failed to store this pin. */
+  hasRefused?(peerId: string, cid: string): boolean
 }
 
 /** The copies of a pin, by category. */
@@ -194,6 +196,8 @@ interface Copies {
   readonly bad: ReadonlySet<string>
   /** The weak holders that cannot store their copy. */
   readonly failed: readonly Seat[]
+  /** Whether the pin is below max because a copy was given up for lack of room. */
+  readonly isOwed: boolean
   readonly sound: readonly Seat[]
   /** The sound copies that are known to be pinned. */
   readonly pinned: readonly Seat[]
@@ -227,6 +231,9 @@ function copiesOf(pin: AgreedPin, standing: readonly Seat[], facts: RepairFacts)
     weak: staying.filter(isWeak).sort((a, b) => downSince(a) - downSince(b) || a.seat - b.seat),
     bad,
     failed: staying.filter(({ peerId }) => failed.includes(peerId)),
+    isOwed:
+      held.length < pin.max &&
+      standing.some((seat) => facts.hasRefused?.(seat.peerId, pin.cid) && !held.includes(seat)),
     sound,
     pinned,
     hasSource: pinned.length > 0 || leaving.some((seat) => seen.has(seat.peerId) && !isWeak(seat)),

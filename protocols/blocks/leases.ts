@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import { CodedError } from '../shared/errors.ts'
+import { CodedError, codeOf } from '../shared/errors.ts'
 import { LEASE_MS, MAX_LEASES_PER_PEER } from './constants.ts'
 import type { Lease } from './serve-push.ts'
 
@@ -32,6 +32,10 @@ export class Leases {
     this.#held.set(lease, held)
     try {
       held.root = await push(lease)
+    } catch (error) {
+      // The pusher knows that it must keep its blocks, and the part that came would keep all other content out.
+      if (['E_QUOTA', 'E_DISK_FULL'].includes(codeOf(error))) this.#release(lease)
+      throw error
     } finally {
       if (this.#held.has(lease)) held.timer = setTimeout(() => this.#release(lease), LEASE_MS).unref()
     }

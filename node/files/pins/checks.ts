@@ -70,6 +70,8 @@ function checkCopies(census: Census | undefined): Finding {
   const message = `too few copies of ${counted(lacking.length)}${among}; ${cid}${name && ` (${name})`} wants ${wants} and has ${has}`
   const names = holders.join(', ')
   if (gap === 'fetching') return good('pin copies', `${message}, and is being copied to ${names}`)
+  if (gap === 'seeking')
+    return warning('pin copies', `${message}, and nobody sends it to ${names}`, `\`kairos pin status ${cid}\` says why`)
   const plan = '`kairos pin plan` shows what repair will do'
   if (gap === 'unplaced') return warning('pin copies', message, plan)
   if (gap === 'silent')

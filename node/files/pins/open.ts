@@ -72,6 +72,8 @@ export interface PinService extends Service {
   health(): Promise<PinHealth>
   /** On a full node, asks the holders which copies they have. */
   census?(): Promise<Census>
+  /** On a full node, returns those of its damaged pins that it is fetching again from a whole copy. */
+  findHealing?(cids: readonly string[]): Promise<string[]>
   /** The peer ids of the members that are likely to get a copy of new content. */
   placement(options: PinOptions): readonly string[]
   /** On a full node, aborts when its own copy is complete. @returns undefined if no copy is under way */
@@ -180,6 +182,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, remova
     summary: () => pins.summary(),
     health: () => pins.health(),
     census: () => pins.census(),
+    findHealing: (cids) => pins.findHealing(cids),
     placement: (options) => pins.placement(options),
     drain: (how, signal) => pins.drain(how, signal),
     async *gc(signal) {

@@ -17,7 +17,7 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { PinStatusDocument, RepairPlanDocument } from './schemas.ts'
 import type { Log } from '../../base/telemetry/log.ts'
-import { Refusals } from './copies/refusals.ts'
+import { planRelease, Refusals } from './copies/refusals.ts'
 import { pinnedCopies } from './copies/release.ts'
 import { isRefusal } from './tracker/index.ts'
 import type { PinsetIndex } from './pinset-index.ts'
@@ -233,8 +233,18 @@ export class Repairer {
     const statuses = await this.#init.observer.statuses(affected, { local: false, isContinued }, signal)
     for (const status of statuses)
       for (const peerId of this.#findFailed(status)) this.#refusals.note(status, peerId, this.#now())
-    const { moves, short } = this.#planned(affected, new Map(statuses.map((status) => [status.cid, status])))
-    return { moves, short: [...first.short.filter(({ cid }) => !named.has(cid)), ...short] }
+    const seen = new Map(statuses.map((status) => [status.cid, status]))
+    const { moves, short } = this.#planned(affected, seen)
+    const stuck = affected.map((pin) => ({
+      pin,
+      status: seen.get(pin.cid)!,
+      failed: this.#findFailed(seen.get(pin.cid)),
+    }))
+    // Any other move may make room, so those come first.
+    return {
+      moves: moves.length > 0 ? moves : planRelease(stuck),
+      short: [...first.short.filter(({ cid }) => !named.has(cid)), ...short],
+    }
   }
 
   #findFailed(status: PinStatusDocument | undefined): string[] {
@@ -256,6 +266,7 @@ export class Repairer {
       pinnedCopies: (cid: string) =>
         seen ? pinnedCopies(seen.get(cid)!).map(({ peerId }) => peerId) : byCid.get(cid)!.allocations,
       failedCopies: (cid: string) => this.#findFailed(seen?.get(cid)),
+      hasRefused: (peerId: string, cid: string) => this.#refusals.has(peerId, cid),
       lacksRoom: (peerId: string, cid: string) =>
         this.#full.has(peerId) || this.#refusals.wouldRepeat(cell.tree, peerId, cid, now),
     }

@@ -307,6 +307,7 @@ const repairPlan = z.object({
     .array(z.object({ cid: z.string(), name: z.string(), wants: count, has: count }))
     .exactOptional()
     .describe('Further pins whose holders have confirmed fewer copies than the minimum, if there are any'),
+  counted: count.exactOptional().describe('The number of pins whose holders were asked, if the cell has more'),
   more: count.describe('Moves beyond those shown'),
   moreShort: count.exactOptional().describe('Short pins beyond those shown, if there are any'),
 })

@@ -32,7 +32,7 @@ import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { expireClaims } from './claims/agreed-claims.ts'
 import type { Removals } from './claims/removals.ts'
-import { takeCensus, type Census } from './copies/census.ts'
+import { findHealing, takeCensus, type Census } from './copies/census.ts'
 import type { CopyGuard } from './copies/guard.ts'
 import { isHeldWithout, pinnedCopies } from './copies/release.ts'
 import { AgreedPins } from './pinset.ts'
@@ -222,6 +222,10 @@ export class NodePins implements PinOperations, Service {
     return this.#counting
   }
 
+  findHealing(cids: readonly string[]): Promise<string[]> {
+    return findHealing({ ...this.#init, observer: this.#observer }, cids, this.#stopped.signal)
+  }
+
   /** The peer ids of the members that are likely to get a copy of new content. The cell decides. */
   placement(options: PinOptions): string[] {
     return placementOf(this.#init.cell.tree, options, this.#init.mesh)
@@ -349,6 +353,8 @@ export class NodePins implements PinOperations, Service {
     plan.short = plan.short.map((pin) => ({ ...pin, has: lacking.get(pin.cid)?.has ?? pin.has }))
     for (const { cid } of plan.short) lacking.delete(cid)
     if (lacking.size > 0 && plan.moreShort === undefined) plan.lacking = lacking.values().take(limit).toArray()
+    if (plan.lacking && lacking.size > limit) plan.moreShort = lacking.size - limit
+    if (census.isPartial) plan.counted = census.looked
     const peers = plan.moves.flatMap(({ add, drop }) => [...add, ...drop])
     return { ...plan, names: namesOf(new Set(peers), (peerId) => this.#init.mesh.nameOf(peerId)) }
   }

@@ -214,7 +214,7 @@ export function waitingText({ copies, pinned, outside, hosts = [] }: PinStatusDo
 const MOVE_HEADER = ['CID', 'NAME', 'WHY', 'ADD', 'DROP']
 
 export function planText(
-  { moves, short, lacking = [], more, names }: RepairPlanDocument & Named,
+  { moves, short, lacking = [], counted, more, names }: RepairPlanDocument & Named,
   width?: number,
 ): string {
   const named = (peers: string[]) => peers.map((peerId) => names[peerId] ?? peerId).join(', ') || '-'
@@ -234,6 +234,9 @@ export function planText(
     ...lacking.flatMap(({ cid, name, wants, has }) =>
       lines(`short: ${cid} ${name} has ${has} of ${wants} copies for now`, width),
     ),
+    ...(counted === undefined
+      ? []
+      : lines(`only the copies of the first ${counted} pins were counted; \`kairos stable\` counts all`, width)),
   ].join('')
 }
 

@@ -3,18 +3,18 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import type { PinCopy, PinStatusDocument, PinWait } from './schemas.ts'
-import { isForGood } from './tracker/index.ts'
+import { isForGood, isRefusal } from './tracker/index.ts'
 
 const FIRST_LOOK_MS = 25
 const LAST_LOOK_MS = 1_000
-/** A wait without a timeout waits this long for unreachable holders if the pin has its minimum without them. */
+/** A wait without a timeout waits this long for holders that are unreachable or cannot store, if the pin has its minimum without them. */
 const SPARE_HOLDER_MS = 3_000
 
 /**
  * Looks again and again, with growing pauses, until enough copies are pinned. Yields each status that has changed.
  *
- * Without a timeout, it does not wait long for unreachable holders that the minimum does not need, because they may
- * never return.
+ * Without a timeout, it does not wait long for holders that the minimum does not need and that are unreachable or cannot
+ * store, because that may never change.
  *
  * @param doneHere - aborts when the copy of this node is whole: that ends a pause
  * @throws {CodedError} E_PARAMETER where more copies are waited for than there are to be, E_DAG_TOO_LARGE or
@@ -42,7 +42,7 @@ export async function* untilPinned(
     last = text
     if (isEnough(status, copies)) return
     refuseFailed(status, copies)
-    stuckSince = timeoutMs === undefined && lacksOnlyUnreachable(status) ? (stuckSince ?? now()) : undefined
+    stuckSince = timeoutMs === undefined && lacksOnlyStuck(status) ? (stuckSince ?? now()) : undefined
     const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
     if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
     const ms = backoffMs(looks, FIRST_LOOK_MS, LAST_LOOK_MS)
@@ -67,11 +67,13 @@ function isAsleep({ sleeps, status }: PinCopy): boolean {
   return sleeps === true && status === 'remote'
 }
 
-function lacksOnlyUnreachable({ copies }: PinStatusDocument): boolean {
-  return (
-    copies.some(isUnreachable) &&
-    copies.every((copy) => copy.status === 'pinned' || isUnreachable(copy) || isAsleep(copy))
-  )
+function lacksOnlyStuck({ copies }: PinStatusDocument): boolean {
+  const isStuck = (copy: PinCopy): boolean => isUnreachable(copy) || hasRefused(copy)
+  return copies.some(isStuck) && copies.every((copy) => copy.status === 'pinned' || isStuck(copy) || isAsleep(copy))
+}
+
+function hasRefused({ attempts, reason }: PinCopy): boolean {
+  return attempts > 0 && isRefusal(reason)
 }
 
 function isUnreachable({ status }: PinCopy): boolean {

@@ -48,7 +48,7 @@ function statText(stat: RepoStatDocument): string {
     ['blocks', String(blocks)],
     ['used', [`${humanSize(usedBytes)} of ${humanSize(quotaBytes)}`, percent(usedBytes, quotaBytes)].join(', ')],
     ...usesRows(uses),
-    ['free for pins', `${humanSize(freeBytes)}, with what gc would free`],
+    ['free for pins', `${humanSize(freeBytes)} of the quota, with what gc would free`],
     ['pins', `${pins.pinned} pinned, ${pins.pinning} on the way, ${pins.failed} failed`],
     ...scrubRows(stat),
     ['path', path],

@@ -96,12 +96,18 @@ export class HealthService {
   }
 
   async #checkLosses(): Promise<Finding[]> {
-    const affected = (await this.#findAffected(BRIEF)).map(formatAffected)
+    const affected = await this.#findAffected(BRIEF)
     if (affected.length === 0) return []
+    const healing = await this.#node.pins?.findHealing?.(affected.map(({ cid }) => cid))
+    const lost = affected.filter(({ cid }) => !healing?.includes(cid)).map(formatAffected)
+    if (lost.length === 0) {
+      const message = `the node is fetching blocks of ${counted(affected.length, 'pin')} again from a whole copy`
+      return [warning('lost blocks', message, '`kairos pin status --local` shows the progress')]
+    }
     const remedy =
       'start a node that has the content, or add the files again; `kairos repo verify` lists them; ' +
       'if the content is gone for good: kairos pin rm CID --all-claims'
-    return [bad('lost blocks', `blocks are damaged or missing in ${someOf(affected)}`.slice(0, MAX_MESSAGE), remedy)]
+    return [bad('lost blocks', `blocks are damaged or missing in ${someOf(lost)}`.slice(0, MAX_MESSAGE), remedy)]
   }
 
   async #findAffected(limits: SearchLimits, signal?: AbortSignal): Promise<AffectedPin[]> {

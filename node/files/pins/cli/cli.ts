@@ -441,9 +441,9 @@ function registerPlan(pin: Command, io: Io): void {
     .action(async ({ limit }: { limit?: number }) => {
       const document = await createClient(io).ask(planRepairs, { limit })
       await io.document(document, (width) => planText(document, width))
-      const { moves, short, more, moreShort = 0 } = document
+      const { moves, short, lacking = [], more, moreShort = 0 } = document
       if (more + moreShort === 0 || io.flags.json) return
-      const all = Math.max(moves.length + more, short.length + moreShort)
+      const all = Math.max(moves.length + more, (lacking.length || short.length) + moreShort)
       noteCut(io, `there are ${more} more moves and ${moreShort} more short pins: --limit ${all}`)
     })
   examples(command, 'kairos pin plan', 'kairos pin plan --json')

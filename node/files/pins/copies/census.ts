@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import { pins, seats, type AgreedPin, type PinShort, type Seat } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, pins, seats, type AgreedPin, type PinShort, type Seat } from '../../../../consensus/cell-state/index.ts'
 import type { PinCell, PinMesh, Proofs } from '../ports.ts'
 import type { PinCopy } from '../schemas.ts'
 import type { Observer } from '../status.ts'
@@ -22,7 +22,7 @@ export interface CensusInit {
 }
 
 /** Why a holder has no copy that counts, from the worst to the most harmless. */
-const GAPS = ['failed', 'silent', 'fetching'] as const
+const GAPS = ['failed', 'silent', 'seeking', 'fetching'] as const
 type CopyState = (typeof GAPS)[number] | 'whole'
 
 export interface LackingPin extends PinShort {
@@ -83,6 +83,19 @@ export async function takeCensus(init: CensusInit, signal: AbortSignal): Promise
   }
 }
 
+/** Returns those of the pins of which a holder confirms a whole copy, and which this node has not failed to fetch. */
+export async function findHealing(
+  { cell, mesh, observer }: Pick<CensusInit, 'cell' | 'mesh' | 'observer'>,
+  cids: readonly string[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const agreed = cids.flatMap((cid) => pinOf(cell.tree, cid) ?? [])
+  return (await observer.statuses(agreed, { local: false, waitMs: WAIT_MS }, signal))
+    .filter(({ copies }) => copies.some(({ status }) => status === 'pinned'))
+    .filter(({ copies }) => copies.some(({ peerId, attempts }) => peerId === mesh.self && attempts === 0))
+    .map(({ cid }) => cid)
+}
+
 /** Finds the members whose copies all have the same state. */
 async function surveyMembers({ mesh, own }: CensusInit, members: readonly Seat[]) {
   const known = new Map<string, CopyState>()
@@ -99,10 +112,11 @@ async function surveyMembers({ mesh, own }: CensusInit, members: readonly Seat[]
   return { known, hasFailures }
 }
 
-function judgeCopy({ status, attempts }: PinCopy): CopyState {
+function judgeCopy({ status, attempts, reason }: PinCopy): CopyState {
   if (status === 'pinned') return 'whole'
   if (status === 'cluster_error' || status === 'remote') return 'silent'
-  return attempts > 0 || status === 'pin_error' ? 'failed' : 'fetching'
+  if (attempts > 0 || status === 'pin_error') return 'failed'
+  return reason?.code === 'no_providers' || reason?.code === 'dial_failed' ? 'seeking' : 'fetching'
 }
 
 function tally(

@@ -90,13 +90,16 @@ describe('pins: repair', () => {
 
 describe('pins: repair of a holder that cannot store', () => {
   /** Only A has the pin, which is also allocated to B. @returns its holders after each change */
-  async function follow(atOthers: object, { min = 2, minutes = 20 } = {}): Promise<string[]> {
+  async function follow(
+    atOthers: object,
+    { min = 2, minutes = 20, bytes = 900, roomAtMs = Infinity } = {},
+  ): Promise<string[]> {
     const replica = cellOf('ABC')
     pin(replica, 0, { min, max: 2, allocations: [peer('A'), peer('B')] })
     const copyAt = (peerId: string) => ({
       ...SEEN,
       peerId,
-      ...(peerId === peer('A') ? { status: 'pinned', bytes: 900 } : atOthers),
+      ...(peerId === peer('A') ? { status: 'pinned', bytes } : atOthers),
     })
     let now = 0
     const repairer = new Repairer({
@@ -110,7 +113,7 @@ describe('pins: repair of a holder that cannot store', () => {
       mesh: { self: peer('A'), isConnected: () => true },
       observer: {
         statuses: async (found: AgreedPin[]) =>
-          found.map(({ cid, allocations }) => ({ cid, copies: allocations.map(copyAt) })),
+          found.map(({ cid, allocations }) => ({ cid, pinned: 1, copies: allocations.map(copyAt) })),
       },
       pinsetIndex: { isReady: true, find: () => [{ cid: cidOf(0), cursor: '' }] },
       proofs: { badCopies: () => [] },
@@ -120,7 +123,8 @@ describe('pins: repair of a holder that cannot store', () => {
     const seen = ['AB']
     for (; now < minutes * 60_000; now += 60_000) {
       // A member has some room again once the pin has left it.
-      for (const name of 'BC') replica.run(space(name, seen.at(-1)!.includes(name) ? 0 : 500))
+      for (const name of 'BC')
+        replica.run(space(name, name === 'B' && now >= roomAtMs ? bytes : seen.at(-1)!.includes(name) ? 0 : 500))
       repairer.watch()
       if ((await repairer.step(signal)) > 0) seen.push(holders(replica, 0)!)
     }
@@ -131,6 +135,14 @@ describe('pins: repair of a holder that cannot store', () => {
   it('waits for the grace time, and tries each member once with a pin that fits nowhere', async () => {
     expect(await follow(failure('quota'), { minutes: 2 })).to.eql(['AB'])
     for (const min of [1, 2]) expect(await follow(failure('quota'), { min })).to.eql(['AB', 'AC'])
+  })
+
+  it('takes a large pin that fits nowhere from its holder, but not below the minimum, until there is room', async () => {
+    const large = { min: 1, bytes: 5e6 }
+    expect(await follow(failure('quota'), large)).to.eql(['AB', 'AC', 'A'])
+    expect(await follow(failure('quota'), { ...large, roomAtMs: 900_000 })).to.eql(['AB', 'AC', 'A', 'AB'])
+    expect(await follow(failure('quota'), { ...large, min: 2 })).to.eql(['AB', 'AC'])
+    expect(await follow(failure('storage'), large)).to.eql(['AB', 'AC'])
   })
 
   it('moves neither a whole copy nor content that nobody sends', async () => {

@@ -74,6 +74,12 @@ describe('pins: waiting for copies', () => {
       )
     }
 
+    it('treats a holder that cannot store in the same way', async () => {
+      const refused = [...whole, { ...copy('c', 'pin_error', 'quota'), attempts: 1 }]
+      const looks = [refused, refused, [...whole, copy('c', 'pinned')]]
+      expect([await waitFor(looks, 2), await waitFor(looks, 3)]).to.eql(['done after 2 looks', 'done after 3 looks'])
+    })
+
     it('succeeds once the others are pinned and are the minimum', async () => {
       expect(await waitFor([oneAway], 2)).to.equal('done after 2 looks')
       const slow = [...half, copy('c', 'cluster_error')]

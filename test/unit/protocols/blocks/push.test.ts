@@ -125,6 +125,7 @@ describe('a push of blocks', () => {
     expect(await codeThrown(() => push.push(block!.cid, block!.bytes))).to.equal('E_QUOTA')
     expect(await codeThrown(() => push.push(other!.cid, other!.bytes))).to.equal('E_QUOTA')
     expect(await codeThrown(() => push.finish())).to.equal('E_QUOTA')
+    expect(server.leases[0]!.isReleased).to.equal(true)
     expect(server.verdicts).to.deep.equal([])
   })
 
