@@ -132,6 +132,8 @@ async function dealt(client: Client, request: JobRequest, each: string[]): Promi
 }
 
 async function runInCell(io: Io, typed: JobRequest, flags: Flags): Promise<void> {
+  for (const name of Object.keys(flags.each ?? {}))
+    if (Object.hasOwn(flags.input ?? {}, name)) io.note(printable(`warning: --each replaces --input ${name}`))
   const client = createClient(io)
   const { request, keep } = await uploaded(client, io, typed)
   const requests = flags.each ? await dealt(client, request, Object.keys(flags.each)) : [[undefined, request] as const]
