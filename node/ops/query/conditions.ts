@@ -195,7 +195,7 @@ function parseSpan(
   text: string,
   now = machineTime(),
 ): { at: number; from: number; to: number; isAge?: true } {
-  const [, age, unit] = /^(.*([smhdw])) +ago$/.exec(text) ?? []
+  const [, age, unit] = /^(.*([smhdwy])) +ago$/.exec(text) ?? []
   const spelled = [usualTime(text), usualTime(`${text}Z`), `${text}T00:00:00Z`].find((one) =>
     /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(one),
   )

@@ -10,7 +10,7 @@ export interface Source {
   field?: string
   /** The ids within the messages. */
   device?: string
-  /** The ids that 0.6.0 did not know. A source that it has stored takes them from its next reading. */
+  /** The ids that 0.6.0 did not know. A source that it has stored takes them from its next reading. They are '' if they count messages. */
   channel?: string
   /** Another series has arrived between its readings, so a later one cannot be taken for its successor. */
   isShared?: true
@@ -76,6 +76,15 @@ export function sourceWith(source: Source, device = ''): Source | undefined {
   if (!hasDevice()) counts.set(device, (counts.get(device) ?? 0) + 1)
   if (hasDevice()) return undefined
   return counts.size < UNREPEATED_IDS ? source : { ...source, idNumbers: 'messages' }
+}
+
+const otherChannels = new WeakMap<Source, Set<string>>()
+
+/** Notes another channel than the source's. A serial number that never returns counts the messages. */
+export function countsMessages(source: Source, channel: string): boolean {
+  const seen = otherChannels.get(source) ?? otherChannels.set(source, new Set()).get(source)!
+  if (source.isShared || seen.has(channel)) seen.clear()
+  return seen.size >= UNREPEATED_IDS || seen.add(channel).size >= UNREPEATED_IDS
 }
 
 export function sourceText({ series, field = '', device = '', channel = '', idNumbers }: Source): string {

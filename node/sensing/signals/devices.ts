@@ -16,6 +16,8 @@ export type Ids = ReadonlyMap<string, string>
 /** These keys name a device, whatever they hold. */
 const NUMBERED =
   /^(?:(?:device|dev|sensor|node|station|entity|meter|machine|asset|probe|room)(?:id|name|eui)|idx?|uid|mac(?:address)?|addr(?:ess)?|serialnumber|channel|device|node|station)$/
+/** These keys only look so. They count messages, or hold the reading of a meter. */
+const NO_CHANNEL = /^(?:msg|message|frame|packet|event|seq|meterindex$)/
 /** These keys do so only with a text. */
 const NAMED = /^(?:sensor|meter|probe|room|location|place|host|src|serial|model|name|type|unit|metric|measurement|n)$/
 /** These keys can also count or describe the messages of one device. */
@@ -90,7 +92,8 @@ function namingKeys(item: object, naming: Naming, path: readonly string[]): stri
 }
 
 function namesChannel(word: string, value: string, item: object, isOld = false): boolean {
-  if (CHANNEL.test(word) || (OF_RADIOS.test(word) && 'model' in item)) return true
+  if (CHANNEL.test(word)) return !NO_CHANNEL.test(word) && !/^\d+\.\d+$/.test(value)
+  if (OF_RADIOS.test(word) && 'model' in item) return true
   if (isOld) return false
   if (word === 'unit') return /^\d+$/.test(value) && Object.keys(item).length > 1
   // A short serial number may count the messages.
@@ -98,11 +101,13 @@ function namesChannel(word: string, value: string, item: object, isOld = false):
   return word === 'phase' && /^(?:L[123]|[ABC])$/i.test(value)
 }
 
-/** Tells whether a reading could as well be an id. Switches have 0 and 1, so those values raise no doubt. */
-export function mayBeId(field: string, value: number): boolean {
-  if (!Number.isInteger(value) || value < 2) return false
-  const word = plain(field.slice(field.lastIndexOf('.') + 1))
-  return word === 'serial' || word === 'sn' || (value < 10 && MAYBE_CHANNEL.test(word))
+/** Tells whether a field could be an id. The values of a switch raise no doubt in a field that may be one. */
+export function mayBeId(field: string, value: unknown): boolean {
+  if (typeof value !== 'string' && !Number.isInteger(value)) return false
+  const [word, number] = [plain(field.slice(field.lastIndexOf('.') + 1)), numberOf(value)]
+  if (word === 'serial' || word === 'sn') return number >= 2
+  if (!MAYBE_CHANNEL.test(word)) return false
+  return Number.isNaN(number) || (number < 10 && number >= (/^(?:ch|ep|index|gang|port|bus)$/.test(word) ? 0 : 2))
 }
 
 /** Returns the ids that hold for one field. */

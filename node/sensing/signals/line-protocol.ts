@@ -200,7 +200,7 @@ function shortDecimal(text: string): number {
 }
 
 /** @returns the number that a field stands for, or why it cannot be a reading */
-export function fieldValue(text: string): number | string {
+export function fieldValue(text: string, field = '', measurement = ''): number | string {
   const short = shortDecimal(text)
   if (!Number.isNaN(short)) return short
   if (BOOLEAN.test(text)) return Number(/^t/i.test(text))
@@ -210,6 +210,8 @@ export function fieldValue(text: string): number | string {
   const value = isInteger ? Number.parseFloat(text) + 0 : Number.parseFloat(text)
   if (!(Math.abs(value) <= MAX_READING)) return `${quoted(text)} is too large`
   const isRounded = isInteger && !Number.isSafeInteger(value) && BigInt(value) !== BigInt(text.slice(0, -1))
+  // Docker gives its times and its use of the CPU in nanoseconds, whose last digits mean nothing.
+  if (isRounded && (measurement.startsWith('docker_') || /_(?:at|ns)$/.test(field))) return value
   return isRounded ? `${quoted(text)} has more digits than a reading can hold` : value
 }
 

@@ -1,6 +1,6 @@
 import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
-import { anotherSource, sourceWith, readBound, type Bound, type Source } from './binding.ts'
+import { anotherSource, countsMessages, sourceWith, readBound, type Bound, type Source } from './binding.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
 import { hasTags, idsAlong, idsOf, mayBeId, type Ids, type Naming } from './devices.ts'
 import { isObject, jsonOf, numberOf, valueAt } from './json.ts'
@@ -114,7 +114,7 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
   // A serial line also carries noise and greetings, which say nothing about the readings after them.
   const isText = typeof found === 'string' && topic !== ''
   const read = isText
-    ? selection.texts?.read(found, isObject(item) ? field : topic, `${topic} ${field} ${seriesKey(ids)}`)
+    ? selection.texts?.read(found, joinPath(topic, field), `${topic} ${field} ${seriesKey(ids)}`)
     : undefined
   const values = read === undefined ? samples.map(numberOf) : [typeof read === 'string' ? NaN : read]
   const hasNumber = !values.every(Number.isNaN)
@@ -125,10 +125,14 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
     ...(device.size > 0 && { device: seriesKey(device) }),
     ...(channel !== '' && { channel }),
   }
-  const { source = own } = parsed
+  let { source = own } = parsed
+  const isAuto = (selection.idFields?.join() ?? 'auto') === 'auto'
+  const isOtherChannel = (): boolean => channel !== '' && ![undefined, '', channel].includes(source.channel)
+  if (source.series === topic && source.device === own.device && isOtherChannel() && countsMessages(source, channel))
+    source = { ...source, channel: '' }
   const isSure = source === own || (!hasNumber && own.device === undefined)
-  const known = selection.idFields === undefined ? source : { ...source, idNumbers: 'devices' as const }
-  const isOther = source.series !== topic || (channel !== '' && channel !== (source.channel ?? channel))
+  const known = isAuto ? source : { ...source, idNumbers: 'devices' as const }
+  const isOther = source.series !== topic || isOtherChannel()
   const learned = isOther ? undefined : isSure ? source : sourceWith(known, own.device)
   if (learned === undefined) {
     if (hasNumber) parsed.problems.push(anotherOrigin(own, source))
@@ -141,6 +145,9 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
     return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field}.0`)
   if (hasNumber) parsed.source = learned === known ? source : learned
   if (hasNumber && channel !== '' && source.channel === undefined) parsed.source = { ...parsed.source!, channel }
+  if (selection.idFields === undefined && selection.tag === undefined && !selection.isOld && isObject(item))
+    for (const [key, value] of Object.entries(item))
+      if (key !== field && !ids.has(key) && mayBeId(key, value)) parsed.doubt = describeDoubt(key)
   for (const [k, sample] of samples.entries()) {
     if (typeof read === 'string') parsed.problems.push(read)
     else if (Number.isNaN(values[k]) && sample !== null)
@@ -149,6 +156,14 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
     // The time of an array is that of its first sample.
     parsed.times.push(time + k / (rateHz ?? 1))
   }
+}
+
+function joinPath(topic: string, field: string): string {
+  return field === 'value' ? topic : `${topic}/${field}`
+}
+
+function describeDoubt(field: string, where = ''): string {
+  return `the field ${quoted(field)}${where} may tell channels apart; if it does, give --id-fields auto,FIELD, and otherwise --id-fields auto`
 }
 
 function anotherOrigin(refused: Source, read: Source): string {
@@ -186,11 +201,10 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
         continue
       }
       const name = nameSeries(tags)
-      const value =
-        'text' in leaf ? selection.texts!.read(leaf.text, field === 'value' ? topic : field, name) : leaf.value
+      const value = 'text' in leaf ? selection.texts!.read(leaf.text, joinPath(topic, field), name) : leaf.value
+      if (selection.idFields === undefined && mayBeId(field, 'text' in leaf ? leaf.text : leaf.value))
+        parsed.doubt = describeDoubt(field, where)
       if (Number.isNaN(value)) continue
-      if (selection.idFields === undefined && typeof value === 'number' && mayBeId(field, value))
-        parsed.doubt = `the field ${quoted(field)}${where} may tell channels apart; if it does, give --id-fields auto,FIELD, and otherwise --id-fields auto`
       if (field !== (wanted ?? field)) parsed.lacksField = true
       else if (!hasTags(item, ids, selection)) parsed.miss = unmatched(selection)
       else if (typeof time === 'string') parsed.problems.push(`the field ${quoted(timeField!)}${where} ${time}`)

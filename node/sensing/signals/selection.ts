@@ -85,7 +85,7 @@ function readPoint(parsed: ParsedLines, point: Point, field: string, clock: Push
     return refuse(parsed, point, anotherSource('series', series.key, source.series, '--measurement or --tag'), false)
   if (source !== undefined && source.field !== field)
     return refuse(parsed, point, anotherSource('field', field, source.field ?? '', '--field'), false)
-  const value = fieldValue(text)
+  const value = fieldValue(text, field, series.measurement)
   if (typeof value === 'string') return refuse(parsed, point, value)
   const wrong = clock.problemOf(time)
   if (wrong !== undefined) return refuse(parsed, point, wrongTime(wrong))
@@ -108,7 +108,7 @@ function readAllFields(
     if (text.startsWith('"') || field !== (selection.field ?? field)) continue
     const name = cache.findName(series, field) ?? cache.addName(series, field, nameOf(series, field, selection))
     if (name === '') continue
-    const value = fieldValue(text)
+    const value = fieldValue(text, field, series.measurement)
     const problem = typeof value === 'string' ? value : selection.admit!(name)
     if (problem !== undefined) refuse(parsed, point, `the field ${quoted(field)}: ${problem}`)
     else {

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { MAX_SERIES_BYTES, seriesKey } from '../../../protocols/readings/series.ts'
+import { MAX_SERIES_BYTES, seriesKey, tagsOf } from '../../../protocols/readings/series.ts'
 
 type Pair = readonly [tag: string, value: string]
 
@@ -17,16 +17,35 @@ const TELLING_LABEL = /^[^.]+$|\.(?:service|project|(?:service|pod|container)\.n
 export function nameSeries(tags: readonly Pair[]): string {
   const whole = seriesKey(tags)
   if (Buffer.byteLength(whole) <= MAX_SERIES_BYTES || !tags.some(([tag]) => tag === 'container_name')) return whole
-  const measure = (pair: Pair): number =>
-    Math.max(Buffer.byteLength(seriesKey([pair])) + 1, pair[0] === 'field' ? FIELD_BYTES : 0)
   const labels = tags.filter(([tag]) => !NO_LABEL.test(tag))
   const kept = tags.filter(([tag]) => NO_LABEL.test(tag))
   kept.push(['labels_hash', hash('sha256', seriesKey(labels)).slice(0, 16)])
   let room = kept.reduce((left, pair) => left - measure(pair), MAX_SERIES_BYTES)
-  const ranked = labels.map((pair) => ({ pair, rank: measure(pair) / (TELLING_LABEL.test(pair[0]) ? 4 : 1) }))
-  for (const { pair } of ranked.sort((a, b) => a.rank - b.rank || (a.pair[0] < b.pair[0] ? -1 : 1)))
+  for (const pair of labels.sort(compareLabels))
     if (pair[0] !== 'labels_hash' && (room -= measure(pair)) >= 0) kept.push(pair)
   return seriesKey(kept)
+}
+
+function measure(pair: Pair): number {
+  return Math.max(Buffer.byteLength(seriesKey([pair])) + 1, pair[0] === 'field' ? FIELD_BYTES : 0)
+}
+
+/** Stored names depend on this order, so it must not change. */
+function compareLabels(a: Pair, b: Pair): number {
+  const rank = (pair: Pair): number => measure(pair) / (TELLING_LABEL.test(pair[0]) ? 4 : 1)
+  return rank(a) - rank(b) || (a[0] < b[0] ? -1 : 1)
+}
+
+/** Returns a tag that keeps a selection from matching a series only because it may have been folded. */
+export function findFoldedTag(series: string, where: readonly Pair[]): string | undefined {
+  if (!series.includes('labels_hash=')) return undefined
+  const tags = tagsOf(series)
+  const isLabel = ([tag]: Pair): boolean => !NO_LABEL.test(tag) && tag !== 'labels_hash' && tag !== 'series'
+  const kept = [...tags].filter(isLabel)
+  const unmet = where.filter(([tag, value]) => tags.get(tag) !== value)
+  const mayBeFolded = (pair: Pair): boolean =>
+    isLabel(pair) && !tags.has(pair[0]) && kept.every((label) => compareLabels(label, pair) < 0)
+  return unmet.every(mayBeFolded) ? unmet[0]?.[0] : undefined
 }
 
 /** @param rules - each has the form TAG=PATTERN */

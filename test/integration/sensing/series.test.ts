@@ -69,6 +69,18 @@ describe('many series in one signal', function () {
     expect((await did('signal export copy')).trim().split('\n').slice(1)).to.have.members(await exported({}))
   })
 
+  it('takes a line of Docker, and refuses to erase by a label that was folded', async () => {
+    const token = (await did('signal add docker --push --series --keep 1y -q')).trim()
+    const label = `image.description=${'x'.repeat(250)}`
+    const tags = `a.${label},b.${label},com.docker.compose.service=web,container_name=web-1`
+    const body = `docker_container_status,${tags} started_at=1700000000123456789i ${START_S}\nair,room=bed c=1 ${START_S}`
+    const headers = { authorization: `Token ${token}` }
+    expect((await open('/write?precision=s', { method: 'POST', headers, body })).status).to.equal(204)
+    const refused = await stage.kairos('one', ['signal', 'erase', 'docker', '--yes', '--where', `b.${label}`])
+    expect(refused.stderr).to.contain('within labels_hash')
+    expect(await did('signal erase docker --yes --where room=bed')).to.contain('erased 1 reading')
+  })
+
   it('proves one series, without the readings of another', async () => {
     const { sites } = await proved({ where: KITCHEN })
     expect(sites.map(({ series, readings, outside }) => [series, readings, outside])).to.deep.equal([

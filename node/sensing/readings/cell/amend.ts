@@ -9,6 +9,7 @@ import { readingsAmend, records } from '../commands.ts'
 import { amendmentsCodec, MAX_ERASURES, type Amendments, type Erasure } from '../format/amendments.ts'
 import { recordKey, type Root } from '../format/root.ts'
 import { apply, changeOf, type CellPorts } from './change.ts'
+import { refuseFoldedLabels } from './folded-labels.ts'
 import { erasingBatch, lengtheningBatch, segmentsToErase, type Batch, type Erasing, type Subject } from './rewrite.ts'
 
 const MAX_ROUNDS = 32
@@ -46,6 +47,7 @@ export class Amender {
     const begunMs = readAcceptanceMs(this.#ports.node)
     const isHandedIn = await this.#handIn(id, signal)
     const { subject } = await this.#read(id, signal)
+    await refuseFoldedLabels(subject, erasing)
     const cids = await segmentsToErase(subject, erasing)
     const { tree } = this.#ports.node.cellState!
     const hosts = [...new Set(cids.flatMap((cid) => Array.from(wantedCopies(tree, cid), ({ host }) => host)))]

@@ -118,6 +118,7 @@ describe('devices that share a topic', () => {
       [{ model: 'Proove', id: 5, state: 'OFF', unit: 2, group: 0 }, 'field=state,group=0,id=5,model=Proove,unit=2 0'],
       [{ model: 'IDM', ERTSerialNumber: 11, c: 3 }, 'ERTSerialNumber=11,field=c,model=IDM 3'],
       [{ serial: '20240117', c: 3 }, 'field=c,serial=20240117 3'],
+      [{ meter_index: 4711 }, 'field=meter_index 4711'],
       [{ sensor: 512 }, 'field=sensor 512'],
       [{ room: 21 }, 'field=room 21'],
     ])
@@ -143,7 +144,18 @@ describe('devices that share a topic', () => {
     expect([kept, input.reads, input.bad]).to.deep.equal([['1', '1'], 'x Device=a Endpoint=1', 1])
   })
 
+  it('are not seen in a serial number that counts the messages', () => {
+    const count = (key: string, period = 100) =>
+      keptOf(
+        Array.from({ length: 100 }, (_, k) => ({ [key]: k % period, value: 1 })),
+        { series: false },
+      ).kept.length
+    expect([count('msg_serial'), count('serialNo'), count('serialNo', 10)]).to.deep.equal([100, 37, 10])
+  })
+
   it('raise a question if a field may be a channel or a reading', () => {
+    for (const series of [true, false])
+      for (const ch of [0, 'A']) expect(keptOf([{ ch, value: 1 }], { series }).input.problem).to.contain('"ch"')
     const messages = [{ id: 'a', ac: { phase: 2, w: 5 } }]
     expect(keptOf(messages).input.problem).to.match(/"ac.phase".*--id-fields auto,/)
     expect(keptOf(messages, { idFields: ['auto'] }).input.problem).to.equal(null)
@@ -190,6 +202,15 @@ describe('the texts in a field', () => {
     ['system_mode', 'off heat off', '', 2],
     ['state', 'heat off', '', 1],
     ['state', 'off heat off', '0', 2],
+    ['leak', 'booting OFF ready OFF', '0 0', 1],
+    ['hvac_state', 'off', '', 1],
+    ['thermostat', 'off', '', 1],
+    ['thermostat/hall/state', 'off heat', '', 1],
+    ['thermostat/relay/state', 'off', '0', 0],
+    ['thermostat/frost_protection', 'OFF', '0', 0],
+    ['color', '2700', '2700', 0],
+    ['total', '100001 100002 100003 FFFFFF 100004', '100001 100002 100003 100004', 1],
+    ['total', 'FFFFFF 100001 100002 100003', '100003', 2],
     ['Color', '996245 10E050 000000 FF0000', '', 0],
     ['data', '10E050 123456', '', 1],
     ['energy', '123456 1e3 1.5E+03 0021', '123456 1000 1500 21', 0],
