@@ -83,10 +83,11 @@ function isAbandoned(node: NodeContext): boolean {
   const { chain, cell, membership, network } = node
   const { operators, recovery } = chain.state
   const fellows = connectedFullNodes(node, membership.self.cell).filter((peerId) => peerId !== membership.self.peerId)
-  const heights = fellows
-    .filter((peerId) => cell === undefined || peerId === cell.status.leader)
-    .map((peerId) => Number.parseInt(network.status(peerId)?.heads['mesh'] ?? ''))
-  return operators.length === 1 && heights.length > 0 && heights.every((height) => height < (recovery?.height ?? 0))
+  const sources = fellows.filter((peerId) => cell === undefined || peerId === cell.status.leader)
+  const lacksRecovery = (peerId: string): boolean =>
+    Number.parseInt(network.status(peerId)?.heads['mesh'] ?? '') < (recovery?.height ?? 0) ||
+    chain.recovery.hasDiverged(peerId)
+  return operators.length === 1 && sources.length > 0 && sources.every(lacksRecovery)
 }
 
 function named(node: NodeContext, peerId: string): { peerId: string; name: string } {

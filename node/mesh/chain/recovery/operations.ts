@@ -256,6 +256,10 @@ export class RecoveryOperations {
     return findRequest(this.#facts)?.accept.some((key) => peerIdOf(key) === peerId) === true
   }
 
+  hasDiverged(peerId: string): boolean {
+    return this.#init.recovery.hasDiverged(peerId)
+  }
+
   /** The cells in which a node has stopped voting for a recovery, apart from this node. */
   pledgedCells(): string[] {
     return [...new Set(this.#init.recovery.recoverer.pledges.map(({ cell }) => cell))]

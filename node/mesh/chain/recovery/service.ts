@@ -59,6 +59,8 @@ export class ChainRecovery {
   /** Whether the recoverer has taken the step with which each series of rounds begins. */
   #hasBegun = false
   #ends: (() => void)[] = []
+  /** For full nodes of this cell: the height of their last recovery, and the height here that their epochs did not continue. */
+  readonly #fellows = new Map<string, { recoveredAt: number; divergedAt?: number }>()
 
   constructor(init: ChainRecoveryInit) {
     const { libp2p, membership, localChain, judge } = init
@@ -134,6 +136,24 @@ export class ChainRecovery {
     void this.#wire.exchange(peer)
   }
 
+  /** A lone operator's node may have followed a recovery that its cell has not, such as a thief's. The cell is not to blame. */
+  judgeSource(peer: PeerId, verdict: Parameters<ChainRecoveryInit['judge']>[1]): void {
+    const [{ judge, localChain }, peerId] = [this.#init, peer.toString()]
+    const { recovery, operators, height } = localChain.state
+    if (verdict.kind !== 'reject' || recovery === undefined || operators.length > 1 || !this.isFellow(peerId))
+      return judge(peer, verdict)
+    void this.#wire.exchange(peer).then(() => {
+      const fellow = this.#fellows.get(peerId)
+      if (fellow !== undefined && fellow.recoveredAt < recovery.height) fellow.divergedAt = height
+      else if (!this.#stopped.signal.aborted) judge(peer, verdict)
+    })
+  }
+
+  /** Whether a full node of this cell has continued the chain without this node's last recovery. */
+  hasDiverged(peerId: string): boolean {
+    return this.#fellows.get(peerId)?.divergedAt === this.#init.localChain.state.height
+  }
+
   /** Exchanges statuses with all connected members. @returns those whose release knows no recoveries */
   async survey(): Promise<PeerId[]> {
     const { libp2p, membership } = this.#init
@@ -172,6 +192,9 @@ export class ChainRecovery {
     if (member?.role !== 'full' && member?.role !== 'witness') return
     const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }
     this.recoverer.hear({ key: strictKeyOf(peer), cell: member.cell }, told)
+    const [peerId, recoveredAt] = [peer.toString(), standing.followed.at(-1)?.height ?? 0]
+    if (this.isFellow(peerId) && this.#fellows.get(peerId)?.recoveredAt !== recoveredAt)
+      this.#fellows.set(peerId, { recoveredAt })
     this.splits.check().catch(this.#init.onFatal)
     this.wake()
   }

@@ -1,6 +1,7 @@
 /** No two final epochs conflict without a visible recovery, and a stranger verifies a new epoch. */
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { Failure } from '../failure.ts'
 import type { Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
@@ -11,11 +12,30 @@ export function createFeature(world: World): Feature {
   const epochs = new Map<number, Map<string, string>>()
   /** The checkpoints of the recoveries that earlier checks have seen. */
   const explained = new Set<string>()
+  /** The checkpoints of all recoveries that members have shown, also of those that they have given up since. */
+  const visible = new Set<string>()
   const record = (node: Node, height: number, cid: string) =>
     epochs.set(height, (epochs.get(height) ?? new Map()).set(cid, node.id))
   const followers = (): Node[] => world.members().filter(({ kind }) => kind !== 'relay')
 
+  async function readRecovery(node: Node) {
+    const status = await world.get(node, 'chain/recovery')
+    for (const { checkpoint } of status?.recoveries ?? []) visible.add(checkpoint)
+    return status
+  }
+
+  /** A node on a chain that the others do not follow may be ahead of them, and needs a minute to see that it stands still. */
+  async function checkSameChain(node: Node, recoveries: { checkpoint: string }[]): Promise<void> {
+    await world.within(90, async () => {
+      const status = await readRecovery(node)
+      const last = status?.recoveries.at(-1)?.checkpoint
+      if (last === undefined || recoveries.some(({ checkpoint }) => checkpoint === last)) return true
+      if (status.problem) throw new Failure('a member follows another chain', `${node.id}: ${status.problem.message}`)
+    })
+  }
+
   async function readEpochs(): Promise<void> {
+    for (const node of followers()) await readRecovery(node)
     for (const node of followers().filter(isRunning))
       for (const { height, cid } of (await world.ask(node, 'epoch ls --limit 100 --timeout 5s')).rows)
         record(node, height, cid)
@@ -105,7 +125,7 @@ export function createFeature(world: World): Feature {
     /** A machine may be lost before the next checks, so its newest epoch is noted now. */
     async afterStep() {
       for (const node of followers()) {
-        const [height, cid] = (await world.get(node, 'chain/recovery'))?.checkpoint?.split(':') ?? []
+        const [height, cid] = (await readRecovery(node))?.checkpoint?.split(':') ?? []
         if (cid !== undefined) record(node, Number(height), cid)
       }
     },
@@ -115,13 +135,14 @@ export function createFeature(world: World): Feature {
       if (at === undefined) return
       await checkNewEpoch(at, (await world.insist(at, 'chain status')).json)
       const { recoveries } = (await world.insist(at, 'chain status')).json
+      for (const node of followers()) await checkSameChain(node, recoveries)
       // A new recovery explains that earlier answers differ, but not that the members still do.
-      if (recoveries.some(({ checkpoint }) => !explained.has(checkpoint))) epochs.clear()
+      if (!visible.isSubsetOf(explained)) epochs.clear()
       await readEpochs()
       const [height, shown] = [...epochs].find(([, cids]) => cids.size > 1) ?? []
       if (shown)
         world.report('two final epochs conflict', `${[...shown.values()].join(' and ')} differ at epoch ${height}`)
-      for (const { checkpoint } of recoveries) explained.add(checkpoint)
+      for (const checkpoint of visible) explained.add(checkpoint)
     },
   }
 }
