@@ -108,7 +108,7 @@ export const eraseReadings = defineRoute({
   summary: 'Removes the readings of a span from this cell, and corrects the sums. Only a full node can do this.',
   params: z.strictObject({
     ...span,
-    to: time.exactOptional().describe('Unix milliseconds, not included; by default now'),
+    to: time.exactOptional().describe('Unix milliseconds, not included; by default now, or after the last reading'),
   }),
   answers: {
     document: z.object({
@@ -123,6 +123,9 @@ export const eraseReadings = defineRoute({
         }),
       ),
       otherCells: z.array(z.string()).describe('The cells that may keep this signal too, and have erased nothing'),
+      otherSites: z
+        .array(z.string())
+        .describe('The absent sites of this signal whose readings the cell has never taken'),
     }),
   },
 })

@@ -9,9 +9,9 @@ import type { Calls } from './calls.ts'
 import { amendmentsCodec, amendmentsIn, withoutErased, type Amendments, type Erasure } from './format/amendments.ts'
 import { areReadings, fromBytes, NO_READINGS, ordered, spanOf, within, without, type Span } from './format/columns.ts'
 import { hasSeries, touched } from './format/series-entry.ts'
-import { endsOf, mapped, tableFromBytes, tableOf, type IsWanted, type Table } from './format/table.ts'
+import { countOf, endsOf, mapped, tableFromBytes, tableOf, type IsWanted, type Table } from './format/table.ts'
 import { merged, type Run, type SeriesRun } from './format/merge.ts'
-import type { Root } from './format/root.ts'
+import { recordKey, type Root } from './format/root.ts'
 import { entriesIn, indexCodec, isBlockOf, isSegment, type Entry, type SegmentEntry } from './format/tree.ts'
 import { readTable } from './segments.ts'
 import { checkedRoot } from './signed-root.ts'
@@ -33,6 +33,8 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   /** Roots and blocks of indexes, the least recently used first. */
   readonly #cache = new Map<string, Uint8Array>()
   #cachedBytes = 0
+  /** The panels of a dashboard share one hand-in of a site that has returned. */
+  readonly #returns = new Map<string, Promise<unknown>>()
 
   constructor(node: NodeContext, calls: Calls) {
     this.#node = node
@@ -106,7 +108,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       await open()
       if (opens.get(site)!.table === undefined || !erasing.some(({ root }) => root.site === site)) return
       // The site is back. Only it can tell which of its readings are newer than the erasure.
-      await this.handIn({ signal: name, site }, signal).catch(() => undefined)
+      await this.#handInOnce(name, site, signal)
       await open()
     }
     await Promise.all([...asked].map((site) => turns.run(() => ask(site), signal)))
@@ -114,8 +116,11 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const sites: SiteView[] = []
     for (const site of found.sites.filter((one) => isWanted(namedNow(one)))) {
       const { table, code = 'E_PEER_UNREACHABLE' } = opens.get(site.root.site) ?? {}
-      const open = table && (await this.#unknownTo(site.root, withoutErased(table, pendingOf(site)), signal))
-      sites.push({ ...site, open, isBehind: code !== 'E_PEER_UNREACHABLE' })
+      const shown = table && withoutErased(table, pendingOf(site))
+      // A pending erasure may hide corrections.
+      const isHiding = shown !== undefined && countOf(shown) < countOf(table!)
+      const open = shown && (await this.#unknownTo(site.root, shown, signal))
+      sites.push({ ...site, open, isBehind: table === undefined ? code !== 'E_PEER_UNREACHABLE' : isHiding })
       opens.delete(site.root.site)
     }
     const hasReadings = ({ table, code }: Open = {}): boolean => Boolean(table?.size) || code === 'E_READINGS_PARTIAL'
@@ -199,6 +204,13 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
 
   async handIn({ signal: name, site }: Pick<Root, 'signal' | 'site'>, signal: AbortSignal): Promise<void> {
     await this.#calls.peer(memberId(site), { op: 'hand-in', signal: name }, signal)
+  }
+
+  #handInOnce(name: string, site: string, signal: AbortSignal): Promise<unknown> {
+    const key = recordKey(name, site)
+    const end = (): boolean => this.#returns.delete(key)
+    if (!this.#returns.has(key)) this.#returns.set(key, this.handIn({ signal: name, site }, signal).then(end, end))
+    return this.#returns.get(key)!
   }
 
   async #open(op: 'open' | 'open-series', name: string, site: string, span: Span, signal: AbortSignal): Promise<Open> {

@@ -43,13 +43,17 @@ export function registerErase(signal: Command, io: Io): void {
   examples(command, 'kairos signal erase home --from 2h --to 1h --where room=kitchen --yes')
 }
 
-function erasedText({ name, sites, otherCells }: DocumentOf<typeof eraseReadings>): string {
+function erasedText({ name, sites, otherCells, otherSites = [] }: DocumentOf<typeof eraseReadings>): string {
   const hosts = [...new Set(sites.flatMap((site) => site.hosts))]
   const lines = [
     ...sites.map(({ name: site, readings, isPending }) => {
       const backlog = isPending ? '; the site did not hand in its backlog, which is erased when it does' : ''
       return `erased ${counted(readings, 'reading')} of ${name} from ${site}${backlog}`
     }),
+    ...otherSites.map(
+      (site) =>
+        `Nothing was erased at ${site}, which has never handed in. If it keeps ${name}, repeat the command later.`,
+    ),
     ...otherCells.map(
       (cell) => `Nothing was erased in the cell ${cell}. Run the command on one of its full nodes too.`,
     ),

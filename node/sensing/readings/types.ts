@@ -23,7 +23,7 @@ export interface SiteView extends SiteRecord {
    * did not answer, and readings may then be missing, above all those after `root.atMs`.
    */
   readonly open: Table | undefined
-  /** The site was reached but gave no readings, so its backlog may hold some of any time. */
+  /** The site was reached but gave no readings or not all, so its backlog may hold some of any time. */
   readonly isBehind: boolean
 }
 

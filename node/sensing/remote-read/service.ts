@@ -11,15 +11,21 @@ import { SourceFinder } from './sources.ts'
 import { decodeRequest, MAX_REQUEST_BYTES } from './wire.ts'
 
 const READS_AT_ONCE = 2
+/** Each request holds the backlogs of its sites while it waits for a turn to read. */
+const REQUESTS_AT_ONCE = 16
 
 export function create(node: NodeContext): RunningFeature {
   const turns = new Semaphore(READS_AT_ONCE)
+  const requests = new Semaphore(REQUESTS_AT_ONCE)
   const finder = new SourceFinder()
   const handler = serve(readRemotely, async (call) => {
     const queries = decodeRequest(await bodyOf(call.upload()))
     const asker = { node, store: await node.load(readings), caller: call.caller, signal: call.signal }
-    const sources = await Promise.all(queries.map((query) => finder.find(asker, query)))
-    const body = await encodeAnswer(sources, turns, call.signal)
+    const body = await requests.run(async () => {
+      const sources = []
+      for (const query of queries) sources.push(await finder.find(asker, query))
+      return encodeAnswer(sources, turns, call.signal)
+    }, call.signal)
     return new Reply(200, { 'content-type': PROTOBUF_TYPE, 'content-encoding': 'snappy' }, body)
   })
   return { handlers: [handler] }

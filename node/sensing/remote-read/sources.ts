@@ -1,7 +1,6 @@
 // Finds the signals, sites and series that a query selects.
 import { tagsOf } from '../../../protocols/readings/series.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Call } from '../../base/http/serve.ts'
 import { labelled, mayReadSeries, readHours, type Readings } from '../readings/index.ts'
@@ -9,7 +8,6 @@ import type { Source } from './answer.ts'
 import type { Query } from './wire.ts'
 
 const HOUR_US = 3_600_000_000
-const VIEWS_AT_ONCE = 16
 /** The first four are in the order of the columns of `readHours`. No signal's own metric has a colon. */
 const HOURLY = ['mean', 'min', 'max', 'count', 'sum'].map((name) => `:hourly_${name}`)
 
@@ -18,7 +16,6 @@ type Asker = Pick<Call, 'caller' | 'signal'> & { node: NodeContext; store: Readi
 export class SourceFinder {
   /** The signals that each cell listed last. */
   readonly #signals = new Map<string, Set<string>>()
-  readonly #turns = new Semaphore(VIEWS_AT_ONCE)
 
   /** The protocol has no warnings, so a site that is away only lacks its newest readings. */
   async find(asker: Asker, query: Query): Promise<Source[]> {
@@ -30,11 +27,13 @@ export class SourceFinder {
       for (const suffix of listSuffixes(query, name)) {
         const wanted = labelled(records).filter((site) => fits(query, new Map([['site', site.name]])))
         const names = new Map(wanted.map((site) => [site.peerId, site.name]))
-        sources.push(...(await this.#turns.run(() => openSources(asker, query, { name, suffix, names }), asker.signal)))
+        sources.push(...(await openSources(asker, query, { name, suffix, names })))
       }
-    const isAsked = (name: string): boolean => listSuffixes(query, name).length > 0
+    // The error must not reveal a signal that the caller may not read.
+    const isAsked = (name: string): boolean =>
+      mayReadSeries(asker.caller, name, '') && listSuffixes(query, name).length > 0
     const missed = silentCells.filter((cell) => this.#signals.get(cell)?.values().some(isAsked))
-    if (sources.length > 0 || missed.length === 0) return sources
+    if (missed.length === 0 || sites.some(({ root }) => isAsked(root.signal))) return sources
     throw new CodedError('E_READINGS_PARTIAL', `these cells did not answer: ${missed.join(', ')}`)
   }
 }

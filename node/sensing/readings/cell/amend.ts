@@ -42,11 +42,23 @@ export class Amender {
     this.#turns = turns
   }
 
-  /** Checks an erasure, and changes nothing but the backlog. @returns a function that erases */
-  async prepare(id: RecordId, erasing: Erasing, signal: AbortSignal): Promise<() => Promise<Erased>> {
+  /**
+   * Checks an erasure, and changes nothing but the backlog.
+   *
+   * @param isOpenEnded - the span also covers the readings of a sensor whose clock is fast
+   * @returns a function that erases
+   */
+  async prepare(
+    id: RecordId,
+    asked: Erasing,
+    signal: AbortSignal,
+    isOpenEnded = false,
+  ): Promise<() => Promise<Erased>> {
     const begunMs = readAcceptanceMs(this.#ports.node)
     const isHandedIn = await this.#handIn(id, signal)
     const { subject } = await this.#read(id, signal)
+    const ends = isOpenEnded ? subject.root.entries.map(({ lastUs }) => lastUs + 1) : []
+    const erasing = { ...asked, toUs: Math.max(asked.toUs, ...ends) }
     await refuseFoldedLabels(subject, erasing)
     const cids = await segmentsToErase(subject, erasing)
     const { tree } = this.#ports.node.cellState!

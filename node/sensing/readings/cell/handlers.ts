@@ -1,3 +1,4 @@
+import type { Member } from '../../../../protocols/admission/index.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -16,12 +17,15 @@ import { peerIdOf } from './forget.ts'
 const SITES_AT_ONCE = 16
 
 /** A site accepts readings before its cell has a record of them. */
-function findUnrecorded({ node }: CellPorts, name: string): string[] {
+function findUnrecorded({ node }: CellPorts, name: string): Member[] {
   const { self } = node.membership
   return node
     .sitesOfSignal(name)
-    .filter((peerId) => peerId === self.peerId || node.membership.member(peerId)?.cell === self.cell)
-    .filter((peerId) => records.get(node.cellState!.tree, recordKey(name, peerId)) === undefined)
+    .flatMap((peerId) => (peerId === self.peerId ? self : node.membership.member(peerId)) ?? [])
+    .filter(
+      ({ peerId, cell }) =>
+        cell === self.cell && records.get(node.cellState!.tree, recordKey(name, peerId)) === undefined,
+    )
 }
 
 /** @param amender - throws on a node that is not a full node */
@@ -39,13 +43,16 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
         })
       const askSites = (peerIds: string[]) =>
         Promise.all(peerIds.map((one) => turns.run(() => own.askSite({ signal: name, site: one }, signal))))
-      await askSites(findUnrecorded(ports, name))
+      const unrecorded = findUnrecorded(ports, name).filter((one) => [undefined, one.name, one.peerId].includes(site))
+      const answers = await askSites(unrecorded.map(({ peerId }) => peerId))
+      const otherSites = unrecorded.flatMap((one, at) => (answers[at] ? [] : one.name))
       const { sites: known, silentCells } = await reader.records(name, signal)
       await node.cellState!.read()
       const all = records.keys(node.cellState!.tree, `${name}/`).map((key) => key.slice(name.length + 1))
       const peerIds = site === undefined ? [...all] : [await peerIdOf(ports, name, site, signal)]
       // Each site that is away costs a wait, so these waits run together.
-      const prepare = (peerId: string) => turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal))
+      const prepare = (peerId: string) =>
+        turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal, params.to === undefined))
       const prepared = await Promise.all(peerIds.map(prepare))
       const names = new Map(labelled(known).map((one) => [one.peerId, one.name]))
       const sites = []
@@ -55,9 +62,11 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       await askSites(sites.flatMap(({ peerId, readings, isPending }) => (readings > 0 && !isPending ? peerId : [])))
       const cells = site === undefined ? [...known.map(({ root }) => root.cell), ...silentCells] : []
       const otherCells = [...new Set(cells)].filter((cell) => cell !== node.membership.self.cell)
-      if (sites.some(({ readings, isPending }) => readings > 0 || isPending)) return { name, sites, otherCells }
+      if (sites.some(({ readings, isPending }) => readings > 0 || isPending))
+        return { name, sites, otherCells, otherSites }
+      const later = otherSites.length > 0 ? `, or try again when ${otherSites.join(', ')} can hand in readings` : ''
       throw new CodedError('E_READINGS_NONE', `this cell has no such readings of ${name}, so nothing was erased`, {
-        hint: `check --from, --to and --where${otherCells.length > 0 ? `, or erase in the cell ${otherCells.join(', ')}` : ''}`,
+        hint: `check --from, --to and --where${later}${otherCells.length > 0 ? `, or erase in the cell ${otherCells.join(', ')}` : ''}`,
       })
     }),
     serve(lengthenReadings, async ({ params: { name, site, keepS }, signal }) => {

@@ -90,7 +90,11 @@ async function selectSites({ node, store, signal }: Reader, params: SpanParams):
   }
   for (const { name: site, root, open, isBehind } of sites) {
     // A former member will never hand in anything more.
-    if (open !== undefined || root.mesh !== node.membership.meshId || node.membership.isRevoked(root.site, root.cell))
+    if (
+      (open !== undefined && !isBehind) ||
+      root.mesh !== node.membership.meshId ||
+      node.membership.isRevoked(root.site, root.cell)
+    )
       continue
     if (node.membership.verifier.isKnownAsLeft(root.site, root.cell)) continue
     // A backlog is handed in oldest first, and may have been cut off. So the last reading counts, and not only the root's time.

@@ -64,14 +64,16 @@ export class Backlog {
   readonly #store: Sublevel
   readonly #name: string
   readonly #room: Room
+  /** The time of acceptance, which is never before an erasure that the site knows of. */
   readonly now: () => number
   readonly #writes = new Set<Promise<void>>()
   readonly #imports = new Semaphore(1)
   #importingFrom: number | undefined
   #deletedBytes = 0
+  #knownMs = 0
 
   constructor(store: Sublevel, name: string, room: Room, now: () => number) {
-    this.now = now
+    this.now = () => Math.max(now(), this.#knownMs)
     this.#store = store
     this.#name = name
     this.#room = room
@@ -110,6 +112,7 @@ export class Backlog {
       // An import that could not be undone must not be completed by this one.
       if (this.#importingFrom !== undefined) await this.#undoImport(this.#importingFrom)
       const from = (this.#importingFrom = this.next)
+      const acceptedMs = this.now()
       let count = 0
       try {
         await this.#store.put(this.#mark, Buffer.from(String(from)))
@@ -117,7 +120,7 @@ export class Backlog {
           const table = tableOf(batch)
           if (!table.values().every(areReadings))
             throw new CodedError('E_READINGS_INVALID', 'a time or a value is out of range')
-          await this.#write('imported', table)
+          await this.#write('imported', table, false, acceptedMs)
           count += countOf(table)
         }
         await this.#store.del(this.#mark)
@@ -157,6 +160,7 @@ export class Backlog {
 
   /** Removes what an erasure names from the rows that were accepted before it. @returns its count, with that of earlier calls */
   async erase(erasure: Erasure): Promise<number> {
+    this.#knownMs = Math.max(this.#knownMs, erasure.atMs)
     const [mark, before] = [`${this.#erasedMark}/${erasure.atMs}`, this.next]
     await this.settled()
     // A row without a credible time is only known to be newer than the last hand-in.
@@ -252,7 +256,7 @@ export class Backlog {
     return `row/${this.#name}/${kind}/${String(number).padStart(NUMBER_DIGITS, '0')}`
   }
 
-  async #write(kind: Kind, table: Table, isUtc = false, acceptedMs = this.now()): Promise<void> {
+  async #write(kind: Kind, table: Table, isUtc: boolean, acceptedMs: number): Promise<void> {
     const writes: Write[] = []
     let bytes = 0
     const count = countOf(table)

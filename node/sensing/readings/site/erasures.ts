@@ -24,8 +24,11 @@ export async function applyErasures(ports: SitePorts, kept: KeptSignal, signal: 
   }
   backlog.mayMissErasures = !isTold
   if (!isTold || erasures.length === 0) return isTold
-  await releaseSeries(ports, kept, erasures, signal)
-  await backlog.noteErased(erasures)
+  // A lost block of an old month must not stop the hand-in. The next one tries again.
+  await releaseSeries(ports, kept, erasures, signal).then(
+    () => backlog.noteErased(erasures),
+    () => undefined,
+  )
   return true
 }
 
@@ -41,6 +44,7 @@ async function releaseSeries(ports: SitePorts, kept: KeptSignal, erasures: Erasu
     for (const [name] of entry.series ?? []) gone.delete(name)
     if (gone.size === 0) return
   }
+  await kept.sync()
   for (const kind of KINDS)
     for await (const { table } of backlog.portions(kind, backlog.next))
       for (const name of table.keys()) gone.delete(name)

@@ -88,6 +88,8 @@ describe('an erasure while its site is away', () => {
     const [site, span] = [await openSite(), { fromUs: 0, toUs: 9 }]
     await site.erase()
     await site.push([12])
+    site.hooks.open = (op) => (op === 'hand-in' ? away() : site.kept.open(span, NEVER).then(tableToBytes))
+    assert.match((await site.missing({})).join(), /may still be handing in/)
     site.hooks.open = (op) => (op === 'hand-in' ? site.kept.drain() : site.kept.open(span, NEVER).then(tableToBytes))
     const [view] = (await site.asker.store.view('heat', span, NEVER)).sites
     const [run] = await Array.fromAsync(site.asker.store.read(view, span, NEVER))
@@ -123,10 +125,14 @@ describe('an erasure while its site is away', () => {
     await site.push([12])
     site.server.erased = away
     await assert.rejects(site.kept.drain(), /has not finished an erasure/)
+    // What the site accepts from now on is later than the erasure, whatever its clock says.
+    site.clock.ms -= 60_000
+    await site.push([13])
+    site.clock.ms += 60_000
     site.hooks.open = () => site.kept.answerHandIn(NEVER)
     while ((await site.record()).amendments.erasures[0].isPending)
       await site.server.amender.finishAll(NEVER).then(() => setImmediate())
-    await site.expectLeft([12, 8], [1])
+    await site.expectLeft([12, 13, 8], [1])
   })
 })
 

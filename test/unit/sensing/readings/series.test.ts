@@ -221,6 +221,12 @@ describe('an erasure', () => {
     await expectOnlyNeededPins()
   })
 
+  it('takes readings from the future too if it has no end', async () => {
+    const { handIn, server, id } = mesh()
+    await handIn(hour(0))
+    assert.equal((await (await server.amender.prepare(id, span(0, 0.5), NEVER, true))()).readings, 60)
+  })
+
   it('leaves no trace if it finds nothing', async () => {
     const { handIn, erase, record } = mesh()
     await handIn(hour(0))
