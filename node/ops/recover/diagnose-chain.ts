@@ -61,7 +61,9 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))
     return haltedPlan(facts, request, problem)
   if (isHalted(facts)) return stuck(problem, { elsewhere: 'Run `kairos recover` on a full node of an operator.' })
-  if (chain.problem !== null) return stuck(problem, sentence(chain.problem.hint ?? 'run `kairos doctor`'))
+  // A node that the command has just started again is alone until its peers have connected.
+  const outlook = request.isFollowUp && chain.problem?.code === 'E_SYNC_NOBODY' ? 'wait' : 'stuck'
+  if (chain.problem !== null) return stuck(problem, sentence(chain.problem.hint ?? 'run `kairos doctor`'), outlook)
   return isOperator ? motionsPlan(facts, request) : planOf({})
 }
 

@@ -107,6 +107,7 @@ const unfinished = named.extend({
       'ticket',
       'exit',
       'unseated',
+      'release',
     ])
     .describe(
       'The first three are stages of a replacement. A member is `orphaned` if its successor removed it and has gone',

@@ -9,6 +9,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { findRemoval, hasLostSeat, isAway, listHalfRemoved, namesOf } from '../../mesh/cell/index.ts'
+import { listReleased } from '../../mesh/chain/index.ts'
 import type { Unfinished } from './routes.ts'
 
 export function listUnfinished(node: NodeContext): Unfinished[] {
@@ -16,6 +17,7 @@ export function listUnfinished(node: NodeContext): Unfinished[] {
   const [{ tree }, nameOf] = [node.cellState, namesOf(node)]
   const { self } = node.membership
   const halfRemoved = listHalfRemoved(tree)
+  const released = listReleased(tree, node.chain.state.height)
   return [...members(tree)].flatMap(({ id, peerId, status, draining }) => {
     const report = (kind: Unfinished['kind'], successor: Unfinished['successor'] = null): Unfinished[] => [
       { kind, peerId, name: nameOf(peerId), successor },
@@ -34,6 +36,7 @@ export function listUnfinished(node: NodeContext): Unfinished[] {
     if (halfRemoved.includes(peerId))
       return report(reason === 'replaced' ? 'orphaned' : reason === 'stolen' ? 'theft' : 'removal')
     if (reason === 'left' && configurationOf(tree).voters.includes(id)) return report('departure')
-    return status !== 'removed' && draining === true ? report('drain') : []
+    if (status !== 'removed' && draining === true) return report('drain')
+    return released.includes(peerId) ? report('release') : []
   })
 }

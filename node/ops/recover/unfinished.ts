@@ -50,6 +50,10 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
   if (kind === 'exit') return planOf({ advice: [`The operators are voting on the removal of this cell. ${EXITS}`] })
   if (kind === 'unseated')
     return planOf({ advice: ['This cell is no longer an operator. `kairos doctor` prints the motion for its return.'] })
+  if (kind === 'release') {
+    const exits = `If it was interrupted, repeat it, or withdraw it with \`kairos member always-on ${peerId}\`.`
+    return planOf({ advice: [`A command has begun to take the vote of ${name}. ${exits}`] })
+  }
   if (kind === 'drain') {
     const exits = `To finish its departure, run \`kairos leave\` there. To keep it, run \`kairos member undrain ${shellWord(name)}\`.`
     return planOf({ advice: [{ elsewhere: `${name} is being drained. ${exits}` }] })

@@ -39,6 +39,10 @@ describe('the exit from an unfinished operation', () => {
     expect(plan('orphaned')).to.include({ kinds: '', outlook: 'stuck' })
   })
 
+  it('names both ways out of a removal that has only taken the member off the chain', () => {
+    expect(plan('release').advice).to.include('repeat it').and.include('member always-on id-desk')
+  })
+
   it('names both ways out of an interrupted drain', () => {
     expect(plan('drain').advice).to.include('kairos leave').and.include('member undrain desk')
   })
