@@ -125,7 +125,7 @@ export const eraseReadings = defineRoute({
       otherCells: z.array(z.string()).describe('The cells that may keep this signal too, and have erased nothing'),
       otherSites: z
         .array(z.string())
-        .describe('The absent sites of this signal whose readings the cell has never taken'),
+        .describe('The absent members that have never handed in this signal, and have erased nothing'),
     }),
   },
 })

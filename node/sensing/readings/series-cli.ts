@@ -52,7 +52,7 @@ function erasedText({ name, sites, otherCells, otherSites = [] }: DocumentOf<typ
     }),
     ...otherSites.map(
       (site) =>
-        `Nothing was erased at ${site}, which has never handed in. If it keeps ${name}, repeat the command later.`,
+        `Nothing was erased at ${site}, which did not answer and has never handed in ${name}. If it keeps that signal, repeat the command later.`,
     ),
     ...otherCells.map(
       (cell) => `Nothing was erased in the cell ${cell}. Run the command on one of its full nodes too.`,

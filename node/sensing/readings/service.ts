@@ -50,8 +50,11 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   const answer = answererOf(node, site, server)
   const hurried = new Reader(node, new HurriedCalls(node, answererOf(node, site, server, true), stopping.signal))
   const provides = { ...serviceOf(ports, site, calls), hurried }
-  const onConnect = ({ detail: peer }: CustomEvent<PeerId>): void =>
+  function onConnect({ detail: peer }: CustomEvent<PeerId>): void {
+    // From now on this site could know of an erasure.
+    for (const kept of site.signals.values()) kept.endSlice()
     void server?.amender.finishAll(stopping.signal, keysOfSite(cellState!.tree, `${peer}`))
+  }
   const reading = createReading(node, provides, server?.amender)
   return {
     provides,

@@ -7,6 +7,7 @@ import { wantedCopies } from '../../../files/pins/index.ts'
 import { readAcceptanceMs } from '../acceptance.ts'
 import { readingsAmend, records } from '../commands.ts'
 import { amendmentsCodec, MAX_ERASURES, type Amendments, type Erasure } from '../format/amendments.ts'
+import { DAY_US } from '../format/columns.ts'
 import { recordKey, type Root } from '../format/root.ts'
 import { apply, changeOf, type CellPorts } from './change.ts'
 import { refuseFoldedLabels } from './folded-labels.ts'
@@ -58,6 +59,8 @@ export class Amender {
     const isHandedIn = await this.#handIn(id, signal)
     const { subject } = await this.#read(id, signal)
     const ends = isOpenEnded ? subject.root.entries.map(({ lastUs }) => lastUs + 1) : []
+    // A site accepts readings that are stamped up to a day ahead.
+    if (isOpenEnded && !isHandedIn) ends.push(1000 * begunMs + DAY_US)
     const erasing = { ...asked, toUs: Math.max(asked.toUs, ...ends) }
     await refuseFoldedLabels(subject, erasing)
     const cids = await segmentsToErase(subject, erasing)

@@ -1,7 +1,8 @@
-import type { Member } from '../../../../protocols/admission/index.ts'
+import { roster } from '../../../../consensus/cell-state/index.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { holds } from '../../../base/host/member-limit.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { records } from '../commands.ts'
 import { recordKey } from '../format/root.ts'
@@ -16,16 +17,21 @@ import { peerIdOf } from './forget.ts'
 
 const SITES_AT_ONCE = 16
 
-/** A site accepts readings before its cell has a record of them. */
-function findUnrecorded({ node }: CellPorts, name: string): Member[] {
-  const { self } = node.membership
-  return node
-    .sitesOfSignal(name)
-    .flatMap((peerId) => (peerId === self.peerId ? self : node.membership.member(peerId)) ?? [])
-    .filter(
-      ({ peerId, cell }) =>
-        cell === self.cell && records.get(node.cellState!.tree, recordKey(name, peerId)) === undefined,
-    )
+/** Lists the members that may have accepted readings of which the cell has no record. */
+function findUnrecorded({ node }: CellPorts, name: string): { peerId: string; name: string; isNear: boolean }[] {
+  const [{ membership, network }, { tree }] = [node, node.cellState!]
+  const { cell, peerId: self } = membership.self
+  const near = new Set([self, ...node.sitesOfSignal(name), ...network.libp2p.getPeers().map(String)])
+  const known = membership
+    .members()
+    .filter((one) => one.cell === cell)
+    .map((one) => ({ ...one, status: 'active' }))
+  const all = new Map([...known, ...roster(tree, { cell, founders: [] })].map((one) => [one.peerId, one]))
+  return [...all.values()]
+    .filter(({ status, role }) => status === 'active' && ['full', 'light'].includes(role))
+    .filter(({ peerId }) => holds(membership.member(peerId)?.allow, ['signal.keep'], name))
+    .filter(({ peerId }) => records.get(tree, recordKey(name, peerId)) === undefined)
+    .map((one) => ({ peerId: one.peerId, name: one.name || one.peerId, isNear: near.has(one.peerId) }))
 }
 
 /** @param amender - throws on a node that is not a full node */
@@ -43,13 +49,18 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
         })
       const askSites = (peerIds: string[]) =>
         Promise.all(peerIds.map((one) => turns.run(() => own.askSite({ signal: name, site: one }, signal))))
+      await node.cellState!.read()
       const unrecorded = findUnrecorded(ports, name).filter((one) => [undefined, one.name, one.peerId].includes(site))
-      const answers = await askSites(unrecorded.map(({ peerId }) => peerId))
-      const otherSites = unrecorded.flatMap((one, at) => (answers[at] ? [] : one.name))
+      // A large cell must not wait for each of its absent members.
+      const asked = unrecorded.filter(({ isNear }) => isNear || unrecorded.length <= SITES_AT_ONCE)
+      const answers = await askSites(asked.map(({ peerId }) => peerId))
       const { sites: known, silentCells } = await reader.records(name, signal)
       await node.cellState!.read()
       const all = records.keys(node.cellState!.tree, `${name}/`).map((key) => key.slice(name.length + 1))
       const peerIds = site === undefined ? [...all] : [await peerIdOf(ports, name, site, signal)]
+      const otherSites = unrecorded
+        .filter((one) => !answers[asked.indexOf(one)] && !peerIds.includes(one.peerId))
+        .map((one) => one.name)
       // Each site that is away costs a wait, so these waits run together.
       const prepare = (peerId: string) =>
         turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal, params.to === undefined))
@@ -64,7 +75,10 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       const otherCells = [...new Set(cells)].filter((cell) => cell !== node.membership.self.cell)
       if (sites.some(({ readings, isPending }) => readings > 0 || isPending))
         return { name, sites, otherCells, otherSites }
-      const later = otherSites.length > 0 ? `, or try again when ${otherSites.join(', ')} can hand in readings` : ''
+      const later =
+        otherSites.length > 0
+          ? `, or try again when ${otherSites.slice(0, SITES_AT_ONCE).join(', ')} can hand in readings`
+          : ''
       throw new CodedError('E_READINGS_NONE', `this cell has no such readings of ${name}, so nothing was erased`, {
         hint: `check --from, --to and --where${later}${otherCells.length > 0 ? `, or erase in the cell ${otherCells.join(', ')}` : ''}`,
       })

@@ -14,6 +14,7 @@ import {
   united,
   type Table,
 } from '../format/table.ts'
+import type { Acceptance, AcceptanceClock } from './acceptance-clock.ts'
 
 const ROW_READINGS = 65_536
 /** What a row costs beside its readings. */
@@ -32,6 +33,12 @@ export const KINDS = ['live', 'imported'] as const
 type Kind = (typeof KINDS)[number]
 type Row = { key: string; value: Uint8Array }
 
+/** Readings, and when the first of them was accepted. */
+export interface Slice {
+  table: Table
+  accepted: Acceptance
+}
+
 /** Some rows of a backlog. */
 export interface BacklogRows {
   table: Table
@@ -45,12 +52,12 @@ export type Room = (bytes: number, write: () => Promise<void>) => Promise<void>
 
 /**
  * The readings of one signal that the cell has not confirmed, as rows in the node's database. A row's key is
- * `row/SIGNAL/KIND/NUMBER/COUNT/BYTES/ACCEPTED`, followed by `/utc` if its times are exact. BYTES is 0 without series.
- * Releases up to 0.6.0 wrote neither that 0 nor the time of acceptance.
+ * `row/SIGNAL/KIND/NUMBER/COUNT/BYTES/PROVEN/RUN`, followed by `/utc` if its times are exact. BYTES is 0 without series.
+ * Releases up to 0.6.0 wrote neither that 0 nor the two times of acceptance.
  * While `importing/SIGNAL` exists, the imported rows from that number on do not count.
  * While `compact/SIGNAL` exists, a compaction of the deleted rows is due. `drained/SIGNAL` is the cell's time at the end
  * of the last whole hand-in. `erased/SIGNAL` is the time of the last erasure that is done, and `erased/SIGNAL/TIME` counts
- * the readings that a later one has removed.
+ * the readings that a later one has removed, with `/all` once that is all. `erased/SIGNAL/known` is the time of the newest.
  */
 export class Backlog {
   readings = 0
@@ -64,16 +71,16 @@ export class Backlog {
   readonly #store: Sublevel
   readonly #name: string
   readonly #room: Room
-  /** The time of acceptance, which is never before an erasure that the site knows of. */
-  readonly now: () => number
+  readonly clock: AcceptanceClock
   readonly #writes = new Set<Promise<void>>()
   readonly #imports = new Semaphore(1)
   #importingFrom: number | undefined
   #deletedBytes = 0
   #knownMs = 0
+  #firstOfRun = 0
 
-  constructor(store: Sublevel, name: string, room: Room, now: () => number) {
-    this.now = () => Math.max(now(), this.#knownMs)
+  constructor(store: Sublevel, name: string, room: Room, clock: AcceptanceClock) {
+    this.clock = clock
     this.#store = store
     this.#name = name
     this.#room = room
@@ -87,16 +94,33 @@ export class Backlog {
     const prefix = `row/${this.#name}/`
     for await (const key of this.#store.keys({ gt: prefix, lt: `${prefix}~` })) this.#count(Buffer.from(key).toString())
     this.mayMissErasures = this.next > 0
+    this.#firstOfRun = this.next
+    this.#knownMs = await this.#readNumber(this.#knownMark)
     this.erasedMs = await this.#readNumber(this.#erasedMark)
     if (await this.#store.has(this.#compactionMark)) this.#deletedBytes = COMPACT_AFTER_BYTES
     const mark = await this.#store.get(this.#mark)
     if (mark !== undefined) this.readings -= await this.#undoImport(Number(Buffer.from(mark).toString()))
   }
 
+  /** The time of acceptance is never before an erasure that the site knows of. */
+  now(): Acceptance {
+    const { provenMs, runMs } = this.clock.read()
+    return { provenMs: Math.max(provenMs, this.#knownMs), runMs }
+  }
+
+  /** What is accepted from this call on is later than the erasure. */
+  async learn({ atMs }: Erasure): Promise<void> {
+    if (atMs <= this.#knownMs) return
+    this.#knownMs = atMs
+    await this.#store.put(this.#knownMark, Buffer.from(String(atMs)))
+  }
+
   /** Resolves when the readings are durable. */
-  append(readings: Columns | Table, isUtc = false, acceptedMs = this.now()): Promise<void> {
-    const table = tableOf(readings)
-    const write = this.#write('live', table, isUtc, acceptedMs).then(() => void (this.readings += countOf(table)))
+  append(readings: Columns | Table | Slice[], isUtc = false): Promise<void> {
+    const slices = Array.isArray(readings) ? readings : [{ table: tableOf(readings), accepted: this.now() }]
+    const write = this.#write('live', slices, isUtc).then(() => {
+      for (const { table } of slices) this.readings += countOf(table)
+    })
     this.#writes.add(write)
     return write.finally(() => this.#writes.delete(write))
   }
@@ -112,7 +136,7 @@ export class Backlog {
       // An import that could not be undone must not be completed by this one.
       if (this.#importingFrom !== undefined) await this.#undoImport(this.#importingFrom)
       const from = (this.#importingFrom = this.next)
-      const acceptedMs = this.now()
+      const accepted = this.now()
       let count = 0
       try {
         await this.#store.put(this.#mark, Buffer.from(String(from)))
@@ -120,7 +144,7 @@ export class Backlog {
           const table = tableOf(batch)
           if (!table.values().every(areReadings))
             throw new CodedError('E_READINGS_INVALID', 'a time or a value is out of range')
-          await this.#write('imported', table, false, acceptedMs)
+          await this.#write('imported', [{ table, accepted }], false)
           count += countOf(table)
         }
         await this.#store.del(this.#mark)
@@ -158,29 +182,33 @@ export class Backlog {
     }
   }
 
-  /** Removes what an erasure names from the rows that were accepted before it. @returns its count, with that of earlier calls */
+  /** Removes what an erasure names from the rows that are not proven to be later. @returns its count, with that of earlier calls */
   async erase(erasure: Erasure): Promise<number> {
-    this.#knownMs = Math.max(this.#knownMs, erasure.atMs)
-    const [mark, before] = [`${this.#erasedMark}/${erasure.atMs}`, this.next]
+    const mark = `${this.#erasedMark}/${erasure.atMs}`
+    // An import that is under way is accepted when it ends.
+    const before = { live: this.next, imported: this.#importingFrom ?? this.next }
+    if (await this.#store.has(`${mark}/all`)) return this.#readNumber(mark)
     await this.settled()
     // A row without a credible time is only known to be newer than the last hand-in.
     const undatedMs = erasure.isPending ? 0 : await this.#readNumber(this.#drainedMark)
-    const nowMs = this.now()
-    function isEarlier({ key }: Row): boolean {
-      const { acceptedMs } = parse(key)
-      return (acceptedMs <= nowMs + MAX_AHEAD_MS ? acceptedMs : undatedMs) < erasure.atMs
+    const latestMs = this.now().provenMs + MAX_AHEAD_MS
+    const isEarlier = ({ key }: Row): boolean => {
+      const { number, accepted } = parse(key)
+      const { provenMs, runMs } = accepted
+      if (number >= this.#firstOfRun && this.clock.countBack(runMs) >= erasure.atMs) return false
+      return (provenMs > 0 && provenMs <= latestMs ? provenMs : undatedMs) < erasure.atMs
     }
     let total = await this.#readNumber(mark)
     for (const kind of KINDS)
-      for await (const rows of this.#rows(kind, before)) {
+      for await (const rows of this.#rows(kind, before[kind])) {
         const [hit, rests] = [[] as Row[], [] as Row[]]
         for (const row of rows.filter(isEarlier)) {
-          const { number, count, acceptedMs } = parse(row.key)
+          const { number, count, accepted } = parse(row.key)
           const rest = withoutErased(decodeRows([row]), [erasure])
           if (countOf(rest) === count) continue
           hit.push(row)
           if (rest.size > 0)
-            rests.push(encodeRow(this.#key(kind, number), rest, row.key.endsWith(UTC_SUFFIX), acceptedMs))
+            rests.push(encodeRow(this.#key(kind, number), rest, row.key.endsWith(UTC_SUFFIX), accepted))
         }
         if (hit.length === 0) continue
         total += countOf(mapped(decodeRows(hit), ordered)) - countOf(mapped(decodeRows(rests), ordered))
@@ -192,17 +220,20 @@ export class Backlog {
         this.readings -= deleted
         for (const { key } of rests) this.#count(key)
       }
+    await this.#store.put(`${mark}/all`, Uint8Array.of(1))
     return total
   }
 
   /** Call this when the cell has ended these erasures. */
   async noteErased(erasures: readonly Erasure[]): Promise<void> {
     const lastMs = Math.max(this.erasedMs, erasures.at(-1)!.atMs)
+    const marks = erasures.flatMap(({ atMs }) => ['', '/all'].map((end) => `${this.#erasedMark}/${atMs}${end}`))
     await this.#store.batch([
-      ...erasures.map(({ atMs }): Write => ({ type: 'del', key: `${this.#erasedMark}/${atMs}` })),
+      ...[...marks, this.#knownMark].map((key): Write => ({ type: 'del', key })),
       { type: 'put', key: this.#erasedMark, value: Buffer.from(String(lastMs)) },
     ])
     this.erasedMs = lastMs
+    this.#knownMs = 0
   }
 
   /** Call this only when the cell holds the readings of these rows. */
@@ -213,7 +244,8 @@ export class Backlog {
 
   /** @param cellMs - undefined for a signal that is forgotten */
   async noteDrained(cellMs: number | undefined): Promise<void> {
-    if (cellMs === undefined) for (const mark of [this.#drainedMark, this.#erasedMark]) await this.#store.del(mark)
+    if (cellMs === undefined)
+      for (const mark of [this.#drainedMark, this.#erasedMark, this.#knownMark]) await this.#store.del(mark)
     else await this.#store.put(this.#drainedMark, Buffer.from(String(cellMs)))
   }
 
@@ -240,6 +272,10 @@ export class Backlog {
     return `erased/${this.#name}`
   }
 
+  get #knownMark(): string {
+    return `${this.#erasedMark}/known`
+  }
+
   get #drainedMark(): string {
     return `drained/${this.#name}`
   }
@@ -256,16 +292,16 @@ export class Backlog {
     return `row/${this.#name}/${kind}/${String(number).padStart(NUMBER_DIGITS, '0')}`
   }
 
-  async #write(kind: Kind, table: Table, isUtc: boolean, acceptedMs: number): Promise<void> {
+  async #write(kind: Kind, slices: Slice[], isUtc: boolean): Promise<void> {
     const writes: Write[] = []
     let bytes = 0
-    const count = countOf(table)
-    for (let at = 0; at < count; at += ROW_READINGS) {
-      const row = count <= ROW_READINGS ? table : rowsOf(table, at, at + ROW_READINGS)
-      const { key, value } = encodeRow(this.#key(kind, this.next++), row, isUtc, acceptedMs)
-      writes.push({ type: 'put', key, value })
-      bytes += value.length + ROW_BYTES
-    }
+    for (const { table, accepted } of slices)
+      for (let at = 0, count = countOf(table); at < count; at += ROW_READINGS) {
+        const row = count <= ROW_READINGS ? table : rowsOf(table, at, at + ROW_READINGS)
+        const { key, value } = encodeRow(this.#key(kind, this.next++), row, isUtc, accepted)
+        writes.push({ type: 'put', key, value })
+        bytes += value.length + ROW_BYTES
+      }
     this.bytes += bytes
     try {
       await this.#room(bytes, () => this.#store.batch(writes))
@@ -301,11 +337,11 @@ export class Backlog {
   }
 }
 
-function encodeRow(prefix: string, table: Table, isUtc: boolean, acceptedMs: number): Row {
+function encodeRow(prefix: string, table: Table, isUtc: boolean, { provenMs, runMs }: Acceptance): Row {
   const isPlain = table.size === 1 && table.has(PLAIN)
   const value = isPlain ? toBytes(table.get(PLAIN)!) : tableToBytes(table)
   const suffix = isPlain && isUtc ? UTC_SUFFIX : ''
-  return { key: `${prefix}/${countOf(table)}/${isPlain ? 0 : value.length}/${acceptedMs}${suffix}`, value }
+  return { key: `${prefix}/${countOf(table)}/${isPlain ? 0 : value.length}/${provenMs}/${runMs}${suffix}`, value }
 }
 
 function decodeRows(rows: readonly Row[]): Table {
@@ -314,8 +350,14 @@ function decodeRows(rows: readonly Row[]): Table {
   return united([...tables, tableFromBytes(series.map(({ value }) => value))])
 }
 
-function parse(key: string): { number: number; count: number; bytes: number; hasSeries: boolean; acceptedMs: number } {
-  const [, , , number = NaN, count = NaN, size = NaN, acceptedMs = NaN] = key.split('/').map(Number)
+function parse(key: string): {
+  number: number
+  count: number
+  bytes: number
+  hasSeries: boolean
+  accepted: Acceptance
+} {
+  const [, , , number = NaN, count = NaN, size = NaN, provenMs = NaN, runMs = NaN] = key.split('/').map(Number)
   const hasSeries = size > 0
-  return { number, count, bytes: (hasSeries ? size : 16 * count) + ROW_BYTES, hasSeries, acceptedMs }
+  return { number, count, bytes: (hasSeries ? size : 16 * count) + ROW_BYTES, hasSeries, accepted: { provenMs, runMs } }
 }

@@ -1,5 +1,6 @@
 // A site's part of an erasure (protocols/readings/spec.md, "Amendments").
 import { matcherOf } from '../../../../protocols/readings/series.ts'
+import { readAcceptanceMs } from '../acceptance.ts'
 import type { Erasure } from '../format/amendments.ts'
 import { KINDS } from './backlog.ts'
 import { readOwnRecord, type SitePorts } from './hand-in.ts'
@@ -10,10 +11,12 @@ const ALL_TIME = { fromUs: 0, toUs: Infinity }
 /** Erases from the backlog what it had before each new erasure, and tells the cell. @returns false if the cell was not told */
 export async function applyErasures(ports: SitePorts, kept: KeptSignal, signal: AbortSignal): Promise<boolean> {
   const [{ node, calls }, { backlog, terms }] = [ports, kept]
-  const { amendments } = await readOwnRecord(ports, terms.signal, signal)
+  // Either clock may be ahead of the one that dates an erasure.
+  const hear = (cellMs: number): void => backlog.clock.hear(Math.min(cellMs, readAcceptanceMs(node)))
+  const { amendments } = await readOwnRecord(ports, terms.signal, signal, hear)
   const erasures = amendments?.erasures.filter(({ isPending, atMs }) => isPending || atMs > backlog.erasedMs) ?? []
   // A full backlog must not keep an erasure from making room.
-  if (erasures.length > 0) await kept.sync().catch(() => undefined)
+  if (erasures.length > 0) await Promise.allSettled([backlog.learn(erasures.at(-1)!), kept.sync()])
   let isTold = true
   for (const erasure of erasures) {
     // An erasure ends only after a hand-in, so a site can have missed one only if it was restored.

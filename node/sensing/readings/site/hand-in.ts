@@ -109,9 +109,15 @@ function fitsOneCommit(group: readonly Closed[]): boolean {
   return isSmall && group.length <= MAX_COMMIT_SEGMENTS && total(({ table }) => entrySizeOf(table)) <= MAX_ENTRY_BYTES
 }
 
-export async function readOwnRecord(ports: SitePorts, name: string, signal: AbortSignal) {
+export async function readOwnRecord(
+  ports: SitePorts,
+  name: string,
+  signal: AbortSignal,
+  onTime?: (cellMs: number) => void,
+) {
   const { cell } = ports.node.membership.self
   const head = await ports.calls.cell(cell, { op: 'head', signal: name }, signal)
+  onTime?.(head.nowMs)
   if (head.root === null) return { head }
   const record: SiteRecord = { cid: head.root, root: await ports.reader.root(cell, head.root, signal) }
   return { head, record, amendments: await ownAmendments(ports, record, signal) }

@@ -8,13 +8,16 @@ import { filtered, isReading, type Columns, type Span } from '../format/columns.
 import { countOf, GrowingTable, mapped, NO_TABLE, PLAIN, united, type Table } from '../format/table.ts'
 import type { Terms } from '../format/root.ts'
 import type { Recorder } from '../../signals/index.ts'
+import type { Acceptance } from './acceptance-clock.ts'
 import { admitImport } from './admit-import.ts'
-import { KINDS, type Backlog } from './backlog.ts'
+import { KINDS, type Backlog, type Slice } from './backlog.ts'
 import type { Portion } from './hand-in.ts'
 import type { SeriesList } from './series-list.ts'
 
 /** Readings that nobody acknowledges are written this often, which spares the flash memory of a small device. */
 const FLUSH_MS = 30_000
+/** Readings share a time of acceptance for no longer than an erasure waits for a connected site. */
+const SLICE_MS = 5000
 /** So many readings nearly fill a segment. They are written and handed in without waiting. */
 const ENOUGH_READINGS = 60_000
 /** So many readings of series make a segment that need not be merged again. */
@@ -58,8 +61,11 @@ export class KeptSignal implements Recorder {
   readonly #init: KeptSignalInit
   readonly #turn = new Semaphore(1)
   #rows = new GrowingTable()
-  /** When the first unwritten reading was accepted. */
-  #acceptedMs = 0
+  /** When the first of `#rows` was accepted. */
+  #first: { accepted: Acceptance; systemMs: number } | undefined
+  /** The unwritten readings before `#rows`. */
+  readonly #slices: Slice[] = []
+  #unwritten = 0
   #hasUntoldErasure = false
   #flushTimer: NodeJS.Timeout | undefined
   #plan: { timer: NodeJS.Timeout; at: number } | undefined
@@ -75,7 +81,7 @@ export class KeptSignal implements Recorder {
   }
 
   get readings(): number {
-    return this.backlog.readings + this.#rows.count
+    return this.backlog.readings + this.#unwritten
   }
 
   admit(series: string): string | undefined {
@@ -85,12 +91,21 @@ export class KeptSignal implements Recorder {
   add(timeUs: number, value: number, isUntimed = false, series = PLAIN): void {
     if (!isReading(timeUs, value)) throw new RangeError('the reading cannot be kept')
     const flush = (): void => void this.#flush().catch(() => undefined)
-    if (this.#rows.count === 0) this.#acceptedMs = this.backlog.now()
+    const systemMs = this.backlog.clock.system()
+    if (this.#first !== undefined && Math.abs(systemMs - this.#first.systemMs) >= SLICE_MS) this.endSlice()
+    this.#first ??= { accepted: this.backlog.now(), systemMs }
     this.#rows.add(series, timeUs, value)
     this.#hasOtherTimes ||= isUntimed || !this.isUtc
     // The caller's own `sync` comes before the microtask, so it waits for its whole batch.
-    if (this.#rows.count === ENOUGH_READINGS) queueMicrotask(flush)
+    if (++this.#unwritten === ENOUGH_READINGS) queueMicrotask(flush)
     this.#flushTimer ??= setTimeout(flush, FLUSH_MS).unref()
+  }
+
+  /** Gives the next readings a time of acceptance of their own. */
+  endSlice(): void {
+    if (this.#first === undefined) return
+    this.#slices.push({ table: this.#rows.finish(), accepted: this.#first.accepted })
+    ;[this.#rows, this.#first] = [new GrowingTable(), undefined]
   }
 
   async sync(): Promise<void> {
@@ -99,14 +114,15 @@ export class KeptSignal implements Recorder {
   }
 
   async #flush(): Promise<void> {
-    const [table, count] = [this.#rows.finish(), this.#rows.count]
+    this.endSlice()
+    const [slices, count] = [this.#slices.splice(0), this.#unwritten]
     clearTimeout(this.#flushTimer)
-    ;[this.#rows, this.#flushTimer] = [new GrowingTable(), undefined]
+    ;[this.#unwritten, this.#flushTimer] = [0, undefined]
     if (count === 0) return
     const isUtc = !this.#hasOtherTimes
     this.#hasOtherTimes = false
     try {
-      await Promise.all([this.backlog.append(table, isUtc, this.#acceptedMs), this.series.save()])
+      await Promise.all([this.backlog.append(slices, isUtc), this.series.save()])
     } catch (error) {
       this.refusal = messageOf(error)
       this.#init.onCount('refused', count)
@@ -143,7 +159,7 @@ export class KeptSignal implements Recorder {
       // What has arrived meanwhile came after the question.
       return NO_TABLE
     }
-    const all = [this.#rows.finish()]
+    const all = [...this.#slices.map(({ table }) => table), this.#rows.finish()]
     const before = this.backlog.next
     await this.backlog.settled()
     if (!this.backlog.isEmpty)

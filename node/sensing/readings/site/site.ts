@@ -3,9 +3,9 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import { readAcceptanceMs } from '../acceptance.ts'
 import type { ReadingsConfig } from '../config.ts'
 import type { Terms } from '../format/root.ts'
+import { AcceptanceClock } from './acceptance-clock.ts'
 import { Backlog, type Room } from './backlog.ts'
 import { applyErasures } from './erasures.ts'
 import { handIn, type SitePorts } from './hand-in.ts'
@@ -106,7 +106,12 @@ export class Site {
 
   async #open(terms: Terms): Promise<KeptSignal> {
     const { stopped } = this.#init
-    const backlog = new Backlog(this.#store, terms.signal, this.#room, () => readAcceptanceMs(this.#ports.node))
+    const backlog = new Backlog(
+      this.#store,
+      terms.signal,
+      this.#room,
+      new AcceptanceClock(this.#ports.node.clock.system),
+    )
     const series = new SeriesList(this.#store, terms.signal, this.#config.max_series, this.#ports.node.clock.now)
     await Promise.all([backlog.open(), series.open()])
     const kept: KeptSignal = new KeptSignal(terms, {

@@ -26,8 +26,10 @@ interface Reading {
   receipt?: Receipt
   /** It lies in a span that was erased before. */
   isCorrection?: boolean
-  /** It was erased while its site was away, so mesh time decides what came before the erasure. */
+  /** It was erased while its site was away, so the site must prove what came after the erasure. */
   isOrderedByTime?: boolean
+  /** The run that accepted such a correction. The proof may end with it. */
+  process?: Node['process']
 }
 
 /** Each site has signals of its own, so that the lost blocks of one do not fail the export of another. */
@@ -50,6 +52,7 @@ export function createFeature(world: World): Feature {
   const signals = new Map<string, Signal>()
   /** These nodes may lose whatever they still accept. */
   const doomed = new Set<Node>()
+  const wrongClocks = new Set<Node>()
   let [batches, values] = [0, 0]
   world.env['KAIROS_READINGS_HAND_IN_S'] = String(HAND_IN_S)
 
@@ -123,7 +126,9 @@ export function createFeature(world: World): Feature {
 
   async function correct(signal: Signal, how: string): Promise<void> {
     const { atMs, room, isOrderedByTime } = signal.readings.findLast(({ fate }) => fate === 'erased')!
-    await record(signal, room === 'hall' ? how : 'receives', [{ atMs, room, isOrderedByTime, isCorrection: true }])
+    await record(signal, room === 'hall' ? how : 'receives', [
+      { atMs, room, isOrderedByTime, isCorrection: true, process: signal.site.process },
+    ])
   }
 
   async function isHandedIn(site: Node): Promise<boolean> {
@@ -182,12 +187,21 @@ export function createFeature(world: World): Feature {
     if (listed > exported) world.report('a list counts erased readings', `${name} lists ${listed} and has ${exported}`)
   }
 
+  function excuseRestart(signal: Signal): void {
+    for (const one of findBacklog(signal))
+      if (one.isOrderedByTime && one.process !== signal.site.process) one.fate = 'open'
+  }
+
   async function checkSignal(signal: Signal): Promise<void> {
     const { name, site, readings } = signal
     const [at] = world.fullNodes(site.cell)
     for (const one of readings)
       if (one.receipt ? !world.ledger.owes(one.receipt) : site.cell.isRecovered) one.fate = 'open'
-    for (const one of readings) if (one.isOrderedByTime && world.clockLeapsMs > 0) one.fate = 'open'
+    // The site's own clock may cost a correction, but never saves an erased reading.
+    const isMisdated = [...wrongClocks].some((one) => one !== site && isFull(one))
+    for (const one of readings)
+      if (one.isOrderedByTime && (isMisdated || (one.fate === 'kept' && wrongClocks.has(site)))) one.fate = 'open'
+    excuseRestart(signal)
     // A recovery may go back to an index that only a former member had.
     signal.mayLackBlocks ||= site.cell.isRecovered && [...doomed].some((one) => one.cell === site.cell && isFull(one))
     let found: number[] | string = []
@@ -267,6 +281,8 @@ export function createFeature(world: World): Feature {
     ],
     onLoss,
     async afterStep() {
+      for (const node of world.nodes) if (node.machine.clockErrorMs !== 0) wrongClocks.add(node)
+      for (const signal of signals.values()) excuseRestart(signal)
       for (const signal of signals.values()) signal.isRedundant &&= hasTwoHolders(signal.site)
     },
     async check() {

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { setImmediate } from 'node:timers/promises'
+import { OWNER } from '../../../../node/base/http/caller.ts'
 import { HurriedCalls } from '../../../../node/sensing/readings/calls.ts'
+import { amendingHandlers } from '../../../../node/sensing/readings/cell/handlers.ts'
 import { tableToBytes } from '../../../../node/sensing/readings/format/table.ts'
+import { AcceptanceClock } from '../../../../node/sensing/readings/site/acceptance-clock.ts'
 import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
 import { applyErasures } from '../../../../node/sensing/readings/site/erasures.ts'
 import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
@@ -18,12 +21,21 @@ const ignore = () => undefined
 async function openSite() {
   const all = siteAndCell({ hasSeries: true })
   const { ports, clock, server, hooks, id } = all
+  const system = () => clock.ms + site.aheadMs
+  const own = { ...ports, node: { ...ports.node, meshTime: { fromHost: system, boundMs: () => 0 } } }
   const site = {
     ...all,
+    aheadMs: 0,
+    sleptMs: 0,
     rows: new Map(),
     async start(fuse = new Fuse()) {
       const store = new MemorySublevel(site.rows, fuse)
-      const backlog = new Backlog(store, 'heat', (_, write) => write(), clock.now)
+      const backlog = new Backlog(
+        store,
+        'heat',
+        (_, write) => write(),
+        new AcceptanceClock(system, () => clock.ms - site.sleptMs),
+      )
       const series = new SeriesList(store, 'heat', 2, clock.now)
       await Promise.all([backlog.open(), series.open()])
       site.kept = new KeptSignal(all.terms, {
@@ -32,7 +44,7 @@ async function openSite() {
         // The test decides when the site hands in.
         stopped: AbortSignal.abort(),
         handIn: (terms, portion) => handIn(ports, terms, portion, NEVER),
-        applyErasures: () => applyErasures(ports, site.kept, NEVER),
+        applyErasures: () => applyErasures(own, site.kept, NEVER),
         requireOpen: ignore,
         onDrained: ignore,
         onCount: ignore,
@@ -45,9 +57,9 @@ async function openSite() {
       for (const value of values) site.kept.add(value % 10, value, false, series)
       await site.kept.sync()
     },
-    async erase() {
+    async erase(isOpenEnded = false) {
       clock.ms += 1000
-      return (await server.amender.prepare(id, { fromUs: 0, toUs: 5, where: [] }, NEVER))()
+      return (await server.amender.prepare(id, { fromUs: 0, toUs: 5, where: [] }, NEVER, isOpenEnded))()
     },
     async expectLeft(values: number[], erased: number[]) {
       await site.kept.drain()
@@ -70,7 +82,7 @@ async function openSite() {
 
 describe('an erasure while its site is away', () => {
   it('takes and counts only what was accepted before it, wherever the site dies', async () => {
-    for (let step = 0; step < 10; step++) {
+    for (let step = 0; step < 16; step++) {
       const site = await openSite()
       await site.push([2])
       assert.deepEqual(await site.erase(), { readings: 1, isPending: true, hosts: [] })
@@ -82,6 +94,72 @@ describe('an erasure while its site is away', () => {
       await site.start()
       await site.expectLeft([1, 22, 8], [2, 3])
     }
+  })
+
+  it('takes readings that are stamped ahead if it has no end', async () => {
+    const site = await openSite()
+    site.kept.add(1000 * (site.clock.ms + 86_400_000), 3, false, 'room=hall')
+    await site.kept.sync()
+    await site.erase(true)
+    await site.push([12])
+    await site.expectLeft([12], [4])
+  })
+
+  it('names a member that was never heard and has never handed in, unless it answers', async () => {
+    const { ports, server, hooks } = await openSite()
+    const members = ['light', 'relay'].map((role) => ({ peerId: role, name: role, role, cell: 'alpha' }))
+    Object.assign(ports.node.membership, { members: () => members, member: ignore })
+    ports.reader.handIn = ({ site }) => (site === 'light' ? hooks.open() : away())
+    const [{ answer }] = amendingHandlers(ports, () => server.amender)
+    const erase = () => answer({ params: { name: 'heat', to: 1 }, caller: OWNER, signal: NEVER })
+    assert.deepEqual((await erase()).otherSites, ['light'])
+    hooks.open = async () => null
+    assert.deepEqual((await erase()).otherSites, [])
+  })
+
+  it('tells apart unacknowledged readings that are written together', async () => {
+    const site = await openSite()
+    site.kept.add(3, 3, false, 'room=hall')
+    await site.erase()
+    site.clock.ms += 5000
+    site.kept.add(4, 14, false, 'room=hall')
+    await site.expectLeft([14, 8], [3])
+  })
+
+  it('spares a reading that arrives while a site with a slow clock learns of it', async () => {
+    const site = await openSite()
+    await site.erase()
+    site.aheadMs = -60_000
+    site.kept.sync = async () => {
+      delete site.kept.sync
+      await Promise.all([site.kept.sync(), site.push([12])])
+    }
+    await site.expectLeft([12, 8], [2])
+  })
+
+  for (const aheadMs of [-60_000, 60_000])
+    for (const restarts of ['never', 'before', 'after', 'before and after'])
+      it(`takes an earlier reading of a clock that is off by ${aheadMs} ms, with restarts ${restarts}`, async () => {
+        const site = await openSite()
+        site.aheadMs = aheadMs
+        if (restarts.includes('before')) await site.start()
+        await site.push([3])
+        await site.erase()
+        site.aheadMs = 0
+        await site.push([12])
+        site.clock.ms += 600_000
+        if (restarts.includes('after')) await site.start()
+        // A run that never heard the cell has no evidence of order.
+        await (restarts === 'before and after' ? site.expectLeft([8], [4]) : site.expectLeft([12, 8], [3]))
+      })
+
+  it('orders the readings around a suspend', async () => {
+    const site = await openSite()
+    await site.erase()
+    site.clock.ms += 60_000
+    site.sleptMs = 61_000
+    await site.push([12])
+    await site.expectLeft([12, 8], [2])
   })
 
   it('shows a correction to the first reader', async () => {
@@ -115,7 +193,6 @@ describe('an erasure while its site is away', () => {
       site.rows = saved
       await site.start()
       await site.push([12])
-      await site.start()
       await site.expectLeft([12, 8], [2])
     })
 

@@ -1,18 +1,19 @@
 import assert from 'node:assert/strict'
 import { buffer } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { expect } from 'chai'
 import { snappyCompress } from 'hyparquet-writer/src/snappy.js'
 import { callerWithin } from '../../../../node/base/host/member-limit.ts'
-import { encodeAnswer } from '../../../../node/sensing/remote-read/answer.ts'
+import { Budget, encodeAnswer } from '../../../../node/sensing/remote-read/answer.ts'
 import { SourceFinder } from '../../../../node/sensing/remote-read/sources.ts'
 import { decodeRequest } from '../../../../node/sensing/remote-read/wire.ts'
-import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { encodeRead } from '../../../helpers/sensing/remote-read.ts'
-import { NEVER, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
+import { siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
 
 const [START_MS, HOUR_MS] = [Date.UTC(2025, 0, 31, 23), 3_600_000]
-const answer = async (queries, limits?) => buffer(await encodeAnswer(queries, new Semaphore(1), NEVER, limits))
+const answer = async (queries, limits?) =>
+  buffer(await encodeAnswer(queries, new Budget(), new AbortController().signal, limits))
 
 /** Three rooms have the values 0 to 119, one a minute, across the end of a month. */
 async function keepRooms() {
@@ -57,6 +58,21 @@ describe('remote read', () => {
     for (const inMemory of [0, 130, 250]) assert.deepEqual(await answer(queries, { ...limits, inMemory }), whole)
     for (const lower of [{ request: 479 }, { series: 119 }])
       await assert.rejects(answer(queries, { ...limits, ...lower }), { code: 'E_READINGS_SPAN' })
+  })
+
+  it('shares one budget among requests, and gets it back from those that are abandoned', async () => {
+    const [queries, budget] = [[await (await keepRooms()).find({ signal: 'heat' })], new Budget(360)]
+    const ends = [0, 1, 2].map(() => new AbortController())
+    const bodies = []
+    for (const { signal } of ends) bodies.push(await encodeAnswer(queries, budget, signal))
+    for (let chunk = 0; chunk < 3; chunk++) await bodies[1].next()
+    const last = buffer(bodies[2])
+    await setImmediate()
+    assert.deepEqual([budget.spare, budget.reloaded.used, budget.reloaded.waiting], [0, 360, 1])
+    ends[1].abort()
+    assert.deepEqual(await last, await buffer(bodies[0]))
+    for (const end of ends) end.abort()
+    assert.deepEqual([budget.spare, budget.reloaded.used], [360, 0])
   })
 
   it('has the same hourly sums before and after the readings expire', async () => {

@@ -6,6 +6,7 @@ import { bytesOf, withExpiring } from '../../../../node/sensing/readings/cell/al
 import { sliced, toBytes } from '../../../../node/sensing/readings/format/columns.ts'
 import { bodyOf, ROOT_DOMAIN, rootCodec } from '../../../../node/sensing/readings/format/root.ts'
 import { isLost as isLostInCell } from '../../../../node/sensing/readings/service.ts'
+import { AcceptanceClock } from '../../../../node/sensing/readings/site/acceptance-clock.ts'
 import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { NEVER, SITE_KEY as KEY, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
@@ -167,7 +168,7 @@ describe('the backlog of a site', () => {
       new MemorySublevel(rows, fuse),
       'heat',
       (_bytes, write) => write(),
-      () => 1,
+      new AcceptanceClock(() => 1),
     )
     await backlog.open()
     return backlog
