@@ -7,6 +7,7 @@ import { parseCid, verifyReadings } from '../../../node/app/library/verify.ts'
 import { decodeProof, encodeFrame, encodeSegment } from '../../../node/sensing/readings/proof/file.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { callApi } from '../../helpers/sensing/kept-readings.ts'
+import { readRemotely } from '../../helpers/sensing/remote-read.ts'
 
 const HOUR_S = 3600
 const START_S = (Math.floor(Date.now() / 86_400_000) - 2) * 24 * HOUR_S
@@ -200,6 +201,12 @@ describe('many series in one signal', function () {
     const at = START_S + 30 * HOUR_S
     await push(`air,room=kitchen heat=12345.678 ${at}\nair,room=kitchen heat=1234567.8 ${at + 60}`)
     expect(await did(`signal home --from ${iso(30)} --where field=heat`)).to.match(/ 12345\.678 .* 1234567\.8\n/)
+  })
+
+  it('answers more remote reads than it runs at once', async () => {
+    await push(`air,room=kitchen heat=1 ${Math.floor(Date.now() / 1000) - 60}`)
+    const answers = await Promise.all(Array.from({ length: 40 }, () => readRemotely(stage, 'one', { signal: 'home' })))
+    for (const answer of answers) expect(answer.toString()).to.contain('kitchen')
   })
 
   it('proves that a whole series has been erased', async () => {
