@@ -76,10 +76,12 @@ function checkCopies(census: Census | undefined): Finding {
   if (gap === 'unplaced') return warning('pin copies', message, plan)
   if (gap === 'silent')
     return warning('pin copies', `${message}, with no answer from ${names}`, `start ${names}; ${plan}`)
+  // The finding `pins` names this way out too, but not while the fetch is tried again.
+  const exit = has === 0 ? `; if the content is gone for good: kairos pin rm ${cid} --all-claims` : ''
   return bad(
     'pin copies',
     `${message}, because it failed on ${names}`,
-    `\`kairos pin status ${cid}\` says why, and ${plan}`,
+    `\`kairos pin status ${cid}\` says why, and ${plan}${exit}`,
   )
 }
 
