@@ -49,12 +49,11 @@ function isDivided(top: TreeNode | undefined): top is TreeNode & { keys: [typeof
  */
 export function withoutAnnex(tree: Tree): Tree {
   const { top } = tree
-  if (!isDivided(top)) return tree
+  const hold = tree.hold?.core ?? tree.hold
+  // The whole hold would keep the annex that the next checkpoint may have.
+  if (!isDivided(top)) return hold === tree.hold ? tree : { top, hold }
   const [core, annex] = top.children
-  return {
-    top: new TreeNode(top.layer, top.keys, top.values, [core, annex?.stub()]),
-    hold: tree.hold?.core ?? tree.hold,
-  }
+  return { top: new TreeNode(top.layer, top.keys, top.values, [core, annex?.stub()]), hold }
 }
 
 /** Counts the keys that are less than `key`, without visiting them. */

@@ -5,6 +5,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { declareFormat, writableVersion } from '../host/trial.ts'
 import { checkFiles } from './check-files.ts'
 import { unseal } from './checksum.ts'
+import { directorySize } from './directory-size.ts'
 import { spaceAt } from './disk-room.ts'
 import { ensureDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
@@ -77,6 +78,10 @@ function splitKey(prefixed: Uint8Array): { name: string; key: Uint8Array } {
 const MAX_OPEN_FILES = 64
 /** With less free space, a database takes a smaller write buffer, which makes its compactions need less room. */
 const TIGHT_DISK = { freeBytes: 268_435_456, writeBufferSize: 1_048_576 }
+/** All keys lie between these two, which no row has. */
+const BOUNDS = [Buffer.of(0), Buffer.of(0xff)] as const
+/** A database up to this size can be rewritten in one compaction, even on a nearly full disk. */
+const REWRITTEN_BYTES = 8_388_608
 
 export interface DatabaseOptions {
   /** Called once when the store can no longer be trusted (a failed write or fsync, a corrupt read): stop the node. */
@@ -199,10 +204,14 @@ class LevelDatabase implements Database {
     await this.#level.compactRange(Buffer.concat([prefix, from]), Buffer.concat([prefix, to]))
   }
 
+  /** One pass may leave deleted rows behind (workarounds.md). */
   async compactAll(): Promise<void> {
-    await this.#level.compactRange(Buffer.of(0), Buffer.of(0xff)).catch((error: unknown) => {
-      throw this.#failures.explain(error)
-    })
+    const compact = (): Promise<void> =>
+      this.#level.compactRange(...BOUNDS).catch((error: unknown) => Promise.reject(this.#failures.explain(error)))
+    await compact()
+    if ((await directorySize(this.#level.location)) <= REWRITTEN_BYTES)
+      await this.#group.commit({ operations: BOUNDS.map((key) => ({ type: 'del', key })), bytes: 2, sync: true })
+    await compact()
   }
 
   async close(): Promise<void> {

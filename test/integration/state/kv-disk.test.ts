@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, stat, truncate, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { directorySize } from '../../../node/base/storage/directory-size.ts'
 import { linesOf } from '../../../node/state/kv/transfer/file.ts'
@@ -28,10 +28,13 @@ describe('keys and the disk', () => {
 
   before(async () => {
     stage = await Stage.open()
-    await found('one')
+    await stage.keeping(() => found('one'))
+  })
+  afterEach(function () {
+    stage.tested(this.currentTest)
   })
   after(async () => {
-    client.close()
+    client?.close()
     if (isMounted) execFileSync('umount', ['-l', stage.path('disk')])
     await stage.close()
   })
@@ -101,7 +104,8 @@ describe('keys and the disk', () => {
     expect(refusal).to.equal('etcdserver: mvcc: database space exceeded')
 
     await node.stop('SIGKILL')
-    spawnSync('dd', ['if=/dev/zero', `of=${stage.path('disk', 'filler')}`, 'bs=64k'], { stdio: 'ignore' })
+    const filler = stage.path('disk', 'filler')
+    spawnSync('dd', ['if=/dev/zero', `of=${filler}`, 'bs=64k'], { stdio: 'ignore' })
     const again = await start('disk/n')
     expect((await client.call('Alarm')).alarms[0].alarm).to.equal('noSpace')
     await stage.did('disk/n', ['pin', 'rm', cid])
@@ -110,7 +114,9 @@ describe('keys and the disk', () => {
     expect(deleted).to.equal(count)
     await client.call('Compact', { revision: header.revision })
     await client.call('Defragment')
-    expect(await directorySize(stage.path('disk/n', 'cell'))).to.be.below(6e6)
+    await again.until('a small directory', async () => (await directorySize(stage.path('disk/n', 'cell'))) < 6e6)
+    // The reserve and the margin leave 36 MiB, and the filler may have taken them all. Beside 20 MB, a put fits only if the keys are gone.
+    await truncate(filler, Math.min((await stat(filler)).size, 20e6))
     expect((await put(0)).header.revision).to.equal(header.revision + 1)
     expect((await again.stop()).code).to.equal(0)
   })

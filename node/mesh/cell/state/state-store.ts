@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
 import {
@@ -13,6 +12,7 @@ import {
 } from '../../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
 import { collectGarbage } from '../../../base/host/heap.ts'
 import { DATA_VERSION, setVersion, type DatabaseOptions } from '../../../base/storage/database.ts'
 import { BlockIndex } from './block-index.ts'
@@ -36,6 +36,8 @@ const SHRUNK_SWEEP_MS = 60_000
 const SERVED_MS = 60_000
 /** The most subtrees of interrupted fetches that are remembered. */
 const MAX_PARTS = 65_536
+/** The pauses in which a defragmentation waits for readers of old views: before it answers, and then in the background. */
+const READER_PAUSES_MS = { before: [0, 250, 1500], after: [2000, 10_000, 60_000, 600_000, 3_600_000] }
 const BUILT_AT_ONCE_BYTES = 4_194_304
 
 const bytesOf = (length: number) =>
@@ -61,7 +63,7 @@ export type StateStoreInit = NodeStoreInit
 export class StateStore {
   readonly #init: StateStoreInit
   readonly #nodes: NodeStore
-  readonly #holds = new ViewHolds()
+  readonly #holds: ViewHolds
   /** The first sweep that keeps only the core of a checkpoint deletes its top, so later sweeps find the core here. */
   readonly #cores = new WeakMap<NodeRef, Link[]>()
   readonly #closed = new AbortController()
@@ -74,6 +76,7 @@ export class StateStore {
   #sweeping: Promise<void> | undefined
   #swept = { at: -Infinity, entries: 0 }
   #removing: Promise<void> | undefined
+  #freeing: Promise<void> | undefined
   #fetches = 0
   #parts: NodeRef[] = []
   #served: { roots: Root[]; index: Promise<BlockIndex>; timer: NodeJS.Timeout } | undefined
@@ -83,7 +86,7 @@ export class StateStore {
     this.#nodes = new NodeStore(init)
     const record = this.#nodes.meta.getSync(HEAD_KEY)
     this.#head = record ? headCodec.decode(record) : { incarnation, state: null, snapshots: [], offers: [] }
-    if (this.#head.state !== null) this.#holds.checkpoint(this.#nodes.node(this.#head.state))
+    this.#holds = new ViewHolds(this.#head.state === null ? undefined : this.#nodes.node(this.#head.state))
   }
 
   /**
@@ -237,6 +240,7 @@ export class StateStore {
 
   /** Forgets the snapshots before `index`, and returns the space of all unneeded nodes to the file system. */
   async defragment(index: number): Promise<void> {
+    this.#holds.markOld()
     await this.#inTurn(async () => {
       const head = { ...this.#head, snapshots: this.#head.snapshots.filter((root) => root.index >= index) }
       await this.#init.database.batch(this.#headParts(head))
@@ -249,9 +253,25 @@ export class StateStore {
       clearTimeout(served.timer)
       this.#served = undefined
     }
-    // A weak reference keeps its target until the end of the turn in which it was read.
-    await nextTurn()
-    collectGarbage()
+    const areGone = await this.#awaitReaders(READER_PAUSES_MS.before)
+    await this.#free()
+    if (areGone || this.#freeing !== undefined) return
+    const later = this.#awaitReaders(READER_PAUSES_MS.after).then(() => this.#free())
+    this.#freeing = this.#inBackground(later).finally(() => (this.#freeing = undefined))
+  }
+
+  /** @returns whether the old views are gone */
+  async #awaitReaders(pausesMs: readonly number[]): Promise<boolean> {
+    for (const ms of pausesMs) {
+      // Even the first look pauses, because a weak reference keeps its target for the turn in which it was read.
+      await sleep(ms, this.#closed.signal)
+      collectGarbage()
+      if (!this.#holds.hasOld) return true
+    }
+    return false
+  }
+
+  async #free(): Promise<void> {
     await this.#sweeping
     await this.sweep()
     this.throwIfFailed()
@@ -262,7 +282,7 @@ export class StateStore {
   async close(): Promise<void> {
     this.#closed.abort(new CodedError('E_STORAGE_CLOSED', 'the database is closed'))
     clearTimeout(this.#served?.timer)
-    await Promise.all([this.#sweeping, this.#removing, this.#queue])
+    await Promise.all([this.#sweeping, this.#removing, this.#freeing, this.#queue])
   }
 
   #saved(head: Head): void {

@@ -5,6 +5,7 @@ import { chmod, cp, mkdtemp, readFile, readdir, rm, stat, writeFile } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DATA_VERSION, openDatabase, type Database } from '../../../../node/base/storage/database.ts'
+import { directorySize } from '../../../../node/base/storage/directory-size.ts'
 import type { Range, Sublevel } from '../../../../node/base/storage/sublevel.ts'
 import { collect } from './collect.ts'
 import { refused } from './refused.ts'
@@ -33,6 +34,18 @@ describe('database', () => {
     directory = join(await mkdtemp(join(tmpdir(), 'kairos-db-')), 'db')
   })
   afterEach(() => rm(join(directory, '..'), { recursive: true }))
+
+  it('frees the room of rows that were deleted before its first table was written', async () => {
+    await using(async (database) => {
+      const store = database.sublevel('a')
+      await store.put('kept', bytes('value'))
+      await store.put('gone', randomBytes(500_000))
+      await store.del('gone')
+      await database.compactAll()
+      expect(await directorySize(directory)).to.be.below(100_000)
+    })
+    expect(await using((database) => keysOf(database.sublevel('a')))).to.deep.equal(['kept'])
+  })
 
   it('lets a caller use its buffers again while a write waits', async () => {
     await using(async (database) => {

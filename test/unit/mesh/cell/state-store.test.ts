@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -20,7 +21,9 @@ import { encodeNode } from '../../../../consensus/cell-state/tree-block.ts'
 import { cidOf } from '../../../../consensus/cell-state/tree-node.ts'
 import { withoutAnnex } from '../../../../consensus/cell-state/tree.ts'
 import { openDatabase } from '../../../../node/base/storage/database.ts'
+import { directorySize } from '../../../../node/base/storage/directory-size.ts'
 import type { StateStore } from '../../../../node/mesh/cell/state/state-store.ts'
+import { eventually } from '../../../helpers/processes.ts'
 import { refused } from '../../base/storage/refused.ts'
 import { CellDirectory, snapshotAt, transfer } from './cell-stores.ts'
 
@@ -115,6 +118,48 @@ describe('the state store', () => {
     expect(await rowsOf('tree-blocks')).to.have.lengthOf([...blocks(first())].length)
     expect(await stored()).to.deep.equal([9, readRoot(first())])
     expect(cell.fatal).to.deep.equal([])
+  })
+
+  it('keeps the nodes of a view from before the first checkpoint', async () => {
+    await cell.using(async ({ state }) => {
+      const view = state.held(first(200))
+      await state.save(view, 1)
+      await state.save(filled(state.tree!, 200, 'second'), 2)
+      await state.save(filled(state.tree!, 5000, 'pushes the view out of the cache', 1, 4000), 3)
+      await sweep(state)
+      expect(readRoot(view)).to.equal(readRoot(first(200)))
+    })
+  })
+
+  describe('defragmenting', () => {
+    const keys = Array.from({ length: 100 }, (_, at) => `~key-${at}`)
+    const isSmall = async () => (await directorySize(join(cell.path, 'state'))) < 100_000
+    const withKeys = (tree: Tree) => ['~', ...keys].reduce((next, key) => set(next, key, randomBytes(4000)), tree)
+    const fill = (state: StateStore) => state.save(withKeys(state.tree!), 2)
+    const empty = (state: StateStore) => state.save(keys.reduce(del, state.tree!), 3)
+    beforeEach(() => cell.using(({ state }) => state.save(set(initialState().tree, 'core', Uint8Array.of(1)), 1)))
+
+    it('frees deleted keys at once, beside a mark from before the first key', () =>
+      cell.using(async ({ state }) => {
+        const takeMark = () => withoutAnnex(state.tree!)
+        const mark = takeMark()
+        await fill(state)
+        await empty(state)
+        await state.defragment(3)
+        expect(await isSmall()).to.equal(true)
+        expect([...entries(mark, { prefix: 'core' })]).to.have.lengthOf(1)
+      }))
+
+    it('frees what a reader uses when that reader has ended', () =>
+      cell.using(async ({ state }) => {
+        const views: Tree[] = []
+        await fill(state).then(() => views.push(state.tree!))
+        await empty(state)
+        await state.defragment(3)
+        expect(await isSmall()).to.equal(false)
+        views.length = 0
+        await eventually('a small store', isSmall)
+      })).timeout(120_000)
   })
 
   describe('receiving a snapshot', () => {
