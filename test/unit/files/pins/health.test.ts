@@ -142,6 +142,14 @@ describe('doctor on pins', () => {
       /start the members that are offline/,
     ],
     [
+      'a pin without any copy, while its fetch is tried again',
+      'pin copies',
+      { census: { lacking: [{ ...first, has: 0, gap: 'failed', holders: ['bob'] }] } as never },
+      {},
+      /has 0, because it failed on bob$/,
+      /gone for good: kairos pin rm baf/,
+    ],
+    [
       'repair off at the leader',
       'pin repair',
       {},
