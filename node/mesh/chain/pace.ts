@@ -43,6 +43,8 @@ export class ChainPace {
   #beatingSet = ''
   /** The height at which the last epoch first seemed overdue, for as long as that lasts. */
   #overdueAt: number | undefined
+  /** The time of day minus the timers' clock, at the last pulse. It leaps when the machine was suspended. */
+  #offsetMs = 0
   #cancel = (): void => undefined
   #isStopped = false
 
@@ -191,7 +193,11 @@ export class ChainPace {
 
   /** The timer of an idle epoch does not run while a machine is off. A clock that is ahead causes only a few epochs. */
   #wakeIfOverdue({ height, time, policy }: MeshState): void {
-    const ageMs = (this.#init.now?.() ?? time) - time
+    const nowMs = this.#init.now?.() ?? time
+    const [ageMs, offsetMs] = [nowMs - time, nowMs - this.#init.clock.now()]
+    // A second leap needs epochs of its own.
+    if (isOverdue(offsetMs - this.#offsetMs, policy)) this.#overdueAt = undefined
+    this.#offsetMs = offsetMs
     this.#overdueAt = isOverdue(ageMs, policy) ? (this.#overdueAt ?? height) : undefined
     if (this.#overdueAt !== undefined && height < this.#overdueAt + EPOCHS_TO_NEW_TIME) this.wake(EPOCHS_TO_NEW_TIME)
   }

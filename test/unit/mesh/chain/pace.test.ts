@@ -57,6 +57,25 @@ describe('the pace of a quiet chain', () => {
     expect([pace.silenceMs, pace.signEveryMs, wakes()]).to.deep.equal([0, PULSE_MS, []])
   })
 
+  it('asks for two epochs after each leap of the date, even if the last ones have not caught up with it', async () => {
+    const state = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const clock = new VirtualClock()
+    let [days, height] = [0, 0]
+    new ChainPace({
+      self: state.validators[0]!.key,
+      clock,
+      now: () => state.time + days * 86_400_000,
+      state: () => ({ ...state, height }),
+      isIdle: () => true,
+      onWanted: (wanted) => (height = wanted),
+      onBehind: () => undefined,
+    }).enter()
+    for (days of [1, 2]) {
+      await clock.pass(5 * PULSE_MS)
+      expect(height).to.equal(2 * days)
+    }
+  })
+
   it('is silent without a quorum of heartbeats, and then asks for an epoch', async () => {
     const { pace, others, pulses, wakes } = scene()
     await pulses(2, others.slice(0, 1))
