@@ -65,6 +65,8 @@ export class SimulatedMember {
   start(): void {
     if (this.isUp || this.isDead) return
     this.#life++
+    // A leader that returns before anybody has missed it is elected again.
+    this.believes = this.#world.leader === this
     const cell = this.#cell()
     const parts = (this.#parts = this.#assemble(cell))
     const { pinsetIndex, reconciler, repairer, tracker } = parts
