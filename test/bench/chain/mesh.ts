@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { cleanEnv, ROOT } from '../../helpers/kairos.ts'
 import { Nodes } from '../../unit/consensus/bft/nodes.ts'
@@ -12,6 +13,8 @@ import { FourValidators } from './mesh-validators.ts'
 
 const LAUNCHER = join(ROOT, 'bootstrap/local-mesh/main.ts')
 const ROUNDS = 3
+/** V8 still compiles the paths of an epoch during this time, which a validator pays only once. */
+const WARM_UP_MS = 20_000
 const MEASURE_MS = 15_000
 /** As many as four operators may move at once. */
 const TRANSACTIONS = 16
@@ -25,7 +28,7 @@ export async function benchMesh(peers: ReadonlySet<Peer>): Promise<Report> {
   const isMissing = peers.has('cometbft') && version === undefined
   const remarks = isMissing ? ['CometBFT was asked for, but there is no `cometbft` on the PATH.'] : []
   const figures = [...(await localMesh()), ...blocks, await tenInOneProcess(), ...(await recordFigures())]
-  const method = `Local mesh: medians of ${ROUNDS} starts. Validators: all blocks and commands of ${ROUNDS} fresh meshes of each side, in turn, each with ${MEASURE_MS / 1000} s of blocks and ${TRANSACTIONS} commands; so the p99 of commands is the slowest one. Commands come after the blocks, often while our validators pin their first 256 epochs.`
+  const method = `Local mesh: medians of ${ROUNDS} starts. Validators: all blocks and commands of ${ROUNDS} fresh meshes of each side, in turn, each with ${MEASURE_MS / 1000} s of blocks and ${TRANSACTIONS} commands after a warm-up of ${WARM_UP_MS / 1000} s. The p99 of commands is thus the slowest one.`
   return { figures, remarks: [method, ...remarks] }
 }
 
@@ -58,6 +61,7 @@ async function blocksBeside(version: string | undefined): Promise<Figure[]> {
   const validators = async (): Promise<Blocks> => {
     const four = await FourValidators.start()
     try {
+      await delay(WARM_UP_MS)
       const blocks = await four.measure(MEASURE_MS)
       decisions.push(await four.finalizedMs())
       return blocks
@@ -81,6 +85,7 @@ async function blocksBeside(version: string | undefined): Promise<Figure[]> {
 async function cometBlocks(): Promise<Blocks> {
   const comets = await FourComets.start()
   try {
+    await delay(WARM_UP_MS)
     return await comets.measure(MEASURE_MS, TRANSACTIONS)
   } finally {
     await comets.close()

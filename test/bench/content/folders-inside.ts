@@ -10,7 +10,11 @@ import { quantile } from '../figure.ts'
 import { answer } from '../loopback-only.ts'
 import { twoSyncthings } from './syncthing.ts'
 
-const PER_DIRECTORY = 100
+/** Source trees and documents have about ten files in a directory, several levels down. */
+const PER_DIRECTORY = 10
+const DEPTH = 7
+const BRANCHES = 4
+const FIRST_FILE = join('data', nameDirectory(0), '0')
 const IDLE_S = Number(process.env['BENCH_IDLE_S'] ?? 60)
 const LONGEST_MS = 3_000_000
 
@@ -36,10 +40,15 @@ await answer(async () => {
   return { seconds, ...rest, ...changes }
 })
 
+function nameDirectory(index: number): string {
+  const digits = index.toString(BRANCHES).padStart(DEPTH, '0')
+  return join(digits.slice(0, 1 - DEPTH), ...digits.slice(1 - DEPTH))
+}
+
 function writeFiles(top: string): Map<string, number> {
   const directories = new Map<string, number>()
   for (let file = 0; file < Number(count); file++) {
-    const name = String(Math.floor(file / PER_DIRECTORY))
+    const name = nameDirectory(Math.floor(file / PER_DIRECTORY))
     if (!directories.has(name)) fs.mkdirSync(join(top, name), { recursive: true })
     directories.set(name, (directories.get(name) ?? 0) + 1)
     fs.writeFileSync(join(top, name, String(file)), randomBytes(Number(size)))
@@ -71,7 +80,7 @@ async function renameAndInsert({ from, to, settled }: Awaited<ReturnType<typeof 
     await settled()
     return (loopbackBytes() - before) / 2 ** 20
   }
-  const renameMib = await trafficMib('renamed', Number(size), (path) => fs.renameSync(join(from, 'data/0/0'), path))
+  const renameMib = await trafficMib('renamed', Number(size), (path) => fs.renameSync(join(from, FIRST_FILE), path))
   const insertMib = await trafficMib('renamed', Number(size) + 1, (path) => {
     fs.writeFileSync(join(root, 'edited'), Buffer.concat([Buffer.of(0), fs.readFileSync(path)]))
     fs.renameSync(join(root, 'edited'), path)
@@ -86,8 +95,8 @@ async function editAndIdle({ from, to, pid, before, settled }: Awaited<ReturnTyp
   const edits: Array<{ seconds: number; bytes: number }> = []
   for (let edit = 0; edit < 5; edit++) {
     const [began, bytes] = [performance.now(), loopbackBytes()]
-    fs.writeFileSync(join(from, 'data/0/0'), `edit ${edit}`)
-    const read = () => fs.promises.readFile(join(to, 'data/0/0'), 'utf8').catch(() => '')
+    fs.writeFileSync(join(from, FIRST_FILE), `edit ${edit}`)
+    const read = () => fs.promises.readFile(join(to, FIRST_FILE), 'utf8').catch(() => '')
     await eventually('the edit', async () => (await read()) === `edit ${edit}`)
     const seconds = (performance.now() - began) / 1000
     await settled()
@@ -118,8 +127,9 @@ function procOf(pid: number, file: string): string {
   return fs.readFileSync(`/proc/${outer}/${file}`, 'utf8')
 }
 
+/** Mapped files do not count, because the kernel takes their pages back when it needs them. */
 function memoryMb(pid: number): number {
-  return Number(/VmRSS:\s*(\d+)/.exec(procOf(pid, 'status'))![1]) / 1000
+  return Number(/RssAnon:\s*(\d+)/.exec(procOf(pid, 'status'))![1]) / 1000
 }
 
 /** A tick is a hundredth of a second. */

@@ -52,11 +52,11 @@ export const benchFolders: Bench = async (peers) => {
     { name: 'time for ten times as many files', value: many.seconds / small.value, unit: '×', target: '≤ 12' },
   ]
   const remarks = [
-    'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file.',
+    'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file. Small files lie seven levels down, ten in a directory. Memory is `RssAnon`.',
     'For the slower link, `tc` limits the loopback device of their namespace. The nodes lack the allocator settings of a service.',
   ]
   if (version !== undefined)
     remarks.push(`Syncthing ${version} is told to scan at once, so the delay of its watcher does not count.`)
-  else if (peers.has('syncthing')) remarks.push('Syncthing was asked for, but is not on the PATH.')
+  else if (peers.has('syncthing')) remarks.push('Syncthing was asked for, but version 2 is not on the PATH.')
   return { figures, remarks }
 }

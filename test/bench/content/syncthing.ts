@@ -18,9 +18,10 @@ const OPTIONS = {
   reconnectionIntervalS: 5,
 }
 
+/** Syncthing 1 has other commands, and counts as missing. */
 export function syncthingVersion(): string | undefined {
   try {
-    return /v[\d.]+/.exec(execFileSync('syncthing', ['--version'], { encoding: 'utf8' }))?.[0]
+    return /v(?!1\.)[\d.]+/.exec(execFileSync('syncthing', ['--version'], { encoding: 'utf8' }))?.[0]
   } catch {
     return undefined
   }
@@ -31,10 +32,10 @@ export async function twoSyncthings(root: string) {
   const sides = [0, 1].map((side) => {
     const [home, directory] = [join(root, `syncthing-${side}`), join(root, `syncthing-files-${side}`)]
     mkdirSync(join(directory, '.stfolder'), { recursive: true })
-    execFileSync('syncthing', ['generate', `--home=${home}`, '--no-default-folder', '--skip-port-probing'], {
+    execFileSync('syncthing', ['generate', `--home=${home}`, '--no-port-probing'], {
       stdio: 'ignore',
     })
-    const id = execFileSync('syncthing', ['serve', `--home=${home}`, '--device-id'], { encoding: 'utf8' }).trim()
+    const id = execFileSync('syncthing', ['device-id', `--home=${home}`], { encoding: 'utf8' }).trim()
     return { home, directory, id, address: `tcp://127.0.0.1:${22_000 + side}`, gui: `127.0.0.1:${8384 + side}` }
   })
   const children = sides.map(({ home, directory, address, gui }) => {
