@@ -17,6 +17,7 @@ const beside = (task: string, peer: string, figure: string, ourPrefix = ''): Row
 ]
 const fed = (role: string): string[] =>
   ['CPU', 'peak RSS', 'traffic', 'connections'].map((what) => `fed: a ${role} among 10000 nodes, ${what}`)
+const MEMORY_PARTS = ['young heap', 'old heap', 'compiled code', 'wasm', 'buffers', 'the rest']
 const NONE = /^$/
 const ONE = 'one client: writes of 256 B'
 const MANY = '64 clients: writes of 256 B'
@@ -50,7 +51,9 @@ export const SECTIONS: Record<string, Section> = {
   },
   soak: {
     rows: [
-      ['private memory under a mixed load: at the end; slope', ['private memory at the end', 'private memory, slope']],
+      ['private memory under a mixed load: median; slope', ['private memory, median', 'private memory, slope']],
+      [`its parts: ${MEMORY_PARTS.join('; ')}`, MEMORY_PARTS.map((part) => `${part}, median`)],
+      ['their slopes', MEMORY_PARTS.map((part) => `${part}, slope`)],
       ['disk: at the end; slope; bytes written', ['disk at the end', 'disk, slope', 'written']],
       ['requests answered: puts; reads; pins', ['answered, * puts *', 'answered, * reads', 'answered, * pins *']],
     ],

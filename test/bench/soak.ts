@@ -1,12 +1,15 @@
 import { randomBytes } from 'node:crypto'
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ALLOCATOR_ENV } from '../../node/base/host/allocator.ts'
 import { RealCell } from '../helpers/cell/cell.ts'
 import { fingerprint, joinFolder } from '../helpers/content/folder-cell.ts'
 import { eventually } from '../helpers/processes.ts'
-import { slopeOf, type Figure, type Report } from './figure.ts'
+import { median, slopeOf, type Figure, type Report } from './figure.ts'
 import { residentMb } from './resident.ts'
 
 const HOUR_MS = 3_600_000
@@ -23,6 +26,17 @@ const STEADY_SIGNAL = {
   KAIROS_SIGNAL_RATE_HZ: '100',
   KAIROS_MASTER_TAU_MAX: '2',
 }
+const PROBE = join(import.meta.dirname, 'soak-probe.cjs')
+/** The parts of private memory. The probe measures all but the last. */
+const PARTS = {
+  youngMb: 'young heap',
+  oldMb: 'old heap',
+  codeMb: 'compiled code',
+  wasmMb: 'wasm',
+  buffersMb: 'buffers',
+  restMb: 'the rest',
+}
+type Part = keyof typeof PARTS
 
 interface Load {
   name: string
@@ -31,19 +45,21 @@ interface Load {
   send(node: string, turn: number): Promise<unknown>
 }
 
-type Sample = Record<'hours' | 'privateMb' | 'descriptors' | 'diskMb' | 'writtenMb', number>
+type Sample = Record<'hours' | 'privateMb' | 'descriptors' | 'diskMb' | 'writtenMb' | Part, number>
 
 /** Runs three full nodes with a steady signal under a mixed load, and reports what grows. */
 export async function benchSoak(): Promise<Report> {
   if (![DURATION_MS, LOAD].every((value) => Number.isFinite(value) && value > 0))
     throw new Error('BENCH_SOAK_S and BENCH_SOAK_LOAD must be positive numbers')
-  const cell = await RealCell.of(3, { apart: true, env: { ...ALLOCATOR_ENV, ...STEADY_SIGNAL } })
+  await using probes = await mkdtempDisposable(join(tmpdir(), 'kairos-probes-'))
+  const probing = { NODE_OPTIONS: `--require ${JSON.stringify(PROBE)}`, BENCH_PROBES: probes.path }
+  const cell = await RealCell.of(3, { apart: true, env: { ...ALLOCATOR_ENV, ...STEADY_SIGNAL, ...probing } })
   try {
     const names = cell.names.toSorted()
     const directories = await joinFolder(cell, 'soak', names)
     const loads = loadsOf(cell, directories[0]!)
     const [samples, answered] = await Promise.all([
-      Promise.all(names.map((name) => watch(cell, name))),
+      Promise.all(names.map((name) => watch(cell, name, probes.path))),
       Promise.all(loads.map((load) => drive(load, names))),
     ])
     const areEqual = () => new Set(directories.map((directory) => fingerprint(directory).join())).size === 1
@@ -52,7 +68,7 @@ export async function benchSoak(): Promise<Report> {
     return {
       figures: [...figuresOf(names, samples), ...answered, synced],
       remarks: [
-        `Three nodes with a steady signal and the allocator settings of a service ran for ${DURATION_MS / 1000} s. Each figure is that of the worst node. Slopes are least-squares fits over the second half of the run. Private memory is \`RssAnon\`, and written bytes are \`write_bytes\`.`,
+        `Three nodes with a steady signal and the allocator settings of a service ran for ${DURATION_MS / 1000} s. Each figure is that of the worst node. Medians and least-squares slopes cover the second half of the run. Private memory is \`RssAnon\`, and written bytes are \`write_bytes\`. The rest of memory holds LevelDB, the program’s text and the allocator’s free space.`,
       ],
     }
   } finally {
@@ -98,7 +114,7 @@ async function drive(load: Load, names: string[]): Promise<Figure> {
   return { name: `answered, of ${sent} ${load.name}`, value: (100 * answered) / sent, unit: '%', target: '≥ 99.9' }
 }
 
-async function watch(cell: RealCell, name: string): Promise<Sample[]> {
+async function watch(cell: RealCell, name: string, probes: string): Promise<Sample[]> {
   const began = performance.now()
   const pid = cell.pid(name)
   const samples: Sample[] = []
@@ -107,9 +123,13 @@ async function watch(cell: RealCell, name: string): Promise<Sample[]> {
     const io = await readFile(`/proc/${pid}/io`, 'latin1').catch(async () => {
       throw new Error(`the node ${name} has ended:\n${(await cell.gone(name)).stderr.slice(-2000)}`)
     })
+    const parts = (await json(connect(join(probes, String(pid))))) as Record<Exclude<Part, 'restMb'>, number>
+    const privateMb = await residentMb(pid, 'RssAnon')
     const sample = {
       hours: (performance.now() - began) / HOUR_MS,
-      privateMb: await residentMb(pid, 'RssAnon'),
+      privateMb,
+      ...parts,
+      restMb: Object.values(parts).reduce((rest, part) => rest - part, privateMb),
       descriptors: (await readdir(`/proc/${pid}/fd`)).length,
       diskMb: await diskMb(cell.stage.path(name)),
       writtenMb: Number(/^write_bytes: (\d+)$/m.exec(io)![1]) / 1e6,
@@ -138,11 +158,17 @@ function figuresOf(names: string[], samples: Sample[][]): Figure[] {
   const last = (field: keyof Sample) => (series: Sample[]) => series.at(-1)![field]
   const slope = (field: keyof Sample) => (series: Sample[]) =>
     slopeOf(series.slice(SAMPLES / 2).map((sample) => [sample.hours, sample[field]]))
+  const middle = (field: keyof Sample) => (series: Sample[]) =>
+    median(series.slice(SAMPLES / 2), (sample) => sample[field])
   const written = (series: Sample[]) => series.at(-1)!.writtenMb - series[0]!.writtenMb
   return [
-    worst('private memory at the end', 'MB', last('privateMb'), '≤ 170'),
+    worst('private memory, median', 'MB', middle('privateMb'), '≤ 150'),
     worst('private memory, peak', 'MB', (series) => Math.max(...series.map(({ privateMb }) => privateMb))),
     worst('private memory, slope', 'MB/h', slope('privateMb')),
+    ...(Object.entries(PARTS) as [Part, string][]).flatMap(([field, part]) => [
+      worst(`${part}, median`, 'MB', middle(field)),
+      worst(`${part}, slope`, 'MB/h', slope(field)),
+    ]),
     worst('descriptors at the end', 'descriptors', last('descriptors')),
     worst('descriptors, slope', 'per hour', slope('descriptors')),
     worst('disk at the end', 'MB', last('diskMb')),

@@ -3,8 +3,11 @@ import { runInNewContext } from 'node:vm'
 import { isOwnProcess } from './own-process.ts'
 
 const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
-/** A process is calm while it uses less than this share of a core. Its young generation then stops at this size. */
-const CALM = { share: 0.15, youngBytes: 12 * 1_048_576, smoothingMs: 2000 }
+/**
+ * A process is calm while its event loop has work for less than this share of the time. CPU time would not tell, because a
+ * starved process gets little. The young generation of a calm process stops growing beyond this size.
+ */
+const CALM = { share: 0.25, youngBytes: 6 * 1_048_576, smoothingMs: 2000 }
 /**
  * A calm process shrinks its heap when it has grown by so many bytes and by this share, and at most this often. A larger
  * heap is left to V8, because the pause could cost the cell its leader.
@@ -41,12 +44,12 @@ export function fitHeapToLoad(isSmall = false): () => void {
     if (flags.get(name) !== value && !isSmall && !isGiven(name)) v8.setFlagsFromString(`--${name}=${value}`)
     flags.set(name, value)
   }
-  let [before, share] = [{ at: performance.now(), cpuMs: cpuMs() }, 0]
+  let [before, share] = [readLoopTimes(), 0]
   let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
   let lookedAt = -Infinity
   return () => {
-    const now = { at: performance.now(), cpuMs: cpuMs() }
-    const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.cpuMs - before.cpuMs]
+    const now = readLoopTimes()
+    const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.activeMs - before.activeMs]
     before = now
     // The average smooths out a single costly request, and a short pause in a burst.
     share += (usedMs / passedMs - share) * (1 - Math.exp(-passedMs / CALM.smoothingMs))
@@ -62,6 +65,8 @@ export function fitHeapToLoad(isSmall = false): () => void {
     if (bytes - shrunk.bytes < Math.max(SHRINK.bytes, SHRINK.share * shrunk.bytes)) return
     if (v8.getHeapStatistics().used_heap_size > SHRINK.maxHeapBytes) return
     shrinkHeap()
+    // The pause is no work, and must not let the heap grow again.
+    before = readLoopTimes()
     shrunk = { at: now.at, bytes: process.memoryUsage.rss() }
   }
 }
@@ -71,9 +76,8 @@ export function postponeShrink(): void {
   postponedAt = performance.now()
 }
 
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1000
+function readLoopTimes(): { at: number; activeMs: number } {
+  return { at: performance.now(), activeMs: performance.eventLoopUtilization().active }
 }
 
 /** Counts both halves of the young generation. `space_size` omits the second half after a collection of the whole heap. */

@@ -76,6 +76,8 @@ function splitKey(prefixed: Uint8Array): { name: string; key: Uint8Array } {
 
 /** LevelDB maps each open 2 MiB table into memory. With its default of 1000, a large database would use most of it. */
 const MAX_OPEN_FILES = 64
+/** A node has eight databases. With LevelDB's defaults, each would take 12 MiB in the course of hours or days. */
+const MEMORY = { cacheSize: 1_048_576, writeBufferSize: 2_097_152 }
 /** With less free space, a database takes a smaller write buffer, which makes its compactions need less room. */
 const TIGHT_DISK = { freeBytes: 268_435_456, writeBufferSize: 1_048_576 }
 /** All keys lie between these two, which no row has. */
@@ -92,7 +94,7 @@ export interface DatabaseOptions {
   remedy?: string
   /** The newest data version that the caller can read, if it is above DATA_VERSION (see {@link setVersion}). */
   newestVersion?: number
-  /** LevelDB options that differ from its defaults. */
+  /** LevelDB options that differ from the usual ones. */
   level?: Pick<OpenOptions, 'cacheSize' | 'compression' | 'maxOpenFiles' | 'writeBufferSize'>
 }
 
@@ -110,8 +112,9 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
   const isTight = spaceAt(directory).free < TIGHT_DISK.freeBytes
   const level: Level = new ClassicLevel(directory, {
     maxOpenFiles: MAX_OPEN_FILES,
-    ...(isTight && { writeBufferSize: TIGHT_DISK.writeBufferSize }),
+    ...MEMORY,
     ...options.level,
+    ...(isTight && { writeBufferSize: TIGHT_DISK.writeBufferSize }),
     keyEncoding: 'view',
     valueEncoding: 'view',
   })

@@ -6,8 +6,6 @@ import { ChainStore, damagedChain, type ChainInit } from './chain.ts'
 import { writeOwner, type StoreOwner } from './epochs/store-head.ts'
 import { damagedWal, MeshWal } from './wal.ts'
 
-/** Blocks are read once and passed on, so a large cache would only waste memory. */
-const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 2_097_152 }
 /** A follower prunes most epochs before it writes them. After a crash it fetches those of this time again. */
 const DEFERRED = { delayMs: 900_000, bytes: 2_097_152 }
 
@@ -45,7 +43,7 @@ export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> 
   const open = async <T>(name: string, damaged: Damaged, use: (database: Database) => Promise<T>): Promise<T> => {
     const onFatal = (error: CodedError): void => void (isListening && init.onFatal(asDamaged(error, damaged)))
     try {
-      const database = await openDatabase(join(directory, name), { onFatal, level: LEVEL })
+      const database = await openDatabase(join(directory, name), { onFatal })
       opened.push(database)
       return await use(database)
     } catch (error) {
@@ -83,7 +81,7 @@ export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> 
 
 /** Gives a closed store of epochs to a node's new key. Unlike a log of votes, epochs are the same for every node. */
 export async function reassignEpochs(directory: string, owner: StoreOwner): Promise<void> {
-  const database = await openDatabase(directory, { onFatal: () => undefined, level: LEVEL })
+  const database = await openDatabase(directory, { onFatal: () => undefined })
   await database
     .sublevel('mesh-chain')
     .batch([writeOwner(owner)])

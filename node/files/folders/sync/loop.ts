@@ -1,8 +1,6 @@
 import { mkdir } from 'node:fs/promises'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { shrinkHeap } from '../../../base/host/heap.ts'
-import { isOwnProcess } from '../../../base/host/own-process.ts'
 import { BusyFiles } from './busy-files.ts'
 import { findCause, type Cause } from './causes.ts'
 import { Chores } from './chores.ts'
@@ -27,9 +25,6 @@ const BLIND_RESCAN_MS = 60_000
 const LAST_RETRY_MS = 60_000
 /** `syncNow` gives up on a folder that keeps changing after so many rounds. */
 const MAX_ROUNDS = 10
-
-/** After so many files have come or gone, the heap is about twice as large as what it holds. */
-const SHRINK_FILES = 10_000
 
 const PAUSES = {
   'by hand': { cause: 'paused-by-hand', reason: 'it was paused by hand' },
@@ -66,7 +61,6 @@ class Loop implements RunningSync {
   #isDue = true
   #failure: { reason: string; code: string; cause: Cause | undefined } | undefined
   #retries = 0
-  #filesAtShrink = 0
   #firstHintMs: number | undefined
   #scannedMs = performance.now()
   #reported: SyncStatus['state'] | undefined
@@ -263,7 +257,6 @@ class Loop implements RunningSync {
       if (!this.#isIdle()) this.#chores.plan()
       this.#isDue ||= outcome === 'again'
       if (outcome === 'settled') this.#retries = 0
-      if (!this.#isDue) this.#shrinkAfterLargeRounds()
       if (this.#isDue) this.#schedule(this.#failure === undefined ? QUIET_MS : BUSY_MS)
       else if (outcome === 'later') this.#schedule(backoffMs(this.#retries++, BUSY_MS, LAST_RETRY_MS))
       else this.#schedule(this.#untilRescanMs())
@@ -271,13 +264,6 @@ class Loop implements RunningSync {
       if (!this.#isStopped) this.#options.onRound?.()
       return this.#isDue && outcome === 'settled' ? 'again' : outcome
     })
-  }
-
-  #shrinkAfterLargeRounds(): void {
-    const { files } = this.known()
-    if (Math.abs(files - this.#filesAtShrink) < SHRINK_FILES || !isOwnProcess()) return
-    this.#filesAtShrink = files
-    shrinkHeap()
   }
 
   async #round(signal: AbortSignal): Promise<Outcome> {

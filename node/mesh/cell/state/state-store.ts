@@ -24,8 +24,11 @@ import { ViewHolds } from './view-holds.ts'
 
 /** The data version of a store that earlier releases must refuse. */
 const STATE_VERSION = 2
-/** The store has a cache of its own, so LevelDB's is small. */
-export const STATE_DATABASE: Partial<DatabaseOptions> = { newestVersion: STATE_VERSION, level: { cacheSize: 1 << 20 } }
+/** The store writes batches of a megabyte, so it takes a larger write buffer. */
+export const STATE_DATABASE: Partial<DatabaseOptions> = {
+  newestVersion: STATE_VERSION,
+  level: { writeBufferSize: 4 << 20 },
+}
 const HEAD_KEY = 'head'
 const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_TREE_ENTRY', 'E_FRAME_MALFORMED', 'E_FRAME_SCHEMA'])
 /** A sweep takes time in proportion to the entries, so it waits until this much has been written. */

@@ -19,14 +19,14 @@ describe('the heap', () => {
   it('shrinks once when a process that has grown stays calm', () => {
     const program = `
       import { fitHeapToLoad } from '${HEAP}'
-      let now = 0, user = 0, collections = 0
+      let now = 0, worked = 0, collections = 0
       performance.now = () => now
-      process.cpuUsage = () => ({ user, system: 0 })
-      process.memoryUsage.rss = () => 1e8 + user
+      performance.eventLoopUtilization = () => ({ active: worked / 1000 })
+      process.memoryUsage.rss = () => 1e8 + worked
       globalThis.gc = () => collections++
       const check = fitHeapToLoad()
       for (const [seconds, microseconds] of [[300, 0], [300, 900_000], [15, 0], [300, 0]]) {
-        for (let turn = 0; turn < seconds; turn++) check((now += 1000), (user += microseconds))
+        for (let turn = 0; turn < seconds; turn++) check((now += 1000), (worked += microseconds))
         console.log(collections)
       }`
     const counts = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
@@ -39,7 +39,7 @@ describe('the heap', () => {
       import { Beats } from '${new URL('../../sensing/signals/acting/beats.ts', HEAP).href}'
       let now = 0, collections = 0, rhythm
       performance.now = () => now
-      process.cpuUsage = () => ({ user: 0, system: 0 })
+      performance.eventLoopUtilization = () => ({ active: 0 })
       process.memoryUsage.rss = () => now > 0 ? 2e8 : 1e8
       globalThis.gc = () => collections++
       const check = fitHeapToLoad()
@@ -52,19 +52,20 @@ describe('the heap', () => {
     expect(counts).to.equal('0\n1\n')
   })
 
-  it('grows its young generation beyond 16 MiB only while the process is busy', () => {
+  it('grows its young generation beyond 8 MiB only while the process has work, even if it gets no CPU time', () => {
     const program = `
       import v8 from 'node:v8'
       import { fitHeapToLoad } from '${HEAP}'
-      let now = 0, user = 0
+      let now = 0, worked = 0
       performance.now = () => now
-      process.cpuUsage = () => ({ user, system: 0 })
+      performance.eventLoopUtilization = () => ({ active: worked / 1000 })
+      process.cpuUsage = () => ({ user: 0, system: 0 })
       const check = fitHeapToLoad()
       const kept = []
       for (const microseconds of [10_000, 400_000]) {
         for (let turn = 0; turn < 500; turn++) {
           kept[turn % 100] = new Array(12_000).fill(turn)
-          user += microseconds
+          worked += microseconds
           now += 500
           check()
         }
@@ -77,7 +78,7 @@ describe('the heap', () => {
       encoding: 'utf8',
     })
     const [calm, busy] = sizes.split('\n').map(Number)
-    expect(calm).to.be.at.most(17)
+    expect(calm).to.be.at.most(9)
     expect(busy).to.be.above(24)
   })
 })
