@@ -7,11 +7,12 @@ import { lazyBuiltins } from './builtins.js'
 import { bundleCommands } from './bundle-commands.js'
 import { bundleScript } from './bundle-script.js'
 import { withDirectImports } from './direct-imports.js'
+import { heliaLight } from './helia-light.js'
 
 /** They change with whatever npm installs, and with how the bundle is built. */
 const TOOLS = [
   'node_modules/.package-lock.json',
-  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script', 'direct-imports'].map(
+  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script', 'direct-imports', 'helia-light'].map(
     (name) => `bootstrap/build/${name}.js`,
   ),
 ]
@@ -95,6 +96,16 @@ async function bundlePackage() {
     const file = join(COMPILED, name)
     writeFileSync(file, withDirectImports(readFileSync(file, 'utf8'), file))
   }
+  const helia = join(COMPILED, 'files/content/helia-light.js')
+  const inPlace = { entryPoints: [helia], outfile: helia, allowOverwrite: true }
+  await build({
+    ...inPlace,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+    plugins: [heliaLight],
+  })
   await buildBoth(build, program('dist/node/main.js', PACKAGED))
 }
 
@@ -117,7 +128,7 @@ const program = (entry, outdir, times = {}, runnerFiles = undefined, rewrite = (
   lineLimit: 500,
   logLevel: 'error',
   external: [LEVEL_BINDING, ...ON_DEMAND],
-  plugins: [sources(outdir, times, runnerFiles, rewrite), lazyBuiltins],
+  plugins: [heliaLight, sources(outdir, times, runnerFiles, rewrite), lazyBuiltins],
   banner: { js: BANNER },
 })
 
@@ -164,9 +175,6 @@ const sources = (outdir, times, runnerFiles, rewrite) => ({
     build.onResolve({ filter: /^\.\/binding$/ }, ({ resolveDir }) =>
       basename(resolveDir) === 'classic-level' ? { path: LEVEL_BINDING, external: true } : undefined,
     )
-    build.onResolve({ filter: /\/helia-class\.[jt]s$/ }, () => ({
-      path: join(root, 'node_modules/helia/dist/src/helia.js'),
-    }))
   },
 })
 

@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib'
 import { isFresh, root } from '../../node/fresh-bundle.js'
 import { TARGET } from './browsers.js'
 import { withDirectImports } from './direct-imports.js'
+import { heliaLight } from './helia-light.js'
 
 const LIGHT = join(root, 'node/app/page/browser/light')
 /** They change with whatever npm installs, and with how this is built. */
@@ -14,6 +15,7 @@ const TOOLS = [
   'package.json',
   'bootstrap/build/browsers.js',
   'bootstrap/build/direct-imports.js',
+  'bootstrap/build/helia-light.js',
   relative(root, fileURLToPath(import.meta.url)),
 ]
 /** In `platform/`. */
@@ -77,7 +79,7 @@ async function bundled(build, folder, main) {
     legalComments: 'none',
     write: false,
     metafile: true,
-    plugins: [inBrowser],
+    plugins: [heliaLight, inBrowser],
     // Noise would bring a second copy, of which it uses only the encodings of text.
     alias: { multiformats: 'multiformats' },
     inject: ['buffer.ts', 'global-timers.ts'].map((name) => join(LIGHT, 'platform', name)),
@@ -99,9 +101,6 @@ const inBrowser = {
     }))
     build.onResolve({ filter: /\/(schema-parser|cipher-thread)\.ts$/ }, ({ path }) => ({
       path: join(LIGHT, 'platform', basename(path)),
-    }))
-    build.onResolve({ filter: /\/helia-class\.ts$/ }, () => ({
-      path: join(root, 'node_modules/helia/dist/src/helia.js'),
     }))
     build.onResolve({ filter: new RegExp(`^(${LEFT_OUT.join('|')})$`) }, ({ path }) => ({
       path,

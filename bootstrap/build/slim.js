@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 
 /** The first line of our ignore files, which tells them from those of a library. */
 const MARK = '# kairos-pack\n'
-/** The entry of `helia` imports these, and Kairos loads only its class (node/files/content/helia-class.ts). */
+/** The entry of `helia` imports these, and the builds leave them out (helia-light.js). */
 const NEVER_LOADED = ['@helia/http', '@helia/libp2p']
 /** Source maps, TypeScript sources, manuals, builds for a script tag, and the C++ of a module that comes compiled. */
 const UNREAD = /\.(map|md|markdown|wat|cc|h)$|(?<!\.d)\.[cm]?ts$|^dist\/(index|mqtt)\.min\.js$/

@@ -1,5 +1,5 @@
 import { withBitswap } from '@helia/bitswap'
-import type { Helia, HeliaInit } from 'helia'
+import type { BlockBroker, Helia, Router } from 'helia'
 import type { ComponentLogger, Libp2p } from '@libp2p/interface'
 import type { Blockstore } from 'interface-blockstore'
 import type { Datastore } from 'interface-datastore'
@@ -8,7 +8,7 @@ import { libp2pForBitswap } from './fetch/bitswap-libp2p.ts'
 import { MAX_MESSAGE_BYTES, MAX_WANTS_PER_PEER } from './constants.ts'
 
 type HeliaOnLibp2p = Parameters<typeof withBitswap>[0]
-/** Two options that the type lacks. `maxWantlistSize` has no effect, because the code reads the one declared here. */
+/** The documented `maxWantlistSize` has no effect, because the code reads the one declared here. */
 type BitswapOptions = NonNullable<Parameters<typeof withBitswap>[1]> & { maxWantListSize: number }
 
 const BITSWAP: BitswapOptions = {
@@ -32,7 +32,7 @@ export interface BlockExchangeInit {
   libp2p: Libp2p
   blockstore: Blockstore
   datastore: Datastore
-  router: NonNullable<HeliaInit['routers']>[number]
+  router: Router
   log: ComponentLogger
 }
 
@@ -46,20 +46,15 @@ export interface BlockExchange {
  * Helia with bitswap on our running libp2p: `@helia/libp2p` takes a configuration of its own, not a running node.
  */
 export async function createBlockExchange(init: BlockExchangeInit): Promise<BlockExchange> {
-  const { Helia } = await import('./helia-class.ts')
-  const bare = new Helia({
-    name: 'kairos',
-    version: '1',
-    blockstore: init.blockstore,
-    datastore: init.datastore,
-    routers: [init.router],
-    logger: init.log,
+  const { createHeliaLight } = await import('./helia-light.ts')
+  const bare = createHeliaLight({ blockstore: init.blockstore, datastore: init.datastore, logger: init.log })
+  let blockBrokers: BlockBroker[] = []
+  // Helia passes its components to the factory of a router, and bitswap joins this list when it starts.
+  bare.addRouter((components: { blockBrokers: BlockBroker[] }) => {
+    blockBrokers = components.blockBrokers
+    return init.router
   })
-  const helia = withBitswap(
-    Object.assign(bare, { libp2p: libp2pForBitswap(init.libp2p) }) as unknown as HeliaOnLibp2p,
-    BITSWAP,
-  )
-  const { blockBrokers } = helia as unknown as { blockBrokers: { announce?: (cid: CID) => Promise<void> }[] }
+  const helia = withBitswap(Object.assign(bare, { libp2p: libp2pForBitswap(init.libp2p) }) as HeliaOnLibp2p, BITSWAP)
   const log = init.log.forComponent('kairos:content')
   return {
     helia,

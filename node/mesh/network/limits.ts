@@ -65,7 +65,7 @@ export const MAX_CIRCUITS_PER_SOURCE = 16
  */
 export const ADDRESS_AGE_MS = Infinity
 
-/** What a peer may send on one stream before it is read. Only streams of blocks grow beyond it (yamux-window.ts). */
+/** What a peer may send on one stream before it is read. Only streams of blocks grow beyond it (receive-window.ts). */
 export const MAX_STREAM_WINDOW_BYTES = 1_048_576
 /** What the windows of block streams may have beyond that: on one connection, and on all connections together. */
 export const CONNECTION_WINDOW_BUDGET_BYTES = 15 * 1_048_576

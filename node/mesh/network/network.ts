@@ -57,7 +57,7 @@ import type {
   PeerCounts,
   Provider,
 } from './types.ts'
-import { LedgerShare, Watchdog } from './patches/watchdog.ts'
+import { LedgerShare, Watchdog } from './gossip/watchdog.ts'
 
 const REPLAY_KEY = 'replay-windows'
 

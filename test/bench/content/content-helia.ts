@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { withBitswap } from '@helia/bitswap'
 import { unixfs } from '@helia/unixfs'
 import { FsBlockstore } from 'blockstore-fs'
-import { MemoryDatastore } from 'datastore-core'
 import type { Helia } from 'helia'
+import { createHeliaLight } from '../../../node/files/content/helia-light.ts'
 import { startLibp2p, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
 import type { TestFile } from '../../helpers/content/content-node.ts'
 
@@ -21,12 +21,7 @@ export async function startPlainHelia(): Promise<HeliaNode> {
   const libp2p = await startLibp2p()
   const blockstore = new FsBlockstore(join(root, 'blocks'))
   await blockstore.open()
-  // Its entry loads gateways and WebRTC, which are not installed.
-  const { Helia } = (await import(new URL('./helia.js', import.meta.resolve('helia')).href)) as {
-    Helia: new (init: object) => Helia
-  }
-  const init = { name: 'helia', version: '1', blockstore, datastore: new MemoryDatastore(), routers: [] }
-  const bare = Object.assign(new Helia({ ...init, logger: libp2p.logger }), { libp2p })
+  const bare = Object.assign(createHeliaLight({ blockstore, logger: libp2p.logger }), { libp2p })
   const helia = withBitswap(bare as unknown as Parameters<typeof withBitswap>[0]) as unknown as Helia
   await helia.start()
   return {

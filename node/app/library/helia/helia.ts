@@ -15,17 +15,17 @@ import { NEVER, unsupported } from './refusal.ts'
  */
 export async function heliaOf(node: NodeContext, stopped: Promise<void>): Promise<Helia> {
   void node.content.local
-  const classes = await import('../../../files/content/helia-class.ts')
+  const { createHeliaLight } = await import('../../../files/content/helia-light.ts')
   const blockstore = new NodeBlocks(node.content)
-  const datastore = new Proxy(
-    {},
-    { get: () => () => unsupported('store keys or other records', 'use a datastore of your own') },
-  )
-  const helia = new classes.Helia({ name: 'kairos', version: version().version, datastore, logger: node.log })
+  const datastore = new Proxy({} as Helia['datastore'], {
+    get: () => () => unsupported('store keys or other records', 'use a datastore of your own'),
+  })
+  const helia = createHeliaLight({ datastore, logger: node.log })
   const keepsItsOwn = (): never => unsupported('be extended', 'the node fetches only from its own mesh')
   const markStopped = (): void => void (helia.status = 'stopped')
   stopped.then(markStopped, markStopped)
   return Object.assign(helia, {
+    info: { name: 'kairos', version: version().version },
     status: 'started',
     blockstore,
     pins: pinsOf(node),

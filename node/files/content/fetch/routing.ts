@@ -1,8 +1,6 @@
-import type { HeliaInit } from 'helia'
+import type { Router } from 'helia'
 import type { ContentRouting, PeerId, PeerStore } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-
-type Router = Exclude<NonNullable<HeliaInit['routers']>[number], (components: never) => unknown>
 
 export type FindProviders = (cid: CID, signal: AbortSignal | undefined) => AsyncIterable<PeerId>
 

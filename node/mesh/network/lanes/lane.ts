@@ -6,7 +6,7 @@ import * as limits from '../../../../protocols/lane/constants.ts'
 import { MAX_RECORD_BYTES, recordHead, RecordReader } from '../../../../protocols/lane/index.ts'
 import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
-import { Pacer } from '../patches/yamux-pacer.ts'
+import { Pacer } from '../transport/pacer.ts'
 import type { UploadLimit } from '../transport/upload-limit.ts'
 
 /** More than this is not handed to a socket that has yet to send it. */

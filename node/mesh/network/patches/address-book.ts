@@ -38,9 +38,11 @@ export function cacheAddressBook(peerStore: PeerStore): AddressBook {
   return book
 }
 
+const ignore = (): void => {}
+
 const noLock = async (_: PeerId, options?: AbortOptions): Promise<() => void> => {
   options?.signal?.throwIfAborted()
-  return () => {}
+  return ignore
 }
 
 /**
@@ -52,6 +54,11 @@ export class AddressBook {
   /** The queue replaces these locks. */
   readonly getReadLock = noLock
   readonly getWriteLock = noLock
+  /** The library tracks connections only to postpone the expiry of records, and ours never expire. */
+  readonly markConnected = ignore
+  readonly markDisconnected = ignore
+  readonly connectionGeneration = ignore
+  readonly connectedPeers = (): never[] => []
   readonly #disk: DiskStore
   readonly #queue = new KeyedLock()
   readonly #cache = new Map<string, Cached>()

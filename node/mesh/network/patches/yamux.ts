@@ -3,9 +3,9 @@ import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { UploadLimit } from '../transport/upload-limit.ts'
-import { YamuxDecoder, type FrameHeader } from './yamux-decoder.ts'
-import { Pacer } from './yamux-pacer.ts'
-import { wantedWindow, WindowBudget } from './yamux-window.ts'
+import { YamuxDecoder, type FrameHeader } from '../transport/yamux-decoder.ts'
+import { Pacer } from '../transport/pacer.ts'
+import { wantedWindow, WindowBudget } from '../transport/receive-window.ts'
 
 /** The default of @libp2p/yamux. */
 const DEFAULT_MAX_WINDOW_BYTES = 16_777_216
@@ -56,7 +56,7 @@ interface YamuxStream extends Stream {
  *
  * Window is given back when half of it is used, as in Go's yamux. @libp2p/yamux 8 answers every frame with a window update,
  * so each small message costs another packet in the other direction. With `bulk`, streams of blocks get large windows
- * (yamux-window.ts) and are paced (yamux-pacer.ts).
+ * (receive-window.ts) and are paced (pacer.ts).
  */
 export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => StreamMuxerFactory {
   const create = yamux(init)

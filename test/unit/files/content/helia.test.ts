@@ -10,7 +10,7 @@ async function packagesLoadedBy(module: string): Promise<string[]> {
     const seen = new Set()
     registerHooks({ load(url, context, next) { seen.add(url); return next(url, context) } })
     await import(${JSON.stringify(module)})
-    await import(new URL('./helia.js', import.meta.resolve('helia')).href)
+    await import('./node/files/content/helia-light.ts')
     console.log([...seen].flatMap((url) => /.*node_modules\\/((?:@[^/]+\\/)?[^/]+)/.exec(url)?.[1] ?? []).join(' '))`
   const cwd = fileURLToPath(new URL('../../../..', import.meta.url))
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], { cwd })

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import type { GossipSub } from '@libp2p/gossipsub'
-import { forwardSparingly } from '../../../../node/mesh/network/patches/gossip-forwarding.ts'
+import { forwardSparingly } from '../../../../node/mesh/network/gossip/forwarding.ts'
 import type { TopicSpec } from '../../../../node/mesh/network/types.ts'
 import { until } from '../../../helpers/until.ts'
 

@@ -1,7 +1,7 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import { expect } from 'chai'
 import { PeerScores } from '../../../../node/mesh/network/peers/peer-score.ts'
-import { LedgerShare, Watchdog, type ScoredGossip } from '../../../../node/mesh/network/patches/watchdog.ts'
+import { LedgerShare, Watchdog, type ScoredGossip } from '../../../../node/mesh/network/gossip/watchdog.ts'
 
 /** As gossipsub does it: a score that was made up once is told again, until `forget`. */
 class CachingGossip implements ScoredGossip {

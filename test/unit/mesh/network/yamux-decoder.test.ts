@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { YamuxDecoder } from '../../../../node/mesh/network/patches/yamux-decoder.ts'
+import { YamuxDecoder } from '../../../../node/mesh/network/transport/yamux-decoder.ts'
 
 const [DATA, WINDOW_UPDATE] = [0, 1]
 const [SYN, FIN] = [1, 4]

@@ -1,10 +1,4 @@
-import {
-  allowedRoundTripMs,
-  isShortLink,
-  isStall,
-  MIN_SEND_WINDOW_BYTES,
-  nextSendWindow,
-} from '../transport/send-window.ts'
+import { allowedRoundTripMs, isShortLink, isStall, MIN_SEND_WINDOW_BYTES, nextSendWindow } from './send-window.ts'
 
 /** The ids of markers begin here, far above those of the muxer's own pings. */
 const FIRST_MARKER_ID = 0x8000_0000

@@ -27,7 +27,7 @@ export function forwardSparingly(pubsub: GossipSub, topics: readonly TopicSpec[]
     specs.get(topic)?.isPatient === true && pubsub.getSubscribers(topic).length <= MAX_DIRECT_PEERS
   const held: (() => void)[] = []
   const release = (): void => held.splice(0).forEach((forward) => forward())
-  const inner = pubsub as unknown as Forwarding
+  const inner: Forwarding = pubsub as GossipSub & Forwarding
   const publish = inner.publish.bind(inner)
   pubsub.publish = (topic, data) => publish(topic, data, { floodPublish: isDirect(topic) })
   pubsub.addEventListener('gossipsub:message', ({ detail: { msgId, msg, propagationSource: carrier } }) => {

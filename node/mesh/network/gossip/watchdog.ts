@@ -1,6 +1,6 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Service } from '../../../base/host/service.ts'
-import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from '../gossip/gossip.ts'
+import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from './gossip.ts'
 import type { PeerScores } from '../peers/peer-score.ts'
 import { LOW_POWER_SLOWDOWN, WATCHDOG_INTERVAL_MS } from '../limits.ts'
 import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
