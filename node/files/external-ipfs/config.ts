@@ -37,6 +37,12 @@ const peer = z
       .regex(/^(\/[\w.-]+)+$/, 'give a protocol such as /ipfs/lan/kad/1.0.0')
       .default('/ipfs/kad/1.0.0')
       .describe('The protocol of that DHT. Kubo speaks /ipfs/lan/kad/1.0.0 within a private network.'),
+    max_announced_blocks: z
+      .int()
+      .min(0)
+      .max(500_000)
+      .default(100_000)
+      .describe('The most files, directories and chunks that the peer announces besides the roots of the public pins.'),
     max_connections: z.int().min(1).max(1024).default(64).describe('The most connections that the peer accepts.'),
     upload_rate_bytes: z
       .int()

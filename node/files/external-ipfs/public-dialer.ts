@@ -3,18 +3,8 @@ import { once } from 'node:events'
 import type { Agent } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { AddressRanges } from '../../mesh/network/index.ts'
+import { isPublicAddress } from '../../mesh/network/index.ts'
 
-/** The special-purpose ranges of RFC 6890, and multicast. */
-const SPECIAL_V4 = new AddressRanges(
-  (
-    '0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 ' +
-    '192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3'
-  ).split(' '),
-)
-/** Mapped and translated IPv4 addresses lie outside this range. Teredo and 6to4 lie within it, and embed one too. */
-const GLOBAL_V6 = new AddressRanges(['2000::/3'])
-const SPECIAL_V6 = new AddressRanges(['2001::/23', '2001:db8::/32', '2002::/16', '3fff::/20'])
 const MAX_ADDRESSES = 4
 const CONNECT_MS = 10_000
 
@@ -35,11 +25,6 @@ export const SYSTEM_TRANSPORT: Transport = {
       throw error
     }
   },
-}
-
-function isPublicAddress(address: string): boolean {
-  if (isIP(address) === 4) return !SPECIAL_V4.has(address)
-  return !address.includes('%') && GLOBAL_V6.has(address) && !SPECIAL_V6.has(address)
 }
 
 /**

@@ -5,9 +5,15 @@ import { printable } from '../../base/cli/text.ts'
 import { contentMeant } from '../pins/index.ts'
 import { listPublic, showGatewayUrl, type Announcement } from './routes.ts'
 
-function announced({ peers, problem }: Announcement): string {
-  if (problem !== null) return `(${peers === 0 ? 'not announced' : 'announcement not renewed'}: ${problem})`
-  return peers === 0 ? '(not announced yet)' : `(announced to ${peers} ${peers === 1 ? 'peer' : 'peers'})`
+function announced({ peers, problem, waiting, omitted }: Announcement): string {
+  if (peers === 0) return problem === null ? '(not announced yet)' : `(not announced: ${problem})`
+  if (problem !== null) return `(announcement not ${waiting ? 'complete' : 'renewed'}: ${problem})`
+  const parts = [
+    `announced to ${peers} ${peers === 1 ? 'peer' : 'peers'}`,
+    waiting && `blocks still to announce: ${waiting}`,
+    omitted && `blocks beyond ipfs.peer.max_announced_blocks: ${omitted}`,
+  ]
+  return `(${parts.filter(Boolean).join('; ')})`
 }
 
 export const register: Register = (program, io) => {

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
@@ -12,11 +13,14 @@ const RETRY_MS = 5000
 const WALKS_AT_ONCE = 8
 const READS_AT_ONCE = 8
 
+/** A chunk is an inner block of a file. Every other block is an entry, such as a file, a directory or a shard of one. */
+type BlockKind = 'entry' | 'chunk'
+
 interface Entry {
   root: PublicRoot
   withheld: ReadonlySet<string>
   /** The multihashes that this root makes public. */
-  blocks: Set<string>
+  blocks: Map<string, BlockKind>
   /** Blocks whose links are not counted yet, and all that were ever queued. Both are keyed by CID. */
   unread: Map<string, CID>
   queued: Set<string>
@@ -39,6 +43,8 @@ export class PublicIndex {
   readonly #waiting = new Set<Entry>()
   readonly #walks = new Map<Entry, Promise<void>>()
   #memberships = 0
+  /** Grows whenever a pin gains or loses a block. */
+  revision = 0
 
   constructor(fetching: () => GetBlock) {
     this.#fetching = fetching
@@ -54,6 +60,11 @@ export class PublicIndex {
 
   *list(): Generator<{ root: PublicRoot; blocks: number; problem: string | undefined }> {
     for (const { root, blocks, problem } of this.#entries.values()) yield { root, blocks: blocks.size, problem }
+  }
+
+  /** Lists the multihashes of a pin's blocks as the keys of a map, beginning near the root. */
+  *listKeys(root: string, wanted: BlockKind): Generator<string> {
+    for (const [key, kind] of this.#entries.get(root)?.blocks ?? []) if (kind === wanted) yield key
   }
 
   /** Makes these the public roots. */
@@ -102,14 +113,14 @@ export class PublicIndex {
     const entry: Entry = {
       root,
       withheld: new Set(root.withheld?.map((cid) => blockKey(CID.parse(cid)))),
-      blocks: new Set(),
+      blocks: new Map(),
       unread: new Map(),
       queued: new Set(),
       ended: new AbortController(),
       problem: undefined,
     }
     this.#entries.set(root.cid, entry)
-    if (root.withheld !== null) this.#count(entry, CID.parse(root.cid).toV1())
+    if (root.withheld !== null) this.#count(entry, CID.parse(root.cid).toV1(), 'entry')
     if (entry.unread.size === 0) return
     this.#incomplete.add(entry)
     this.#waiting.add(entry)
@@ -121,21 +132,23 @@ export class PublicIndex {
     this.#incomplete.delete(entry)
     this.#waiting.delete(entry)
     this.#memberships -= entry.blocks.size
-    for (const key of entry.blocks) {
+    this.revision++
+    for (const key of entry.blocks.keys()) {
       const count = this.#counts.get(key)!
       if (count === 1) this.#counts.delete(key)
       else this.#counts.set(key, count - 1)
     }
   }
 
-  #count(entry: Entry, cid: CID): void {
+  #count(entry: Entry, cid: CID, kind: BlockKind): void {
     const key = blockKey(cid)
     if (entry.withheld.has(key)) return
     if (!entry.blocks.has(key)) {
-      entry.blocks.add(key)
       this.#memberships++
       this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1)
     }
+    if (entry.blocks.get(key) !== 'entry') entry.blocks.set(key, kind)
+    this.revision++
     if (entry.root.mode === 'direct' || isLeaf(cid) || entry.queued.has(keyOf(cid.bytes))) return
     entry.queued.add(keyOf(cid.bytes))
     entry.unread.set(keyOf(cid.bytes), cid)
@@ -146,7 +159,9 @@ export class PublicIndex {
     const links = linksOf(cid, bytes)
     if (this.#memberships + links.length > MAX_PUBLIC_BLOCKS)
       throw new CodedError('E_DAG_TOO_LARGE', `the public pins have more than ${MAX_PUBLIC_BLOCKS} blocks`)
-    for (const link of links) this.#count(entry, link)
+    // Only the links of a file have no names.
+    const isFile = links.length > 0 && cid.code === dagPb.code && !dagPb.decode(bytes).Links[0]?.Name
+    for (const link of links) this.#count(entry, link, isFile ? 'chunk' : 'entry')
     entry.unread.delete(keyOf(cid.bytes))
   }
 

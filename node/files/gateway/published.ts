@@ -6,7 +6,7 @@ import type { Announcement } from './routes.ts'
 /** The public content, for a feature that offers it by another protocol. `gateway.serve` has no effect on it. */
 export interface Published {
   /** Returns the index as of the agreed state that this node has applied. Call it again for each decision. */
-  index(): Pick<PublicIndex, 'has' | 'list'>
+  index(): Pick<PublicIndex, 'has' | 'list' | 'listKeys' | 'revision'>
   /** Returns a public block. A block that is not public is not looked for, and gives undefined. */
   read(cid: CID, signal: AbortSignal): Promise<Uint8Array | undefined>
   /** Lets `gateway ls` say whether each root is announced. */

@@ -24,6 +24,8 @@ const announcement = z
   .object({
     peers: z.number().int().describe('The peers of the DHT that were sent the last record; 0 if it is not announced'),
     problem: z.string().nullable().describe('Why the last attempt has failed, or why none is made'),
+    waiting: z.number().int().exactOptional().describe('The blocks of the pin that are still to be announced, if any'),
+    omitted: z.number().int().exactOptional().describe('The blocks beyond ipfs.peer.max_announced_blocks, if any'),
   })
   .meta({ id: 'Announcement' })
 export type Announcement = z.output<typeof announcement>

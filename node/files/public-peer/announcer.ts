@@ -4,18 +4,17 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { Announcement } from '../gateway/index.ts'
 
 const AT_ONCE = 8
-const ATTEMPT_MS = 180_000
-const FIRST_RETRY_MS = 2000
-const LAST_RETRY_MS = 600_000
+export const ATTEMPT_MS = 180_000
+export const FIRST_RETRY_MS = 2000
+export const LAST_RETRY_MS = 600_000
 
-/** Something that the DHT should hold. */
+/** An IPNS name whose record the DHT should hold. */
 export interface Subject {
-  /** A CID, or `/ipns/KEY`. */
+  /** `/ipns/KEY` */
   name: string
   /** When this changes, the subject is announced again at once. */
   version: string
-  /** @returns undefined if the subject has stopped being public */
-  announce(signal: AbortSignal): Promise<{ peers: number; renewInMs: number } | undefined>
+  announce(signal: AbortSignal): Promise<{ peers: number; renewInMs: number }>
 }
 
 interface State extends Announcement {
@@ -90,8 +89,7 @@ export class Announcer {
     const timeout = AbortSignal.timeout(ATTEMPT_MS)
     state.isRunning = true
     try {
-      const done = await subject.announce(anySignal([this.#stopped.signal, timeout]))
-      const { peers, renewInMs } = done ?? { peers: 0, renewInMs: FIRST_RETRY_MS }
+      const { peers, renewInMs } = await subject.announce(anySignal([this.#stopped.signal, timeout]))
       Object.assign(state, { peers, problem: null, failures: 0, dueAt: this.#now() + renewInMs })
     } catch (error) {
       state.problem = timeout.aborted ? 'the DHT did not answer in time' : messageOf(error)

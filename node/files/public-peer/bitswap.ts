@@ -1,5 +1,6 @@
 // Serves public blocks by Bitswap. Helia's implementation is not used, because it also asks for blocks, dials peers, and
 // takes a block store. This one can only answer, and only on the connection that asked.
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Connection, Libp2p, Stream, StreamMessageEvent } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { encodingLength } from 'uint8-varint'
@@ -16,8 +17,8 @@ import { BITSWAP_PROTOCOL, blockMessage, MAX_MESSAGE_BYTES, presenceMessage, wan
 const MAX_WANTS = 1024
 /** Helia opens a stream for each message. */
 const MAX_STREAMS = 32
-/** The messages of a connection that wait for room. A peer that resets its streams would otherwise add them for ever. */
-const MAX_UNREAD_BYTES = 2 * 1024 * 1024
+/** The messages of all connections that are incomplete or wait for room, including those of streams that were reset. */
+const MAX_UNREAD_BYTES = 32 * 1024 * 1024
 /** Each stream counts for this much besides its messages. */
 const STREAM_BYTES = 8192
 /** The time to get a block from another member, and the time that a peer has to take one. */
@@ -33,7 +34,7 @@ export interface BitswapInit {
   onRefused(): void
 }
 
-type Context = BitswapInit & { takeTurn(bytes: number, signal: AbortSignal): Promise<void> }
+type Context = BitswapInit & { unread: UnreadBytes; takeTurn(bytes: number, signal: AbortSignal): Promise<void> }
 
 export async function serveBitswap(libp2p: Libp2p, init: BitswapInit): Promise<void> {
   const pace = createPace(init.bytesPerSecond)
@@ -45,13 +46,34 @@ export async function serveBitswap(libp2p: Libp2p, init: BitswapInit): Promise<v
       if (pauseMs > 0) await sleep(pauseMs, signal)
       pace('all', bytes, performance.now())
     }, signal)
-  const context = { ...init, takeTurn }
+  const context = { ...init, takeTurn, unread: new UnreadBytes() }
   const responders = new WeakMap<Connection, Responder>()
   const onStream = (stream: Stream, connection: Connection): Promise<void> => {
     if (!responders.has(connection)) responders.set(connection, new Responder(connection, context))
     return responders.get(connection)!.read(stream)
   }
   await libp2p.handle(BITSWAP_PROTOCOL, onStream, { maxInboundStreams: MAX_STREAMS })
+}
+
+/** Keeps the unread messages within their limit by ending the connection that has the most. */
+class UnreadBytes {
+  readonly #byConnection = new Map<Connection, number>()
+  #total = 0
+
+  count(connection: Connection, bytes: number): void {
+    if (connection.status !== 'open') return this.forget(connection)
+    this.#byConnection.set(connection, (this.#byConnection.get(connection) ?? 0) + bytes)
+    this.#total += bytes
+    if (this.#total <= MAX_UNREAD_BYTES) return
+    const [largest] = this.#byConnection.entries().reduce((most, one) => (one[1] > most[1] ? one : most))
+    this.forget(largest)
+    largest.abort(new Error('too many messages are unread'))
+  }
+
+  forget(connection: Connection): void {
+    this.#total -= this.#byConnection.get(connection) ?? 0
+    this.#byConnection.delete(connection)
+  }
 }
 
 /** Answers the wants of one connection, one block at a time. A want is forgotten once it is answered. */
@@ -63,13 +85,16 @@ class Responder {
   readonly #closed = new AbortController()
   #stream: Stream | undefined
   #sentAt = 0
-  #unreadBytes = 0
+  #wantsRead = 0
   #isAnswering = false
 
   constructor(connection: Connection, context: Context) {
     this.#connection = connection
     this.#context = context
-    connection.addEventListener('close', () => this.#closed.abort())
+    connection.addEventListener('close', () => {
+      this.#closed.abort()
+      context.unread.forget(connection)
+    })
   }
 
   /** Kubo keeps one stream for as long as it is connected, so an idle stream has no time limit. */
@@ -77,8 +102,7 @@ class Responder {
     let unread = 0
     const count = (bytes: number): void => {
       unread += bytes
-      this.#unreadBytes += bytes
-      if (this.#unreadBytes > MAX_UNREAD_BYTES) this.#connection.abort(new Error('too many messages are unread'))
+      this.#context.unread.count(this.#connection, bytes)
     }
     const onMessage = ({ data }: StreamMessageEvent): void => count(data.byteLength)
     stream.addEventListener('message', onMessage)
@@ -87,6 +111,9 @@ class Responder {
       for await (const message of readFrames(stream, { maxFrameBytes: MAX_MESSAGE_BYTES })) {
         for (const want of wantsIn(message)) await this.#note(want)
         count(-encodingLength(message.length) - message.length)
+        // This loop refers to its last message for as long as the stream is idle, so the memory is freed by hand.
+        if (message.length === message.buffer.byteLength && message.length > STREAM_BYTES)
+          (message.buffer as ArrayBuffer).transfer(0)
         this.#wake()
       }
       await stream.close()
@@ -94,11 +121,14 @@ class Responder {
       stream.abort(error as Error)
     } finally {
       stream.removeEventListener('message', onMessage)
-      this.#unreadBytes -= unread
+      count(-unread)
     }
   }
 
-  async #note(want: Want): Promise<void> {
+  async #note(want: Want | undefined): Promise<void> {
+    // A long message must not hold up the rest of the node.
+    if (++this.#wantsRead % MAX_WANTS === 0) await nextTurn(undefined, { signal: this.#closed.signal })
+    if (want === undefined) return
     if (want.isCancel) return this.#forget(want.cid)
     if (this.#room.used >= MAX_WANTS) this.#wake()
     await this.#room.take(this.#closed.signal)

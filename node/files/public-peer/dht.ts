@@ -1,13 +1,25 @@
-import type { Libp2p } from '@libp2p/interface'
-import type { KadDHT, QueryEvent } from '@libp2p/kad-dht'
+import type { Libp2p, PeerInfo } from '@libp2p/interface'
+import type { KadDHT } from '@libp2p/kad-dht'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { readFrames, sendFrames } from '../../../protocols/shared/frames.ts'
 import { isUnsupported } from '../../../protocols/shared/open-stream.ts'
+import { lookUpServers, providerMessage, withoutPeer } from '../../mesh/network/index.ts'
 import type { PeerConfig } from './peer.ts'
+import { locate, type Placed } from './server-map.ts'
 
 const DIAL_MS = 20_000
+const SEND_MS = 60_000
+const MAX_ANSWER_BYTES = 262_144
+/** The start of a FIND_NODE request. The length of the key and the key follow. */
+const FIND_NODE = [0x08, 4, 0x12]
+
+export interface Server extends Placed, PeerInfo {
+  /** The peer id as text. */
+  name: string
+}
 
 /** Why nothing can be announced, and what to do about it. */
 export interface Obstacle {
@@ -20,13 +32,13 @@ export class DhtClient {
   readonly #libp2p: Libp2p
   readonly #dht: KadDHT
   readonly #config: PeerConfig
+  readonly #onLookup: (() => void) | undefined
   /** The connected peers that serve the DHT. */
   readonly #servers = new Set<string>()
   #failure: Obstacle | undefined
-  /** The addresses under which the DHT was seen to name us as a provider. */
-  #confirmed = ''
 
-  constructor(libp2p: Libp2p, dht: KadDHT, config: PeerConfig) {
+  constructor(libp2p: Libp2p, dht: KadDHT, config: PeerConfig, onLookup?: () => void) {
+    this.#onLookup = onLookup
     this.#libp2p = libp2p
     this.#dht = dht
     this.#config = config
@@ -42,12 +54,14 @@ export class DhtClient {
     return this.#servers.size
   }
 
-  get addresses(): string {
-    return this.#libp2p.getMultiaddrs().join(' ')
+  /** When this changes, all provider records must be sent again. */
+  get context(): string {
+    const { dht, bootstrap } = this.#config
+    return [dht, ...bootstrap, ...this.#libp2p.getMultiaddrs().map(String)].sort().join(' ')
   }
 
   get obstacle(): Obstacle | undefined {
-    if (this.addresses === '')
+    if (this.#libp2p.getMultiaddrs().length === 0)
       return {
         problem: 'the public peer has no address that the peers of its DHT can dial',
         remedy: 'forward a port to it, and set ipfs.peer.announce to the public address',
@@ -82,31 +96,61 @@ export class DhtClient {
     if (this.#failure !== undefined) throw new Error(this.#failure.problem)
   }
 
-  /** A server does not acknowledge a provider record, so the first one for each set of addresses is looked up again. */
-  async provide(cid: CID, signal: AbortSignal): Promise<number> {
-    const { addresses } = this
-    // kad-dht would otherwise go on announcing the CID by itself after its pin has been withdrawn.
-    const peers = await answersIn(this.#dht.provide(cid, { signal }), 'ADD_PROVIDER').finally(() =>
-      this.#dht.cancelReprovide(cid),
-    )
-    if (this.#confirmed === addresses) return peers
-    for await (const event of this.#dht.findProviders(cid, { signal }))
-      if (event.name === 'PROVIDER' && event.providers.some(({ id }) => id.equals(this.#libp2p.peerId))) {
-        this.#confirmed = addresses
-        return peers
-      }
-    throw new Error('the DHT does not return the provider record that it was sent')
+  async lookUp(key: Uint8Array, signal: AbortSignal): Promise<Server[]> {
+    this.#onLookup?.()
+    const heard = await lookUpServers(this.#dht, this.#libp2p.peerId, key, { signal }).catch((error: unknown) => {
+      throw signal.aborted ? new Error('the DHT did not answer in time') : error
+    })
+    return heard.map(({ peer, state }) => ({
+      ...peer,
+      name: String(peer.id),
+      place: locate(peer.id.toMultihash().bytes),
+      hasAnswered: state === 'answered',
+    }))
   }
 
-  put(key: Uint8Array, record: Uint8Array, signal: AbortSignal): Promise<number> {
-    return answersIn(this.#dht.put(key, record, { signal }), 'PUT_VALUE')
+  /**
+   * Sends provider records on one stream. A server acknowledges none of them, but it reads in order, so its answer to a
+   * request behind them shows that it has read them all.
+   *
+   * @param listBlocks - is called when the stream is open
+   */
+  async provide({ id, multiaddrs }: Server, listBlocks: () => CID[], stopped: AbortSignal): Promise<void> {
+    const libp2p = this.#libp2p
+    const signal = anySignal([stopped, AbortSignal.timeout(SEND_MS)])
+    // The peer store may have forgotten the server since the lookup.
+    if (libp2p.getConnections(id).length === 0) await libp2p.peerStore.merge(id, { multiaddrs })
+    const stream = await libp2p.dialProtocol(id, this.#config.dht, { signal })
+    const answers = readFrames(stream, { maxFrameBytes: MAX_ANSWER_BYTES, signal })
+    try {
+      const [own, addresses] = [libp2p.peerId.toMultihash().bytes, libp2p.getMultiaddrs().map(withoutPeer)]
+      const records = listBlocks().map((cid) => providerMessage(cid, libp2p.peerId, addresses))
+      sendFrames(stream, [...records, Uint8Array.of(...FIND_NODE, own.length, ...own)])
+      if ((await answers.next()).done === true) throw new Error('the server has closed the stream without an answer')
+    } finally {
+      await answers.return(undefined)
+    }
   }
-}
 
-/** kad-dht reports success even if it has reached nobody. @throws in that case */
-async function answersIn(events: AsyncIterable<QueryEvent>, message: string): Promise<number> {
-  let answers = 0
-  for await (const event of events) if (event.name === 'PEER_RESPONSE' && event.messageName === message) answers++
-  if (answers === 0) throw new Error('no peer of the DHT has taken the record')
-  return answers
+  /** Whether the DHT names us as a provider of the block before the signal aborts. */
+  async isProvider(cid: CID, signal: AbortSignal): Promise<boolean> {
+    this.#onLookup?.()
+    try {
+      for await (const event of this.#dht.findProviders(cid, { signal }))
+        if (event.name === 'PROVIDER' && event.providers.some(({ id }) => id.equals(this.#libp2p.peerId))) return true
+    } catch (error) {
+      if (!signal.aborted) throw error
+    }
+    return false
+  }
+
+  /** kad-dht reports success even if it has reached nobody. @throws in that case */
+  async put(key: Uint8Array, record: Uint8Array, signal: AbortSignal): Promise<number> {
+    this.#onLookup?.()
+    let answers = 0
+    for await (const event of this.#dht.put(key, record, { signal }))
+      if (event.name === 'PEER_RESPONSE' && event.messageName === 'PUT_VALUE') answers++
+    if (answers === 0) throw new Error('no peer of the DHT has taken the record')
+    return answers
+  }
 }

@@ -4,8 +4,11 @@ import { reader } from 'protons-runtime'
 import { encode as varint } from 'uint8-varint'
 
 export const BITSWAP_PROTOCOL = '/ipfs/bitswap/1.2.0'
-/** This holds more than 5000 wants. Nobody has a reason to send us blocks, which would need more. */
-export const MAX_MESSAGE_BYTES = 262_144
+/** The limit of the specification and of Kubo, which sends a new peer all its wants in messages of over 2 MiB. */
+export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024
+/** The largest message has room for fewer real wants than this. Tiny fields would cost far more time and memory. */
+const MAX_FIELDS = 131_072
+const MAX_ENTRY_FIELDS = 16
 const MAX_CID_BYTES = 256
 
 const VARINT = 0
@@ -25,13 +28,18 @@ export interface Want {
   wantsRefusal: boolean
 }
 
-/** Decodes one want at a time, so that a reader can stop while its queue is full. @throws if the message is malformed */
-export function* wantsIn(message: Uint8Array): Generator<Want> {
-  for (const wantlist of bytesIn(message, MESSAGE.wantlist))
-    for (const entry of bytesIn(wantlist, WANTLIST_ENTRY)) {
-      const fields = new Map(fieldsIn(entry))
-      const [cid, priority] = [fields.get(ENTRY.cid), fields.get(ENTRY.priority)]
-      if (typeof cid !== 'object' || cid.length > MAX_CID_BYTES) continue
+/**
+ * Decodes one want at a time, so that a reader can stop while its queue is full. A want without a usable CID gives undefined.
+ *
+ * @throws if the message is malformed
+ */
+export function* wantsIn(message: Uint8Array): Generator<Want | undefined> {
+  const [wantlist = new Uint8Array()] = bytesIn(message, MESSAGE.wantlist)
+  for (const entry of bytesIn(wantlist, WANTLIST_ENTRY)) {
+    const fields = new Map(fieldsIn(entry, MAX_ENTRY_FIELDS))
+    const [cid, priority] = [fields.get(ENTRY.cid), fields.get(ENTRY.priority)]
+    if (typeof cid !== 'object' || cid.length > MAX_CID_BYTES) yield undefined
+    else
       yield {
         // A view would keep the whole message in memory.
         cid: CID.decode(new Uint8Array(cid)),
@@ -40,7 +48,7 @@ export function* wantsIn(message: Uint8Array): Generator<Want> {
         isProbe: fields.get(ENTRY.wantType) === 1,
         wantsRefusal: fields.get(ENTRY.sendDontHave) === 1,
       }
-    }
+  }
 }
 
 export function blockMessage({ version, code, multihash }: CID, bytes: Uint8Array): Uint8Array {
@@ -60,8 +68,10 @@ function field(number: number, parts: readonly Uint8Array[]): Uint8Array[] {
   return [Uint8Array.of((number << 3) | LENGTH_DELIMITED), varint(length), ...parts]
 }
 
-function* fieldsIn(message: Uint8Array): Generator<[number, Uint8Array | number]> {
-  for (const input = reader(message); input.pos < input.len;) {
+function* fieldsIn(message: Uint8Array, maxFields = MAX_FIELDS): Generator<[number, Uint8Array | number]> {
+  const input = reader(message)
+  for (let count = 0; input.pos < input.len; count++) {
+    if (count === maxFields) throw new RangeError('the message has too many fields')
     const tag = input.uint32()
     if ((tag & 7) === LENGTH_DELIMITED) yield [tag >>> 3, input.bytes()]
     else if ((tag & 7) === VARINT) yield [tag >>> 3, input.int32()]

@@ -3,6 +3,7 @@ import type { Libp2p, PrivateKey } from '@libp2p/interface'
 import { kadDHT, type KadDHT, type KadDHTComponents } from '@libp2p/kad-dht'
 import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
+import { tls } from '@libp2p/tls'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { MemoryDatastore } from 'datastore-core'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
@@ -45,7 +46,8 @@ export async function createPeer(config: PeerConfig, privateKey: PrivateKey): Pr
     const listening = componentsOf(libp2p)
       .transportManager.getAddrs()
       .filter((one) => rules.isInScope(one))
-    const own = config.announce.length > 0 ? config.announce : listening
+    const own =
+      config.announce.length > 0 ? config.announce.filter((one) => rules.mayAnnounce(multiaddr(one))) : listening
     return own.map((one) => multiaddr(`${one}/p2p/${libp2p.peerId}`))
   }
   const libp2p: Libp2p<{ dht?: KadDHT }> = await createLibp2p({
@@ -55,7 +57,7 @@ export async function createPeer(config: PeerConfig, privateKey: PrivateKey): Pr
     nodeInfo: { name: 'kairos', version: '1', userAgent: 'kairos' },
     addresses: { listen: config.listen, announceFilter },
     transports: [tcp({ maxConnections })],
-    connectionEncrypters: [meshNoise()],
+    connectionEncrypters: [meshNoise(), tls()],
     streamMuxers: [nodeMuxer()] as NonNullable<Libp2pOptions['streamMuxers']>,
     connectionManager: { maxConnections, maxIncomingPendingConnections: MAX_PENDING, maxParallelDials: MAX_PENDING },
     // Its ping would wait behind blocks, and end a slow download.

@@ -5,8 +5,6 @@ import { keyIn, recordKey, type IpnsNames } from '../names/index.ts'
 import type { Subject } from './announcer.ts'
 import type { DhtClient } from './dht.ts'
 
-/** Kubo keeps a provider record for 48 hours, and the provider's addresses for 24. */
-const RENEW_ROOT_MS = 12 * 3_600_000
 /** A cell signs its records anew every four hours. A foreign record that expires sooner is fetched and sent sooner. */
 const RENEW_NAME_MS = 3_600_000
 const MIN_RENEW_MS = 30_000
@@ -14,13 +12,13 @@ const MIN_RENEW_MS = 30_000
 export interface Sources {
   published: Pick<Published, 'index'>
   names: Pick<IpnsNames, 'all' | 'record'>
-  dht: Pick<DhtClient, 'addresses' | 'provide' | 'put'>
+  dht: Pick<DhtClient, 'put'>
   now(): number
 }
 
-/** Lists all that may be announced. Each subject asks the index again when its turn comes. */
+/** Lists the names that may be announced. Each subject asks the index again when its turn comes. */
 export function subjectsOf(sources: Sources): Subject[] {
-  const { published, names, dht } = sources
+  const { published, names } = sources
   const index = published.index()
   const subjects = new Map<string, Subject>()
   for (const { address, cid, sequence } of names.all()) {
@@ -29,17 +27,7 @@ export function subjectsOf(sources: Sources): Subject[] {
     const announce: Subject['announce'] = (signal) => putRecord(sources, address, sequence, signal)
     subjects.set(name, { name, version: `${cid} ${sequence}`, announce })
   }
-  const version = dht.addresses
-  for (const { root, blocks } of index.list())
-    if (blocks > 0)
-      subjects.set(root.cid, { name: root.cid, version, announce: (signal) => provide(sources, root.cid, signal) })
   return [...subjects.values()]
-}
-
-async function provide({ published, dht }: Sources, root: string, signal: AbortSignal) {
-  const cid = CID.parse(root)
-  if (!published.index().has(cid)) return undefined
-  return { peers: await dht.provide(cid, signal), renewInMs: RENEW_ROOT_MS }
 }
 
 /** A record may be older or newer than the agreed state, so the content that the record itself names must be public. */

@@ -10,8 +10,12 @@ import { eventually } from '../processes.ts'
  * Starts a Kubo that listens on loopback only, and knows no peer and no router but the given ones.
  *
  * @param options.dht - `server` or `client`, of the DHT that Kubo has for private networks
+ * @param options.security - `TLS` or `Noise`, to turn the other one off
  */
-export async function startKubo(path, { router = undefined, dht = undefined, bootstrap = [], env: more = {} } = {}) {
+export async function startKubo(
+  path,
+  { router = undefined, dht = undefined, security = undefined, bootstrap = [], env: more = {} } = {},
+) {
   const env = { ...process.env, IPFS_PATH: path, IPFS_TELEMETRY: 'off', ...more }
   const ipfs = async (...args) => (await promisify(execFile)('ipfs', args, { env, timeout: 60_000 })).stdout.trim()
   await ipfs('init', '--empty-repo', '--profile=test').catch((cause) => {
@@ -29,6 +33,7 @@ export async function startKubo(path, { router = undefined, dht = undefined, boo
     Routing: router === undefined ? { Type: 'none' } : { Type: 'delegated', DelegatedRouters: [router] },
   })
   if (dht !== undefined) config.Routing = { Type: `dht${dht}`, LoopbackAddressesOnLanDHT: true, DelegatedRouters: [] }
+  if (security !== undefined) config.Swarm.Transports.Security = { TLS: false, Noise: false, [security]: 100 }
   config.Addresses.Gateway = `/ip4/127.0.0.1/tcp/${port}`
   config.Gateway.PublicGateways = { localhost: { Paths: ['/ipfs'], UseSubdomains: true, DeserializedResponses: true } }
   await writeFile(join(path, 'config'), JSON.stringify(config))
@@ -39,5 +44,8 @@ export async function startKubo(path, { router = undefined, dht = undefined, boo
   await eventually('Kubo is ready', () => said.includes('Daemon is ready') || child.exitCode !== null)
   if (child.exitCode !== null) throw new Error(`Kubo did not start: ${said}`)
   const address = async () => (await ipfs('id', '-f', '<addrs>')).split('\n')[0]
-  return { ipfs, address, port, url: `http://127.0.0.1:${port}`, stop: () => (child.kill('SIGKILL'), ended) }
+  const apiPort = (await readFile(join(path, 'api'), 'utf8')).trim().split('/').at(-1)
+  const call = async (command) =>
+    (await fetch(`http://127.0.0.1:${apiPort}/api/v0/${command}`, { method: 'POST' })).text()
+  return { ipfs, call, address, port, url: `http://127.0.0.1:${port}`, stop: () => (child.kill('SIGKILL'), ended) }
 }

@@ -24,6 +24,15 @@ export async function startPublicPeer(stage, bootstrap, env = {}) {
     const { stdout } = await stage.kairos('one', ['doctor', '--json'])
     return JSON.parse(stdout).findings.find(({ check }) => check === 'public peer')
   }
+  async function readCounter(name) {
+    const [api, token] = await Promise.all(
+      ['api', 'api.token'].map((file) => readFile(stage.path('one', file), 'utf8')),
+    )
+    const answer = await fetch(new URL('/metrics', api.trim()), {
+      headers: { authorization: `Bearer ${token.trim()}` },
+    })
+    return Number(new RegExp(`^kairos_public_peer_${name}_total (\\d+)`, 'm').exec(await answer.text())[1])
+  }
   return {
     did,
     restart,
@@ -33,14 +42,7 @@ export async function startPublicPeer(stage, bootstrap, env = {}) {
         (await finding()).message.includes(`announced ${count} of ${count} `),
       ),
     /** The number of wants that the peer has refused. */
-    async refusals() {
-      const [api, token] = await Promise.all(
-        ['api', 'api.token'].map((file) => readFile(stage.path('one', file), 'utf8')),
-      )
-      const answer = await fetch(new URL('/metrics', api.trim()), {
-        headers: { authorization: `Bearer ${token.trim()}` },
-      })
-      return Number(/^kairos_public_peer_refused_total (\d+)/m.exec(await answer.text())[1])
-    },
+    refusals: () => readCounter('refused'),
+    lookups: () => readCounter('lookups'),
   }
 }

@@ -11,6 +11,7 @@ import { createLibp2p } from 'libp2p'
 import { section } from '../../../node/files/external-ipfs/config.ts'
 import { DhtClient } from '../../../node/files/public-peer/dht.ts'
 import { createPeer } from '../../../node/files/public-peer/peer.ts'
+import { block } from '../../helpers/content/gateway.ts'
 import { until } from '../../helpers/until.ts'
 
 const NEVER = new AbortController().signal
@@ -55,5 +56,13 @@ describe('the DHT client of the public peer', function () {
     await client.connect(NEVER)
     await others[0].stop()
     expect(await client.put(recordKey, Buffer.from('value'), NEVER)).to.equal(3)
+    const servers = (await client.lookUp(recordKey, NEVER)).filter(({ hasAnswered }) => hasAnswered)
+    expect(servers.map(({ name }) => name)).to.have.members(
+      [first, ...others.slice(1)].map(({ peerId }) => `${peerId}`),
+    )
+    const cids = await Promise.all(Array.from({ length: 50 }, async (_, at) => (await block(`${at}`)).cid))
+    expect(await client.isProvider(cids.at(-1), NEVER)).to.equal(false)
+    await client.provide(servers[0], () => cids, NEVER)
+    expect(await client.isProvider(cids.at(-1), NEVER)).to.equal(true)
   })
 })

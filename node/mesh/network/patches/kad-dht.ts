@@ -71,6 +71,7 @@ export function skipUpkeepWhile(dht: KadDHT, isSkipped: () => boolean): void {
 
 /** A record goes to this many peers. Readers ask the same ones. */
 const CLOSEST = 20
+const MAX_ADDRESSES = 32
 /** Strangers can name new peers without end, and many of them never answer. */
 const REST_OF_LOOKUP = { requests: 60, atOnce: 3, ms: 20_000 }
 
@@ -79,12 +80,15 @@ const REST_OF_LOOKUP = { requests: 60, atOnce: 3, ms: 20_000 }
  * closest peers, which go on serving the version before. Here the lookup goes on until all of them have been asked, as in Go.
  */
 export function publishingToClosest(dht: KadDHT, { peerId }: KadDHTComponents): KadDHT {
-  const inner = dht as unknown as Record<'contentFetching' | 'contentRouting', Upkeep> & Upkeep & { network: Requests }
-  const peerRouting = Object.assign(Object.create(inner.peerRouting) as Upkeep['peerRouting'], {
-    getClosestPeers: (key: Uint8Array, options: AbortOptions) =>
-      completed(inner.peerRouting.getClosestPeers(key, options), { ...options, key, self: peerId }, inner.network),
+  const inner = dht as unknown as { contentFetching: Upkeep } & Upkeep
+  inner.contentFetching.peerRouting = Object.assign(Object.create(inner.peerRouting) as Upkeep['peerRouting'], {
+    async *getClosestPeers(key: Uint8Array, options: AbortOptions): AsyncGenerator<QueryEvent> {
+      const heard = await lookUpServers(dht, peerId, key, options)
+      const path = { index: 0, queued: 0, running: 0, total: 0 }
+      for (const { peer } of heard.filter(({ state }) => state === 'answered').slice(0, CLOSEST))
+        yield { name: 'FINAL_PEER', type: 2, from: peerId, peer, path }
+    },
   })
-  inner.contentFetching.peerRouting = inner.contentRouting.peerRouting = peerRouting
   return dht
 }
 
@@ -94,37 +98,40 @@ interface Candidate {
   state: 'named' | 'asked' | 'answered' | 'failed'
 }
 
-async function* completed(
-  lookup: AsyncIterable<QueryEvent>,
-  { key, self, signal }: AbortOptions & { key: Uint8Array; self: PeerId },
-  network: Requests,
-): AsyncGenerator<QueryEvent> {
+/** Runs such a lookup. @returns all peers that it has heard of, with the closest first */
+export async function lookUpServers(
+  dht: KadDHT,
+  self: PeerId,
+  key: Uint8Array,
+  query: AbortOptions,
+): Promise<Candidate[]> {
+  const [{ network }, { signal }] = [dht as unknown as { network: Requests }, query]
   const [known, target] = [new Map<string, Candidate>(), positionOf(key)]
-  function candidateOf(id: PeerId): Candidate {
+  function candidateOf(id: PeerId, multiaddrs: PeerInfo['multiaddrs'] = []): Candidate {
     const found = known.get(String(id))
     if (found !== undefined) return found
     const distance = positionOf(id.toMultihash().bytes) ^ target
-    return known.set(String(id), { peer: { id, multiaddrs: [] }, distance, state: 'named' }).get(String(id))!
+    return known.set(String(id), { peer: { id, multiaddrs }, distance, state: 'named' }).get(String(id))!
   }
   async function note(events: AsyncIterable<QueryEvent>): Promise<void> {
     for await (const event of events) {
       if (event.name === 'QUERY_ERROR') candidateOf(event.from).state = 'failed'
       if (event.name !== 'PEER_RESPONSE') continue
       candidateOf(event.from).state = 'answered'
-      for (const { id } of event.closer.slice(0, CLOSEST)) if (!id.equals(self)) candidateOf(id)
+      for (const { id, multiaddrs } of event.closer.slice(0, CLOSEST))
+        if (!id.equals(self)) candidateOf(id, multiaddrs.slice(0, MAX_ADDRESSES))
     }
   }
-  const closest = (isWanted: (one: Candidate) => boolean): Candidate[] =>
-    [...known.values()]
-      .filter(isWanted)
-      .sort((one, other) => Number(one.distance - other.distance))
-      .slice(0, CLOSEST)
-  await note(lookup)
+  const sort = (): Candidate[] => [...known.values()].sort((one, other) => Number(one.distance - other.distance))
+  await note(dht.getClosestPeers(key, query))
   const timeout = AbortSignal.timeout(REST_OF_LOOKUP.ms)
   const options = { signal: signal === undefined ? timeout : anySignal([signal, timeout]) }
   let requests = 0
   async function askNext(): Promise<void> {
-    const next = closest(({ state }) => state !== 'failed').find(({ state }) => state === 'named')
+    const next = sort()
+      .filter(({ state }) => state !== 'failed')
+      .slice(0, CLOSEST)
+      .find(({ state }) => state === 'named')
     if (next === undefined || options.signal.aborted || ++requests > REST_OF_LOOKUP.requests) return
     next.state = 'asked'
     await note(network.sendRequest(next.peer.id, { type: 'FIND_NODE', key }, options))
@@ -132,9 +139,7 @@ async function* completed(
   }
   await Promise.all(Array.from({ length: REST_OF_LOOKUP.atOnce }, askNext))
   signal?.throwIfAborted()
-  const path = { index: 0, queued: 0, running: 0, total: 0 }
-  for (const { peer } of closest(({ state }) => state === 'answered'))
-    yield { name: 'FINAL_PEER', type: 2, from: self, peer, path }
+  return sort()
 }
 
 const positionOf = (bytes: Uint8Array): bigint => BigInt(`0x${createHash('sha256').update(bytes).digest('hex')}`)

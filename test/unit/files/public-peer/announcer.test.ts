@@ -28,39 +28,35 @@ describe('the announcements of the public peer', () => {
     ;[now, sent, names, records] = [0, [], [], new Map()]
     index = new PublicIndex(() => undefined)
     announcer = new Announcer(() => now)
-    dht = { addresses: 'here', provide: async (cid) => sent.push(`${cid}`), put: async (_, bytes) => sent.push(bytes) }
+    dht = { put: async (_, bytes) => sent.push(bytes) }
   })
 
-  it('repeats a root before it expires and when the addresses change, until it is withdrawn', async () => {
-    const cid = await newCid('root')
-    publish(cid)
-    expect([await sentAfter(0), await sentAfter(11 * HOUR_MS), await sentAfter(HOUR_MS)]).to.deep.equal([
-      [cid],
-      [],
-      [cid],
-    ])
-    dht.addresses = 'elsewhere'
-    expect(await sentAfter(1)).to.deep.equal([cid])
-    publish()
-    expect(await sentAfter(48 * HOUR_MS)).to.deep.equal([])
-  })
+  /** Gives the content a name, whose record consists of the CID. */
+  async function addName(cid) {
+    const address = (await newKey()).toCID().toString(base36)
+    names.push({ address, cid, sequence: 1n })
+    records.set(address, { bytes: cid, value: `/ipfs/${cid}`, sequence: 1n, expires: Infinity })
+    return `/ipns/${address}`
+  }
 
   it('reports a failure, and tries again after a growing pause', async () => {
     const cid = await newCid('root')
     publish(cid)
-    dht.provide = async () => Promise.reject(new Error(`failure ${sent.push('tried')}`))
+    const name = await addName(cid)
+    dht.put = async () => Promise.reject(new Error(`failure ${sent.push('tried')}`))
     const attempts = [await sentAfter(0), await sentAfter(2000), await sentAfter(2000), await sentAfter(2000)]
     expect(attempts.map(({ length }) => length)).to.deep.equal([1, 1, 0, 1])
-    expect(announcer.stateOf(cid)).to.deep.equal({ peers: 0, problem: 'failure 1' })
-    dht.provide = async () => 20
+    expect(announcer.stateOf(name)).to.deep.equal({ peers: 0, problem: 'failure 1' })
+    dht.put = async () => 20
     await sentAfter(HOUR_MS)
-    expect(announcer.stateOf(cid)).to.deep.equal({ peers: 20, problem: null })
+    expect(announcer.stateOf(name)).to.deep.equal({ peers: 20, problem: null })
   })
 
   it('sends eight records at once, and none for a root that was withdrawn while it waited', async () => {
     const cids = await Promise.all(Array.from({ length: 20 }, (_, at) => newCid(`root ${at}`)))
     const slow = Promise.withResolvers()
-    dht.provide = (cid) => (sent.push(`${cid}`), slow.promise)
+    for (const cid of cids) await addName(cid)
+    dht.put = (_, cid) => (sent.push(`${cid}`), slow.promise)
     publish(...cids)
     expect(await sentAfter(0)).to.deep.equal(cids.slice(0, 8))
     publish(...cids.slice(0, 10))
@@ -87,13 +83,32 @@ describe('the announcements of the public peer', () => {
     expect([await sentAfter(0), await sentAfter(HOUR_MS / 2)]).to.deep.equal([['current'], ['current']])
   })
 
+  it('takes no reserved range for public, and takes the addresses beside those ranges', () => {
+    const parse = (hosts) =>
+      hosts.split(/\s+/).map((host) => multiaddr(`/ip${host.includes(':') ? 6 : 4}/${host}/tcp/4001`))
+    const reserved =
+      parse(`0.1.2.3 10.255.255.255 100.64.0.0 100.127.255.255 127.1.2.3 169.254.0.1 172.31.255.255 192.0.0.170
+      192.0.2.255 192.88.99.2 192.168.0.1 198.18.0.0 198.19.255.255 198.51.100.1 203.0.113.1 224.0.0.1 239.255.255.255 240.0.0.1
+      255.255.255.255 :: ::1 ::a00:1 ::ffff:c612:1 64:ff9b::a00:1 64:ff9b:1::1 100::1 100:0:0:1::1 2001::1 2001:2::1 2001:10::1
+      2001:db8::1 2002:a00:1::1 3fff:fff::1 4000::1 5f00::1 fc00::1 fe80::1 fec0::1 ff02::1`)
+    const open = parse(`100.63.255.255 100.128.0.0 172.32.0.0 192.0.1.0 192.0.3.0 198.17.255.255 198.20.0.0 203.0.114.0
+      223.255.255.255 2001:200:: 2001:db9:: 2003::`)
+    const rules = new AddressRules([multiaddr('/dnsaddr/bootstrap.test')])
+    for (const rule of ['mayDial', 'isInScope'])
+      expect([...reserved, ...open].filter((one) => rules[rule](one)).join()).to.equal(open.join())
+    const hosts = parse('10.0.0.1 203.0.113.1 192.0.3.0')
+    expect(hosts.map((one) => rules.mayAnnounce(one))).to.deep.equal([true, false, true])
+    const laboratory = new AddressRules(parse('198.51.100.1'))
+    expect(hosts.map((one) => laboratory.mayDial(one))).to.deep.equal([false, true, true])
+  })
+
   it('dials no private address and no stranger’s host name if its DHT is on the internet', async () => {
     const [known, stranger] = [await newKey(), await newKey()]
     const allowed = (bootstrap, hosts, peer) => {
       const rules = new AddressRules([multiaddr(`${bootstrap}/p2p/${known}`)])
       return hosts.filter((host) => rules.mayDial(multiaddr(`${host}/tcp/4001/p2p/${peer}`)))
     }
-    const [open, lan, named] = ['/ip4/192.0.2.1', '/ip4/10.0.0.1', '/dns4/peer.test']
+    const [open, lan, named] = ['/ip4/192.0.3.1', '/ip4/10.0.0.1', '/dns4/peer.test']
     const hosts = [open, lan, named, '/ip4/127.0.0.1', '/ip4/0.0.0.0', '/ip6/::', '/ip6/::ffff:7f00:1', '/ip6/fe80::1']
     expect(allowed('/dnsaddr/bootstrap.test', hosts, stranger)).to.deep.equal([open])
     // A stranger can put the id of a bootstrap peer behind any name.

@@ -3,10 +3,12 @@ import { noise } from '@chainsafe/libp2p-noise'
 import { generateKeyPair, publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
+import { tls } from '@libp2p/tls'
 import { yamux } from '@libp2p/yamux'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
 import { CID } from 'multiformats/cid'
+import { encode as varint } from 'uint8-varint'
 import { section } from '../../../../node/files/external-ipfs/config.ts'
 import { serveBitswap } from '../../../../node/files/public-peer/bitswap.ts'
 import { ConnectionLimits } from '../../../../node/files/public-peer/connections.ts'
@@ -49,8 +51,12 @@ describe('the Bitswap server of the public peer', () => {
     return cid
   }
 
-  async function visit() {
-    const libp2p = await createLibp2p({ transports: [tcp()], connectionEncrypters: [noise()], streamMuxers: [yamux()] })
+  async function visit(encrypter = noise) {
+    const libp2p = await createLibp2p({
+      transports: [tcp()],
+      connectionEncrypters: [encrypter()],
+      streamMuxers: [yamux()],
+    })
     visitors.push(libp2p)
     const answers = []
     await libp2p.handle(BITSWAP_PROTOCOL, async (stream) => {
@@ -69,13 +75,11 @@ describe('the Bitswap server of the public peer', () => {
     return { libp2p, stream, answers, want }
   }
 
-  /** A want, followed by 200 kB in a field that Bitswap does not have. */
-  const longMessage = (cid) =>
-    Buffer.concat([
-      BitswapMessage.encode({ wantlist: { entries: [{ cid: cid.bytes, sendDontHave: true }] } }),
-      Uint8Array.of(0x7a, 0xc0, 0x9a, 0x0c),
-      new Uint8Array(200_000),
-    ])
+  /** A want, followed by a field that Bitswap does not have. The message is 4 MiB long. */
+  function longMessage(cid) {
+    const want = BitswapMessage.encode({ wantlist: { entries: [{ cid: cid.bytes, sendDontHave: true }] } })
+    return Buffer.concat([want, Uint8Array.of(0x7a), varint(2 ** 22 - want.length - 5)], 2 ** 22)
+  }
 
   it('answers more wants than it queues, and reads no block that is not public', async () => {
     await start()
@@ -115,7 +119,12 @@ describe('the Bitswap server of the public peer', () => {
 
   it('resets the stream of a malformed or oversized message, and goes on serving', async () => {
     await start()
-    for (const message of [Uint8Array.of(0x0a, 0x7f, 1), Uint8Array.of(0x0b), new Uint8Array(300_000)]) {
+    for (const message of [
+      Uint8Array.of(0x0a, 0x7f, 1),
+      Uint8Array.of(0x0b),
+      new Uint8Array(300_000),
+      new Uint8Array(2 ** 22 + 1),
+    ]) {
       const { stream } = await visit()
       sendFrame(stream, message)
       await until(() => stream.status === 'reset')
@@ -125,11 +134,11 @@ describe('the Bitswap server of the public peer', () => {
     await until(() => answers.length === 1)
   })
 
-  it('reads any number of messages from one stream', async () => {
+  it('reads any number of the largest messages from one stream, also over TLS', async () => {
     await start()
-    const { stream, answers } = await visit()
-    for (let at = 0; at < 30; at++) await writeFrame(stream, longMessage((await block(`${at}`)).cid))
-    await until(() => answers.length === 30)
+    const { stream, answers } = await visit(tls)
+    for (let at = 0; at < 9; at++) await writeFrame(stream, longMessage((await block(`${at}`)).cid))
+    await until(() => answers.length === 9)
   })
 
   it('ends a connection whose unread messages pile up, even if their streams are gone', async () => {
@@ -150,6 +159,19 @@ describe('the Bitswap server of the public peer', () => {
     }
     for (let count = 0; count < 40 && accepted.status === 'open'; count++) await sendAndLeave().catch(() => undefined)
     expect(accepted.status).to.equal('aborted')
+  })
+
+  it('limits the incomplete messages of all connections together, and ends the one that has most', async () => {
+    await start()
+    const accepted = []
+    for (const streams of [6, 3]) {
+      const { libp2p } = await visit(tls)
+      accepted.push(...peer.libp2p.getConnections(libp2p.peerId))
+      for (let count = 0; count < streams; count++)
+        (await libp2p.getConnections()[0].newStream(BITSWAP_PROTOCOL)).send(Buffer.concat([varint(2 ** 22)], 4_000_000))
+    }
+    await until(() => accepted[0].status !== 'open', 60_000)
+    expect(accepted[1].status).to.equal('open')
   })
 
   it('lets an idle connection make way for a new one', async () => {
