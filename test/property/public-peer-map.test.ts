@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ServerMap } from '../../node/files/public-peer/server-map.ts'
 import { makeServers, placeKey, searchClosest } from '../helpers/content/model-dht.ts'
 
