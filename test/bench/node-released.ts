@@ -1,55 +1,83 @@
 import { execFileSync } from 'node:child_process'
+import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { cleanEnv, ROOT } from '../helpers/kairos.ts'
 import type { Stage } from '../helpers/processes.ts'
 import { baselineIn } from './baseline.ts'
-import { heldAgainst, inTurns, quantile, type Figure, type Report } from './figure.ts'
+import { inTurns, median, type Figure, type Report } from './figure.ts'
 import { residentMb } from './resident.ts'
 
-const RELEASE = '0d9f658'
-const ALLOWED_RATIO = 1.05
-const STARTS = 21
-const IDLE_MS = 20_000
+const RELEASE = { commit: '0ff44b8', version: '0.6.0' }
+const STARTS = { program: 15, library: 7 }
+/** A calm node shrinks its heap after 20 s. */
+const IDLE_MS = 35_000
 
-/** Compares the start time and the idle memory of a lone full node with those of the last release. */
+/** This application embeds a node, and takes the arguments of `kairos --path PATH run`. */
+const APPLICATION = `import { createLog, loadConfig, resolvePaths, startNode } from 'kairos-mesh'
+const paths = resolvePaths({ path: process.argv[3] })
+const { config } = await loadConfig({ path: paths.config })
+const node = await startNode({ paths, config, log: createLog({ ...config.logging, write() {} }) })
+process.once('SIGTERM', () => node.stop())
+console.error('ready: embedded')`
+
+/** Compares a lone full node with one of the last release, as a program and through the library. */
 export async function againstRelease(stage: Stage): Promise<Report> {
-  const sources = await baselineIn(stage.path('sources'), RELEASE)
-  if (sources === undefined) return { figures: [], remarks: [`The history lacks the release ${RELEASE}.`] }
-  execFileSync(process.execPath, ['-e', "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"], {
-    cwd: sources,
-  })
-  const now = await loneNode(stage, 'now', ROOT)
-  const before = await loneNode(stage, 'before', sources)
-  const starts = await inTurns(STARTS, { now: now.startMs, before: before.startMs })
-  const [nowMb, beforeMb] = await Promise.all([now.idleMb(), before.idleMb()])
-  return {
-    figures: [
-      ...pair('start of a lone node', 'ms', quantile(starts.now, 0.5), quantile(starts.before, 0.5)),
-      ...pair('RSS of a lone node after 20 s', 'MB', nowMb, beforeMb),
-    ],
-    remarks: [
-      `The lone nodes start ${STARTS} times in turn, each from the bundle of a checkout. The times are medians.`,
-    ],
+  const sources = await baselineIn(stage.path('sources'), RELEASE.commit)
+  if (sources === undefined) return { figures: [], remarks: [`The history lacks the release ${RELEASE.commit}.`] }
+  for (const cwd of [ROOT, sources]) execFileSync(process.execPath, ['bootstrap/build/package.js'], { cwd })
+  return compareBuilds(stage, ROOT, sources)
+}
+
+export async function compareBuilds(stage: Stage, current: string, released: string): Promise<Report> {
+  const figures: Figure[] = []
+  for (const [form, rounds] of Object.entries(STARTS)) {
+    const now = await prepareNode(stage, `${form}-now`, current, form)
+    const before = await prepareNode(stage, `${form}-before`, released, form)
+    const starts = await inTurns(rounds, { now: now.start, before: before.start })
+    const medians = (key: 'ms' | 'cpuMs') => [starts.now, starts.before].map((side) => median(side, (one) => one[key]))
+    figures.push(
+      ...compare(`start time of the ${form}`, 'ms', medians('ms')),
+      ...compare(`CPU time of a start of the ${form}`, 'ms', medians('cpuMs')),
+      ...compare(`idle private memory of the ${form}`, 'MB', await Promise.all([now.idleMb(), before.idleMb()])),
+    )
   }
+  const remark = `Lone nodes of both built packages start in turn, ${STARTS.program} times as the program and ${STARTS.library} times through the library. The times are medians, and memory is read after ${IDLE_MS / 1000} s.`
+  return { figures, remarks: [remark] }
 }
 
-function pair(name: string, unit: string, now: number, before: number): Figure[] {
-  const baseline = { name: `${name}, at commit ${RELEASE}`, value: before, unit }
-  return [heldAgainst({ name, value: now, unit }, baseline, '≤', ALLOWED_RATIO), baseline]
+function compare(name: string, unit: string, [now, before]: number[]): Figure[] {
+  return [
+    { name: `${name} ÷ ${RELEASE.version}`, value: now / before, unit: '×', target: '≤ 1.05' },
+    { name, value: now, unit },
+    { name: `${name} of ${RELEASE.version}`, value: before, unit },
+  ]
 }
 
-async function loneNode(stage: Stage, name: string, sources: string) {
-  const bin = join(sources, 'node/bin.js')
-  const init = [bin, '--path', stage.path(name), 'init', '--name', name, '--profile', 'test']
+async function prepareNode(stage: Stage, name: string, build: string, form: string) {
+  // Without its sources, the program starts as an installed one does.
+  const installed = stage.path(`${name}-package`)
+  for (const file of globSync(['package.json', 'node/*.js'], { cwd: build }))
+    cpSync(join(build, file), join(installed, file))
+  for (const folder of ['bootstrap', 'dist', 'node_modules']) symlinkSync(join(build, folder), join(installed, folder))
+  const bins = { program: join(installed, 'node/bin.js'), library: join(installed, 'application.js') }
+  writeFileSync(bins.library, APPLICATION)
+  const init = [bins.program, '--path', stage.path(name), 'init', '--name', name, '--profile', 'test']
   execFileSync(process.execPath, init, { env: cleanEnv(), stdio: 'pipe' })
-  async function whileRunning(measure: (pid: number, startMs: number) => Promise<number>): Promise<number> {
+  const env = { NODE_COMPILE_CACHE: join(installed, 'compiled') }
+  async function whileRunning<T>(measure: (pid: number, ms: number) => Promise<T>): Promise<T> {
     const begun = performance.now()
-    const node = await stage.runApart(name, [], { bin })
+    const node = await stage.runApart(name, [], { bin: bins[form], env })
     return measure(node.child.pid, performance.now() - begun).finally(() => node.stop())
   }
-  const startMs = () => whileRunning(async (_pid, ms) => ms)
+  const start = () => whileRunning(async (pid, ms) => ({ ms, cpuMs: readCpuMs(pid) }))
   // The first start fills the cache of compiled code.
-  await startMs()
-  return { startMs, idleMb: () => whileRunning((pid) => delay(IDLE_MS).then(() => residentMb(pid))) }
+  await start()
+  return { start, idleMb: () => whileRunning((pid) => delay(IDLE_MS).then(() => residentMb(pid, 'RssAnon'))) }
+}
+
+/** Linux counts user and system time in ticks of 10 ms. */
+function readCpuMs(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1].split(' ')
+  return 10 * (Number(fields[11]) + Number(fields[12]))
 }
