@@ -4,8 +4,8 @@ import { CodedError } from './errors.ts'
 /**
  * Waits while the stream's peer is slower than we are; call it when `send` returned false.
  *
- * Not `stream.onDrain`: that keeps its first promise (@libp2p/utils 7.4), so from the second time on
- * it resolves at once, and a sender that relies on it overflows the write buffer, which aborts the stream.
+ * libp2p's own `onDrain` resolves as soon as a part of the write buffer has been sent, so a sender of large
+ * frames that relies on it overflows the buffer, which aborts the stream.
  *
  * @throws {CodedError} E_STREAM_CLOSED when the stream ends first, E_ABORTED
  */

@@ -23,7 +23,7 @@ export interface FramedStream extends Stream {
 /**
  * Reads length-prefixed frames with backpressure that reaches the sender.
  *
- * libp2p's own iterator queues without a bound, and `pause()` inside the message event is lost
+ * libp2p's own iterator queues without a bound
  * (node/mesh/network/workarounds.md, "libp2p streams"): bytes are queued here, the stream is paused in a microtask once too many
  * wait, and resumed only when the queue is empty. Must be called in the same turn as the stream
  * is handed out. The stream is aborted when the consumer leaves early or the peer breaks the framing.

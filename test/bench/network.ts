@@ -2,7 +2,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
-import { cacheKeys } from '../../node/mesh/network/patches/key-cache.ts'
+import { importSigningKey } from '../../node/mesh/network/transport/signing-key.ts'
 import type { Network } from '../../node/mesh/network/types.ts'
 import { createLog } from '../../node/base/telemetry/log.ts'
 import { addressOf, openTopic, TestMesh, until } from '../integration/mesh/network/mesh.ts'
@@ -41,7 +41,7 @@ async function benchHundredNodes(): Promise<Figure[]> {
     for (const [index, topic] of topics.entries()) {
       const bootstrap = nodes.length === 0 ? [] : [addressOf(nodes[Math.floor(index / 2)] as Network)]
       // Keys and log as a node has them.
-      cacheKeys(mesh.seat(index).key)
+      mesh.seat(index).key = importSigningKey(mesh.seat(index).key)
       const logger = createLog({ level: 'info', format: 'structured', write: () => {} })
       nodes.push(await mesh.start(index, { topics: [topic], config: { bootstrap }, logger }))
     }

@@ -1,3 +1,5 @@
+import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Checkout } from '../helpers/checkout.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -31,5 +33,40 @@ for (const release of RELEASES) {
         await old.start({ bin: checkout!.bin })
         await eventually('the old node is connected', () => linkOf(old, inviter))
       }))
+
+    if (release !== RELEASES.at(-1)) return
+    for (const [kind, router, isRelayOld] of [
+      ['punched', undefined, false],
+      ['relayed', 'random-port', false],
+      ['relayed', 'random-port', true],
+    ] as const)
+      it(`exchanges files over a ${kind} link, with a relay of ${isRelayOld ? 'its own' : 'this'} version`, () =>
+        withInternet(async (internet) => {
+          const server = await internet.publicHost('server')
+          const [current, old] = [await internet.home('current', router), await internet.home('old', router)]
+          const released = { bin: checkout!.bin }
+          for (const [host, options] of [
+            [server, isRelayOld ? released : {}],
+            [current, {}],
+            [old, released],
+          ] as const) {
+            const verb =
+              host === server
+                ? ['init', '--profile', 'server']
+                : ['join', await server.did(['invite', '--role', 'light', '-q'])]
+            await host.did([...verb, '--name', host.name], options)
+            await host.start(options)
+          }
+          for (const [from, to] of [
+            [current, old],
+            [old, current],
+          ]) {
+            await eventually(`the link of ${from.name} is ${kind}`, async () => (await linkOf(from, to))?.link === kind)
+            const text = randomBytes(200_000).toString('hex')
+            await writeFile(`${from.path}.file`, text)
+            const cid = await from.did(['add', '-Q', `${from.path}.file`])
+            expect((await to.did(['cat', cid])) === text, 'the file arrives whole').to.equal(true)
+          }
+        }))
   })
 }

@@ -8,7 +8,7 @@ import type { CellRecord } from '../../mesh/membership/cell-record.ts'
 import { openIdentity } from '../../mesh/membership/identity.ts'
 import type { Membership } from '../../mesh/membership/membership.ts'
 import { mendMembershipFiles } from '../../mesh/membership/spare-files.ts'
-import { cacheKeys } from '../../mesh/network/patches/key-cache.ts'
+import { importSigningKey } from '../../mesh/network/transport/signing-key.ts'
 import { openNodeKey, SEALED_STORES, sealOf, type AskPassphrase } from '../../base/sealing/node-key.ts'
 import type { Sealing } from '../../base/sealing/start.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
@@ -62,7 +62,11 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
   )
   runtime.late.clock = clock
   const cellRecord = Promise.withResolvers<CellRecord>()
-  const privateKey = await life.hold('key', () => openNodeKey(paths.key, passphrase), nothingToRelease)
+  const privateKey = await life.hold(
+    'key',
+    () => openNodeKey(paths.key, passphrase).then(importSigningKey),
+    nothingToRelease,
+  )
   const membership = await life.hold(
     'identity',
     async () => {
@@ -78,7 +82,6 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
     () => openSealing(paths.key, privateKey, database),
     async (open) => open?.stop(),
   )
-  cacheKeys(privateKey)
   return { database, clock, privateKey, membership, sealing, onCellRecord: cellRecord.resolve }
 }
 

@@ -4,7 +4,6 @@ import type { ComponentLogger, Libp2p } from '@libp2p/interface'
 import type { Blockstore } from 'interface-blockstore'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
-import { libp2pForBitswap } from './fetch/bitswap-libp2p.ts'
 import { MAX_MESSAGE_BYTES, MAX_WANTS_PER_PEER } from './constants.ts'
 
 type HeliaOnLibp2p = Parameters<typeof withBitswap>[0]
@@ -54,7 +53,7 @@ export async function createBlockExchange(init: BlockExchangeInit): Promise<Bloc
     blockBrokers = components.blockBrokers
     return init.router
   })
-  const helia = withBitswap(Object.assign(bare, { libp2p: libp2pForBitswap(init.libp2p) }) as HeliaOnLibp2p, BITSWAP)
+  const helia = withBitswap(Object.assign(bare, { libp2p: init.libp2p }) as HeliaOnLibp2p, BITSWAP)
   const log = init.log.forComponent('kairos:content')
   return {
     helia,

@@ -27,7 +27,6 @@ import { askForNeighbours, skipUpkeepWhile } from './patches/kad-dht.ts'
 import { DhtDiscovery } from './dht/dht-discovery.ts'
 import { DIAL_TIMEOUT_MS } from './limits.ts'
 import { PeerMemory } from './peers/peer-memory.ts'
-import { closeListeners } from './patches/listeners.ts'
 import { peerStoreSweep } from './peers/peer-store-sweep.ts'
 import { countPeers, listPeers } from './peers/peers.ts'
 import { componentsOf, skipRedials } from './patches/libp2p.ts'
@@ -477,7 +476,8 @@ class MeshNetwork implements Network {
       ...this.#parts.toReversed().map((part) => () => part.stop()),
       () => closeInbound(this.libp2p),
       () => this.libp2p.stop(),
-      () => closeListeners(this.libp2p),
+      // A stop that has failed early leaves the listeners open.
+      () => this.libp2p.unlisten(componentsOf(this.libp2p).transportManager.getAddrs()),
       () => addressBook.flush(),
       () => memory.save(),
       () => this.#init.store.put(REPLAY_KEY, replay.save(), { sync: false }),

@@ -4,7 +4,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { genesisText } from '../../../node/mesh/membership/files.ts'
-import { cacheKeys } from '../../../node/mesh/network/patches/key-cache.ts'
+import { importSigningKey } from '../../../node/mesh/network/transport/signing-key.ts'
 import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
 import { reportCount } from '../../../node/mesh/chain/reports/summary-rows.ts'
 import {
@@ -37,8 +37,7 @@ const idOf = (key: Ed25519PrivateKey): string => peerIdFromPrivateKey(key).toStr
 
 async function newKeys(count: number): Promise<Ed25519PrivateKey[]> {
   const keys = await Promise.all(range(count).map(() => generateKeyPair('Ed25519')))
-  for (const key of keys) cacheKeys(key)
-  return keys
+  return keys.map(importSigningKey)
 }
 
 /**

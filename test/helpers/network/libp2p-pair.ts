@@ -1,7 +1,8 @@
-import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import { identify, type Identify } from '@libp2p/identify'
 import type { Libp2p, PrivateKey } from '@libp2p/interface'
 import { createLibp2p } from 'libp2p'
+import { relayTransport } from '../../../node/mesh/network/patches/relay.ts'
 import { coalescingTcp } from '../../../node/mesh/network/patches/tcp.ts'
 import { meshNoise } from '../../../node/mesh/network/transport/noise.ts'
 import { patchedYamux } from '../../../node/mesh/network/patches/yamux.ts'
@@ -25,7 +26,7 @@ export async function startLibp2p({
   return createLibp2p({
     ...(privateKey === undefined ? {} : { privateKey }),
     addresses: { listen: listen ?? ['/ip4/127.0.0.1/tcp/0'] },
-    transports: [coalescingTcp({}), circuitRelayTransport()],
+    transports: [coalescingTcp({}), await relayTransport()],
     connectionEncrypters: [meshNoise()],
     streamMuxers: [
       patchedYamux({

@@ -1,3 +1,6 @@
+// libp2p reads a peer's record from disk for each use and writes each change at once, many times for one connection. A
+// service that cannot write its change to a full disk does not stop.
+// Tests: test/unit/mesh/network/address-book.test.ts
 import { NotFoundError } from '@libp2p/interface'
 import type { AbortOptions, Peer, PeerData, PeerId, PeerQuery, PeerStore } from '@libp2p/interface'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
@@ -46,9 +49,8 @@ const noLock = async (_: PeerId, options?: AbortOptions): Promise<() => void> =>
 }
 
 /**
- * libp2p reads or rewrites all that it knows of a peer some thirty times a connection, and for each stream. This cache
- * writes new addresses at once. Protocols, merged tags and metadata wait in memory, because the next connection
- * supplies them again.
+ * This cache writes new addresses at once. Protocols, merged tags and metadata wait in memory, because the next
+ * connection supplies them again.
  */
 export class AddressBook {
   /** The queue replaces these locks. */
@@ -153,9 +155,6 @@ export class AddressBook {
     return cached.peer && copyOf(cached.peer)
   }
 
-  /**
-   * Always uses `save`, because `merge` and `patch` keep an address's first date, so an expired one would stay expired.
-   */
   async #write(id: PeerId, data: PeerData): Promise<Peer> {
     const { peer } = await this.#disk.save(id, data)
     this.#keep({ id, peer, isDirty: false })

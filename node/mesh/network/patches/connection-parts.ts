@@ -1,3 +1,6 @@
+// A connection offers no ping of its muxer, does not tell whether it was closed in order, and cannot be delayed. Only
+// the option `metrics` counts its bytes, and that turns on every metric of every service.
+// Tests: test/integration/mesh/network/patches.test.ts, test/integration/mesh/network/reconnect.test.ts
 import type { Socket } from 'node:net'
 import type { Connection, Libp2p, MessageStream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'

@@ -1,3 +1,7 @@
+// Gossipsub numbers messages from the machine's clock at the start of the process, and has no option for that. After a
+// boot with a wrong date, peers would take every message for a replay or for one from the future.
+// Related upstream: libp2p/js-libp2p#3487
+// Tests: test/integration/mesh/network/gossip.test.ts
 import type { GossipSub, GossipSubComponents, Message } from '@libp2p/gossipsub'
 import { RPC } from '@libp2p/gossipsub/message'
 
@@ -9,11 +13,7 @@ interface Publishing {
   mcache: { put(id: unknown, raw: RPC.Message, isValidated?: boolean): boolean }
 }
 
-/**
- * Gives the node's messages sequence numbers of our choice. Gossipsub counts from the machine's clock at the start of the
- * process, and has no option for that. After a boot with a wrong date, peers would take every message for a replay or for
- * one from the future, even when the clock has been set.
- */
+/** Gives the node's messages sequence numbers of our choice. */
 export function numbered(
   create: (components: GossipSubComponents) => GossipSub,
   components: GossipSubComponents,

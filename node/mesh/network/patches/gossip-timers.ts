@@ -1,3 +1,5 @@
+// Gossipsub has two timers that each wake an idle node every second, and no option hands them to a scheduler.
+// Tests: test/integration/mesh/network/patches.test.ts
 import type { GossipSub } from '@libp2p/gossipsub'
 import { ticker, type Scheduled } from '../../../base/host/task.ts'
 

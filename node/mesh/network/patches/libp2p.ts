@@ -1,3 +1,7 @@
+// libp2p dials a peer's addresses one after another, and redials peers that a site has left on purpose. Both queues are
+// private.
+// Related upstream: libp2p/js-libp2p#2090, libp2p/js-libp2p#2368
+// Tests: test/integration/mesh/network/patches.test.ts, test/integration/mesh/network/internals.test.ts
 import type {
   AbortOptions,
   ComponentLogger,
@@ -59,6 +63,16 @@ export function replacing<T extends object>(target: T, own: object): T {
       return typeof value === 'function' ? value.bind(inner) : value
     },
   })
+}
+
+/** Gives each job of the dial queue to `dial`, together with the queue's own methods. */
+export function replaceDials(
+  libp2p: Libp2p,
+  dial: (library: DialQueue, job: DialJob, signal: AbortSignal) => Promise<Connection>,
+): void {
+  const queue = componentsOf(libp2p).connectionManager.dialQueue
+  const library = { dialPeer: queue.dialPeer.bind(queue), calculateMultiaddrs: queue.calculateMultiaddrs.bind(queue) }
+  queue.dialPeer = (job, signal) => dial(library, job, signal)
 }
 
 /** libp2p redials the peers that the DHT has tagged as near, which would undo each hang-up of a site. */

@@ -1,4 +1,6 @@
-// Every node, whatever its role and cell, applies limit-rules.ts here to the limited members that are connected to it.
+// Gossipsub and kad-dht cannot restrict what one peer may ask or hear. Every node, whatever its role and cell, applies
+// limit-rules.ts here to the limited members that are connected to it.
+// Tests: test/integration/mesh/network/patches.test.ts, test/integration/mesh/limited-members.test.ts
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { PeerId, StreamMiddleware } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'

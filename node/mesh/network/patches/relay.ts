@@ -1,3 +1,7 @@
+// The relay library builds circuits on a peer's oldest connection, adds listeners for them and marks them as limited.
+// Its server keeps the places of peers that have left, and cannot change their number.
+// Related upstream: libp2p/js-libp2p#2833, libp2p/js-libp2p#3601
+// Tests: test/integration/mesh/network/relay.test.ts, test/integration/mesh/network/hidden.test.ts
 import type { Connection, Libp2p, PeerId, Transport, Upgrader } from '@libp2p/interface'
 import type {
   CircuitRelayServerComponents,

@@ -1,10 +1,13 @@
+// The TCP transport hides its sockets. Kairos needs them to join small writes, to punch holes and to share its port
+// with lanes.
+// Related upstream: libp2p/js-libp2p#2620
+// Tests: test/integration/mesh/network/small-messages.test.ts, test/integration/mesh/network/internals.test.ts
 import type { Socket } from 'node:net'
 import type { Connection as PeerConnection, MultiaddrConnection, Transport, Upgrader } from '@libp2p/interface'
 import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { LanePort } from '../lanes/port.ts'
-import { closable } from './listeners.ts'
 
 type Upgraders = { upgrader: Upgrader }
 
@@ -48,7 +51,7 @@ export function coalescingTcp(
       })
     }
     transport.createListener = (listenOptions) => createListener(upgradingCoalesced(listenOptions, hooks, port))
-    return closable(transport)
+    return transport
   }
 }
 

@@ -1,3 +1,6 @@
+// The WebSocket listener has no options that limit messages or sockets before their upgrade, and a malformed frame ends
+// the process. It can neither share a port nor replace its certificate in place.
+// Tests: test/integration/mesh/network/web-sockets.test.ts, test/integration/mesh/https.test.ts
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'
@@ -9,7 +12,6 @@ import { ownerOf, type AddressRanges } from '../addresses/address-range.ts'
 import { remoteHostOf } from '../addresses/shares.ts'
 import * as limits from '../limits.ts'
 import { componentsOf } from './libp2p.ts'
-import { closable } from './listeners.ts'
 import { PendingHandshakes } from '../transport/pending-handshakes.ts'
 
 /** A message is one encrypted frame, 64 KiB at most. */
@@ -33,7 +35,7 @@ export function boundedWebSockets(options: WebSocketOptions): (components: WebSo
     const transport = create(components)
     const createListener = transport.createListener.bind(transport)
     transport.createListener = (listenOptions) => bounded(createListener(listenOptions), options)
-    return closable(transport)
+    return transport
   }
 }
 
@@ -112,7 +114,10 @@ export function secureWebSockets(libp2p: Libp2p, identity: Identity): void {
 export function adoptWebSockets(libp2p: Libp2p): (request: IncomingMessage, socket: Socket, head: Buffer) => void {
   const { transportManager, upgrader } = componentsOf(libp2p)
   const transport = transportManager.getTransports().find((one) => one[Symbol.toStringTag] === '@libp2p/websockets')!
-  const inner = transport.createListener({ upgrader }) as unknown as Inner
+  const listener = transport.createListener({ upgrader })
+  // libp2p closes only the listeners that it has created itself.
+  libp2p.addEventListener('stop', () => void listener.close().catch(() => undefined), { once: true })
+  const inner = listener as unknown as Inner
   // This listener has no port, and would drop every connection as if it had been closed.
   inner.server.address = () => ({ address: '', family: '', port: 0 })
   return (request, socket, head) => {

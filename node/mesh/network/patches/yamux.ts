@@ -1,3 +1,6 @@
+// yamux buffers frames of up to 4 GiB, answers each with a window update, has no limit for the sum of its windows, and
+// lets votes wait behind a whole window of blocks. No option changes this.
+// Tests: test/integration/mesh/network/small-messages.test.ts, test/unit/mesh/network/bulk-flow.test.ts
 import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import type { Uint8ArrayList } from 'uint8arraylist'
@@ -75,6 +78,7 @@ export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => St
       const isBulk = (): boolean => protocols.includes(stream.protocol)
       controlWindow(stream, isBulk, budget)
       pace(stream, isBulk, pacer, bulk?.uploadLimit)
+      waitForWholeDrain(stream)
       return stream
     }
     return muxer
@@ -121,6 +125,15 @@ function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, limit: U
     pacer.sent(result.sentBytes, wake)
     limit?.sent(result.sentBytes, wake)
     return result
+  }
+}
+
+/** `onDrain` resolves at each bit of new window. Bitswap then sends a whole message, until the write buffer overflows. */
+function waitForWholeDrain(stream: Stream): void {
+  const { onDrain } = stream
+  stream.onDrain = async (options) => {
+    do await onDrain.call(stream, options)
+    while (stream.writableNeedsDrain)
   }
 }
 

@@ -53,11 +53,15 @@ export function isSamePeer(a: Peer, b: Peer): boolean {
   )
 }
 
-/** An address is the same with and without the id of its peer at its end. */
+/** An address is the same with and without the id of its peer at its end. A first certificate for it is news. */
 function unknownOf(given: Address[], { id, addresses }: Peer): Address[] {
   if (given.length === 0) return given
-  const known = new Set(addresses.flatMap(({ multiaddr }) => [`${multiaddr}`, `${multiaddr}/p2p/${id}`]))
-  return given.filter(({ multiaddr }) => !known.has(multiaddr.toString()))
+  const known = new Map<string, Address>()
+  for (const one of addresses) known.set(`${one.multiaddr}`, one).set(`${one.multiaddr}/p2p/${id}`, one)
+  return given.filter(({ multiaddr, isCertified }) => {
+    const before = known.get(multiaddr.toString())
+    return before === undefined || (isCertified && !before.isCertified)
+  })
 }
 
 function withChanges<G, T>(map: Map<string, T>, changes: Changes<G> | undefined, valueOf: (given: G) => T) {

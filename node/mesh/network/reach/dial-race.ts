@@ -4,7 +4,7 @@ import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { isRelayed } from '../addresses/address-range.ts'
 import { relayIdOf, scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
-import { componentsOf, type DialJob, type DialQueue } from '../patches/libp2p.ts'
+import { replaceDials, type DialJob, type DialQueue } from '../patches/libp2p.ts'
 
 /** The head start of each address over the next one, as in Happy Eyeballs (RFC 8305). */
 const STAGGER_MS = 200
@@ -24,9 +24,7 @@ export interface DialWays {
  * a hidden node's private address, which swallows packets, would use up the whole dial before its relay is tried.
  */
 export function raceDials(libp2p: Libp2p, ways: DialWays): void {
-  const queue = componentsOf(libp2p).connectionManager.dialQueue
-  const library = { dialPeer: queue.dialPeer.bind(queue), calculateMultiaddrs: queue.calculateMultiaddrs.bind(queue) }
-  queue.dialPeer = (job, signal) => new DialRace({ libp2p, library, ways, job, signal }).run()
+  replaceDials(libp2p, (library, job, signal) => new DialRace({ libp2p, library, ways, job, signal }).run())
 }
 
 interface RaceInit {

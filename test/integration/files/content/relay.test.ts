@@ -12,13 +12,11 @@ describe('content over a relayed connection', () => {
     try {
       await until(() => holder.libp2p.getMultiaddrs().length > 0)
       const connection = await reader.libp2p.dial(holder.libp2p.getMultiaddrs())
-      expect(connection.limits).to.be.an('object')
+      expect(connection.direct).to.equal(false)
       const [row] = await addFiles(holder, [{ path: 'file', bytes: Buffer.alloc(60_000, 7) }])
       const bytes = await bytesOf(reader.content.cat(row!.cid, {}, new AbortController().signal))
       expect(bytes.equals(Buffer.alloc(60_000, 7))).to.equal(true)
-      expect(reader.libp2p.getConnections(holder.libp2p.peerId).every(({ limits }) => limits !== undefined)).to.equal(
-        true,
-      )
+      expect(reader.libp2p.getConnections(holder.libp2p.peerId).every(({ direct }) => !direct)).to.equal(true)
     } finally {
       await Promise.all([holder.stop(), reader.stop(), relay.stop()])
     }

@@ -71,6 +71,18 @@ describe('network: two members', () => {
     expect(isHeld).to.equal(true)
   })
 
+  it('listen no more when a service refuses to stop', async () => {
+    const port = await freePort()
+    const node = await mesh.make(0, { config: { listen: [`/ip4/127.0.0.1/tcp/${port}`] } })
+    await node.start()
+    const refusal = new Error('not now')
+    node.pubsub.beforeStop = () => Promise.reject(refusal)
+    const failure = await node.stop().catch((error: unknown) => error)
+    const { isHeld, release } = await holdPort(port)
+    await Promise.all([release(), node.libp2p.components.stop()])
+    expect([failure, isHeld]).to.deep.equal([refusal, true])
+  })
+
   it('listen no more after a stop on a full disk, and leave no service running', async () => {
     const datastore = new MemoryDatastore()
     const port = await freePort()

@@ -205,6 +205,15 @@ describe('streams of blocks on real connections', () => {
     await until(() => receiver.readBufferLength === 4 * MIN_SEND_WINDOW_BYTES)
   })
 
+  it('wait in onDrain until their write buffer is empty, as Bitswap expects', async () => {
+    const [sender, receiver] = await open(BLOCKS_PROTOCOL, yamux())
+    receiver.addEventListener('message', () => undefined)
+    for (let round = 0; round < 2; round++) {
+      if (!sender.send(new Uint8Array(2 * MIB))) await sender.onDrain()
+      expect(sender.writeBufferLength).to.equal(0)
+    }
+  })
+
   it('share the limit on uploads, which other streams do not count against', async () => {
     const limited = nodeMuxer(new UploadLimit(2 * MIB))
     const pairs = [await open(BLOCKS_PROTOCOL, yamux(), limited), await open(BLOCKS_PROTOCOL, yamux(), limited)]

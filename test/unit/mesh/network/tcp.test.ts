@@ -7,12 +7,9 @@ import { startLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 describe('TCP listeners', () => {
   it('give their port back when they are closed while they begin to listen', async () => {
     const node = await startLibp2p()
-    const { transportManager, upgrader } = (node as unknown as { components: Components }).components
-    const [transport] = transportManager.getTransports()
-    const listener = transport!.createListener({ upgrader })
     const port = await freePort()
-    const listening = listener.listen(multiaddr(`/ip4/127.0.0.1/tcp/${port}`))
-    await Promise.all([listening, listener.close()])
+    const address = multiaddr(`/ip4/127.0.0.1/tcp/${port}`)
+    await Promise.all([node.listen(address), node.unlisten(address)])
     const { isHeld, release } = await holdPort(port)
     await Promise.all([release(), node.stop()])
     expect(isHeld).to.equal(true)
@@ -37,8 +34,3 @@ describe('the patch that joins the writes of a TCP connection', () => {
     }
   })
 })
-
-interface Components {
-  upgrader: never
-  transportManager: { getTransports(): { createListener(options: object): import('@libp2p/interface').Listener }[] }
-}
