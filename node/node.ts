@@ -1,4 +1,3 @@
-import type { Helia } from 'helia'
 // oxlint-disable-next-line import/no-unassigned-import -- it registers the features, which some routes read as they load
 import './features.ts'
 import { checkConfig } from './sensing/coherence/check-config.ts'
@@ -7,6 +6,7 @@ import type { Scheduler } from './base/host/scheduler.ts'
 import type { NodeContext } from './base/host/node-context.ts'
 import { requireNodeVersion } from './base/host/node-version.ts'
 import { createOperations, type Operations } from './app/start/operations.ts'
+import type { NodeHelia } from './app/library/helia/helia.ts'
 import { Api } from './app/start/api.ts'
 import { startCell, startChain } from './app/start/consensus.ts'
 import { startContent, startPins } from './app/start/content.ts'
@@ -15,18 +15,18 @@ import { startNetwork } from './app/start/network.ts'
 import { Runtime, type NodeInit } from './app/start/runtime.ts'
 import { openStorage, startReserves } from './app/start/storage.ts'
 
-export type { NodeInit }
+export type { NodeHelia, NodeInit }
 
 export interface RunningNode {
   readonly operations: Operations
   /** The URL of the node's API. */
   readonly api: string
   /**
-   * The node's blocks and pins as a Helia, for libraries such as `@helia/unixfs`. It is loaded at the first call.
+   * The node's blocks, pins and libp2p as a Helia, for libraries such as `@helia/unixfs`. It is loaded at the first call.
    *
    * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content
    */
-  helia(): Promise<Helia>
+  helia(): Promise<NodeHelia>
   /** Runs the node's background work. */
   readonly scheduler: Pick<Scheduler, 'schedule'>
   /** Stops the services in the reverse of their start order. It is safe to call this more than once. */
@@ -70,8 +70,8 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   runtime.events.publish('node', { state: 'started' })
   runtime.main.info('node started', { peerId: self.peerId, mesh: meshId, role: self.role, cell: self.cell, api: url })
   const { stopped } = runtime
-  let loaded: Promise<Helia> | undefined
-  const helia = (): Promise<Helia> =>
-    (loaded ??= import('./app/library/helia/helia.ts').then(({ heliaOf }) => heliaOf(context, stopped)))
+  let loaded: Promise<NodeHelia> | undefined
+  const helia = (): Promise<NodeHelia> =>
+    (loaded ??= import('./app/library/helia/helia.ts').then(({ startHelia }) => startHelia(context, runtime.life)))
   return { operations, api: url, helia, scheduler: runtime.scheduler, stop: () => runtime.stop(), stopped }
 }

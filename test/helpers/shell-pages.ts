@@ -15,7 +15,7 @@ export async function readTour(): Promise<string> {
 }
 
 /**
- * Runs the commands of a page in bash, in a fresh project that has the command `kairos`, the client and the README. The
+ * Runs the commands of a page in bash, in a fresh project that has the command `kairos`, the libraries and the README. The
  * first command that fails ends the script. Otherwise it ends when all its background processes have ended.
  *
  * @param bin - the program that the command `kairos` starts
@@ -42,6 +42,11 @@ async function install(project: string, program: string): Promise<void> {
   await writeFile(join(project, 'package.json'), '{"private":true}')
   await symlink(program, join(bin, 'kairos'))
   const client = pathToFileURL(join(ROOT, 'node/app/library/client-node.ts'))
-  await writeFile(join(library, 'package.json'), '{"type":"module","exports":{"./client":"./client.js"}}')
+  await writeFile(
+    join(library, 'package.json'),
+    '{"type":"module","exports":{".":"./index.js","./client":"./client.js"}}',
+  )
+  await writeFile(join(library, 'index.js'), `export * from '${pathToFileURL(join(ROOT, 'node/index.ts')).href}'\n`)
+  await symlink(join(ROOT, 'node_modules', 'it-pipe'), join(project, 'node_modules', 'it-pipe'), 'junction')
   await writeFile(join(library, 'client.js'), `export * from '${client.href}'\n`)
 }

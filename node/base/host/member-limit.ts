@@ -32,6 +32,8 @@ export interface StreamRule {
   from: Need
   /** For a stream that another node opens to it. */
   to: Need
+  /** The name that the prefix of the right must cover. */
+  resource?: string
 }
 
 export const both = (need: Need): StreamRule => ({ from: need, to: need })

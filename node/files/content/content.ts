@@ -256,6 +256,10 @@ class ContentService implements Content {
     return this.fetching({ ...options, holders: [...originPeers(libp2p, origins), ...connected] })
   }
 
+  listBlocks(signal: AbortSignal): ReturnType<Content['listBlocks']> {
+    return this.#store.getAll({ signal })
+  }
+
   has(cid: CID): Promise<boolean> {
     return this.#store.has(cid)
   }

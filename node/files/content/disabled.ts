@@ -21,6 +21,7 @@ export const NO_CONTENT: Content = {
   space: async () => ({ freeBytes: 0, totalBytes: 0 }),
   has: async () => false,
   servedBytes: 0,
+  listBlocks: refuse,
   sizeOf: refuse,
   isHeldBy: refuse,
   isSentBy: refuse,

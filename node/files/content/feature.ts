@@ -34,6 +34,8 @@ export const content = defineFeature({
     'ipfs gc': 'repo gc',
     'stats repo': 'repo stat',
   },
+  // The datastore of `node.helia()` holds its keychain.
+  secretStores: ['helia'],
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./handlers.ts'),

@@ -1,4 +1,5 @@
 import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
+import type { Pair } from 'interface-blockstore'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../../protocols/blocks/index.ts'
@@ -98,6 +99,7 @@ export interface Content extends Service, ContentOperations {
   resolve(path: string, signal: AbortSignal): Promise<CID>
   /** As `fetching`, from peers whose multiaddresses are given before all others; they are dialled. */
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
+  listBlocks(signal: AbortSignal): AsyncIterable<Pair>
   /** Whether the block is in the store. */
   has(cid: CID): Promise<boolean>
   /** The bytes of the blocks that members have fetched from this node since it started. */

@@ -26,7 +26,9 @@ export const network = defineFeature({
   queries: QUERIES,
   service: () => import('./handlers.ts'),
   limits: {
+    actions: { 'libp2p.use': { takesPrefix: true } },
     streams: {
+      '/kairos/pubsub/1.0.0': both(['libp2p.use']),
       '/ipfs/id/1.0.0': both(EVERYBODY),
       '/ipfs/id/push/1.0.0': both(EVERYBODY),
       '/ipfs/ping/1.0.0': both(EVERYBODY),

@@ -11,7 +11,16 @@ import {
 
 const readers = new Map<TopicRule, NameReader>()
 
+/** The right to the protocols and topics of applications. Its prefix applies to their names. */
+export const APPLICATIONS: Need = ['libp2p.use']
+
+/** Whether a protocol or topic is named like those of the node, in this or a later release. */
+export function isReservedName(name: string): boolean {
+  return /^\/(kairos|ipfs|libp2p|meshsub|floodsub|multistream)(\/|$)/.test(name)
+}
+
 export function streamRule(protocol: string, meshId: string): StreamRule | undefined {
+  if (!isReservedName(protocol)) return { from: APPLICATIONS, to: APPLICATIONS, resource: protocol }
   return declaredLimits('streams').get(protocol.replace(meshId, 'MESH'))
 }
 

@@ -148,7 +148,7 @@ export interface Network extends Service {
   /** Whether the node had remembered or configured peer addresses when it was created. */
   readonly knowsPeers: boolean
   /** Small values in the DHT of the mesh. */
-  readonly records: Pick<ValueRecords, 'put' | 'get'>
+  readonly records: Pick<ValueRecords, 'put' | 'get' | 'keepProvided'>
   /** Peer ids that two machines were seen to use at once. */
   readonly twins: string[]
   /** Connected peers that see this node's own key on two machines. */

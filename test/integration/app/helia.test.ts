@@ -102,19 +102,43 @@ describe('the Helia of an embedded node', function () {
     expect(blocks.map(({ signal }) => signal)).to.include('heat')
   })
 
-  it('refuses what would bypass the node', async () => {
+  it('refuses bytes that do not match their CID', async () => {
     const cid = await dagCbor(helia).add({ a: 1 })
     expect(await codeOf(() => helia.blockstore.put(cid, Uint8Array.of(1)))).to.equal('E_INVALID_INPUT')
-    for (const work of [
-      () => helia.blockstore.delete(cid),
-      () => Array.fromAsync(helia.blockstore.deleteMany([cid])),
-      () => Array.fromAsync(helia.pins.add(cid, { depth: 2 })),
-      () => Array.fromAsync(helia.pins.add(cid, { metadata: { count: 2 } })),
-      () => helia.datastore.put('key', Uint8Array.of(1)),
-      () => helia.stop(),
-    ])
-      expect(await codeOf(work), String(work)).to.equal('E_HELIA_UNSUPPORTED')
     expect(await dagCbor(helia).get(cid)).to.eql({ a: 1 })
+  })
+
+  it('lets a second `add` change a pin, but neither weaken it nor leave it to expire', async () => {
+    for (const [name, own] of [
+      ['full', helia],
+      ['light', await light.node.helia()],
+    ]) {
+      const cid = await dagCbor(own).add({ name })
+      const add = (options) => codeOf(() => Array.fromAsync(own.pins.add(cid, options)))
+      const codes = await Promise.all([{ depth: 0 }, {}, { depth: 0 }, {}, { metadata: { a: 'b' } }].map(add))
+      expect(codes).to.eql(['no error', 'no error', 'E_PIN_EXISTS', 'no error', 'no error'])
+      await own.pins.setMetadata(cid, { ...(await own.pins.get(cid)).metadata, c: 'd' })
+      expect(await helia.pins.get(cid)).to.deep.include({ depth: Infinity, metadata: { a: 'b', c: 'd' } })
+      await full.node.operations.pins.add(`${cid}`, { expiresInSeconds: 3600 }, new AbortController().signal)
+      expect(await add()).to.equal('E_PIN_EXISTS')
+    }
+  })
+
+  it('neither removes nor changes a pin that only a name claims', async () => {
+    const cid = await dagCbor(helia).add({ followed: true })
+    await kairos('full', 'name', 'set', 'site', `${cid}`)
+    await full.node.operations.pins.add(`${cid}`, { follows: 'site' }, new AbortController().signal)
+    for (const work of [() => Array.fromAsync(helia.pins.rm(cid)), () => helia.pins.setMetadata(cid, {})])
+      expect(await codeOf(work)).to.equal('E_HELIA_UNSUPPORTED')
+  })
+
+  it('fetches from a named provider, and reports its progress', async () => {
+    for (const provider of [helia.libp2p.peerId.toCID(), helia.libp2p.getMultiaddrs()]) {
+      const [cid, events] = [await dagCbor(helia).add(`${provider}`), []]
+      const options = { providers: [provider], onProgress: ({ type }) => events.push(type) }
+      expect(await dagCbor(await light.node.helia()).get(cid, options)).to.equal(`${provider}`)
+      expect(events).to.include('blocks:get:blockstore:put')
+    }
   })
 
   it('stops with its node', async () => {

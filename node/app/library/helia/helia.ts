@@ -1,43 +1,118 @@
-import type { Helia } from 'helia'
+import * as dagCbor from '@ipld/dag-cbor'
+import * as dagJson from '@ipld/dag-json'
+import type { GCOptions, Helia } from 'helia'
+import type { CID } from 'multiformats/cid'
+import * as json from 'multiformats/codecs/json'
+import { sha512 } from 'multiformats/hashes/sha2'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { Lifecycle } from '../../../base/host/lifecycle.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { version } from '../../../base/host/version.ts'
 import { OWNER } from '../../../base/http/caller.ts'
-import { collectGarbage } from '../../../files/content/index.ts'
+import { LevelDatastore } from '../../../base/storage/datastore.ts'
+import { collectGarbage, type Content } from '../../../files/content/index.ts'
 import { NodeBlocks } from './blocks.ts'
-import { pinsOf } from './pins.ts'
+import { shareLibp2p, type ApplicationLibp2p } from './libp2p.ts'
+import { createPins } from './pins.ts'
+import { report } from './progress.ts'
+import { startPubsub } from './pubsub.ts'
 import { NEVER, unsupported } from './refusal.ts'
+import { createRouting, requireDht, toHeliaRouter } from './routing.ts'
+
+/** A Helia with the libp2p of the mesh. */
+export interface NodeHelia extends Helia {
+  libp2p: ApplicationLibp2p
+}
 
 /**
  * The Helia of a program that embeds a node (docs/operate/packages.md, "Helia"). It is not the instance that runs bitswap, because
  * the pins and the collector of that one know nothing of the node's pins, and would delete their blocks.
  *
- * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content
+ * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content, E_STOPPING
  */
-export async function heliaOf(node: NodeContext, stopped: Promise<void>): Promise<Helia> {
+export async function startHelia(node: NodeContext, life: Lifecycle): Promise<NodeHelia> {
   void node.content.local
   const { createHeliaLight } = await import('../../../files/content/helia-light.ts')
-  const blockstore = new NodeBlocks(node.content)
-  const datastore = new Proxy({} as Helia['datastore'], {
-    get: () => () => unsupported('store keys or other records', 'use a datastore of your own'),
+  const [blockstore, routing] = [new NodeBlocks(node.content), createRouting(node)]
+  const [stopping, sweeps] = [new AbortController(), new Semaphore(1)]
+  const helia = createHeliaLight({
+    datastore: new LevelDatastore(node.store('helia'), { sync: true }),
+    codecs: [dagCbor, dagJson, json],
+    hashers: [sha512],
+    routers: [toHeliaRouter(routing)],
+    logger: node.log,
   })
-  const helia = createHeliaLight({ datastore, logger: node.log })
+  // Helia swallows the errors of this call, and a refusal would look like content that nobody has.
+  const findProviders = helia.routing.findProviders.bind(helia.routing)
+  helia.routing.findProviders = async function* (cid, options) {
+    requireDht(node, 'GET_PROVIDERS', options)
+    yield* findProviders(cid, options)
+  }
+  // The start is not awaited as a step of the node, because a step that fails would stop the node.
+  const { starting } = await life.hold(
+    'helia',
+    async () => ({ starting: startPubsub(node, stopping.signal) }),
+    async (held) => {
+      stopping.abort(new CodedError('E_STOPPING', 'the node has stopped'))
+      helia.status = 'stopped'
+      helia.events.safeDispatchEvent('stop', { detail: helia })
+      await (await held.starting).stop()
+    },
+  )
+  const { pubsub } = await starting
+  stopping.signal.throwIfAborted()
   const keepsItsOwn = (): never => unsupported('be extended', 'the node fetches only from its own mesh')
-  const markStopped = (): void => void (helia.status = 'stopped')
-  stopped.then(markStopped, markStopped)
   return Object.assign(helia, {
     info: { name: 'kairos', version: version().version },
     status: 'started',
     blockstore,
-    pins: pinsOf(node),
-    async gc({ signal = NEVER } = {}) {
+    pins: createPins(node),
+    libp2p: shareLibp2p(node, pubsub, routing),
+    async gc(options = {}) {
+      options.signal?.throwIfAborted()
       blockstore.release()
-      const { rows } = await node.api.call(collectGarbage, {}, { caller: OWNER, signal })
-      for await (const _progress of rows);
+      await sweeps.run(() => sweep(node, helia, options))
     },
-    start: async () => (helia.status === 'started' ? helia : unsupported('start again', 'call `startNode`')),
+    async start() {
+      if (stopping.signal.aborted) unsupported('start again', 'call `startNode`')
+      // Libraries such as @helia/ipns begin their periodic work at this event.
+      helia.events.safeDispatchEvent('start', { detail: helia })
+      return helia as NodeHelia
+    },
     stop: async () => unsupported('stop on its own', 'call `node.stop()`'),
+    hasBlockBroker: (name) => name === 'bitswap',
     addRouter: keepsItsOwn,
     addBlockBroker: keepsItsOwn,
     addMixin: keepsItsOwn,
-  } satisfies Partial<Helia>)
+  } satisfies Partial<NodeHelia>) as NodeHelia
+}
+
+async function sweep({ api, content, log }: NodeContext, { pins }: Helia, options: GCOptions): Promise<void> {
+  const { signal = NEVER } = options
+  // The collector only counts what it deletes.
+  const unpinned: CID[] = []
+  for await (const { cid } of options.onProgress ? content.listBlocks(signal) : [])
+    if (!(await content.local.isPinned(cid))) unpinned.push(cid)
+  const lease = content.local.hold()
+  try {
+    // Collection must also work while the pins cannot be read. What it then frees of them has a copy in the cell.
+    for await (const cid of listSpareCopies(pins, content, signal)) await lease.add(cid)
+  } catch (error) {
+    log.forComponent('kairos:helia').warn('the spare copies of pins are collected too', { error })
+  }
+  try {
+    const { rows } = await api.call(collectGarbage, {}, { caller: OWNER, signal })
+    for await (const _progress of rows);
+  } finally {
+    lease.release()
+  }
+  for (const cid of unpinned) if (!(await content.has(cid))) report(options, 'helia:gc:deleted', cid)
+}
+
+/** Lists the stored blocks of the pins that only other nodes hold. They are garbage to the node, but not to Helia. */
+async function* listSpareCopies(pins: Helia['pins'], content: Content, signal: AbortSignal): AsyncGenerator<CID> {
+  for await (const { cid, depth } of pins.ls({ signal }))
+    if ((await content.has(cid)) && (await content.local.get(cid)) === undefined)
+      yield* depth === 0 ? [cid] : content.local.storedBelow(cid, signal)
 }

@@ -1,5 +1,6 @@
 import type { Libp2p } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
+import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -29,8 +30,8 @@ export class ValueRecords {
   }
 
   /** @returns how many other nodes stored the value; releases that do not know its kind refuse it */
-  async put(key: Uint8Array, value: Uint8Array, signal: AbortSignal): Promise<number> {
-    if (this.#isAlone) {
+  async put(key: Uint8Array, value: Uint8Array, signal: AbortSignal, { isLocal = false } = {}): Promise<number> {
+    if (isLocal || this.#isAlone) {
       await this.#store.keepValue(key, value).catch((error: unknown) => {
         if (codeOf(error) !== 'E_DHT_STALE_RECORD') throw error
       })
@@ -48,9 +49,9 @@ export class ValueRecords {
   }
 
   /** @returns all values found, including damaged and outdated ones */
-  async get(key: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
-    await this.#firstPeer(signal)
-    if (this.#isAlone) return [await this.#store.keptValue(key)].filter((value) => value !== undefined)
+  async get(key: Uint8Array, signal: AbortSignal, { isLocal = false } = {}): Promise<Uint8Array[]> {
+    if (!isLocal) await this.#firstPeer(signal)
+    if (isLocal || this.#isAlone) return [await this.#store.keptValue(key)].filter((value) => value !== undefined)
     const found: Uint8Array[] = []
     await this.#each(
       signal,
@@ -61,6 +62,11 @@ export class ValueRecords {
       },
     )
     return found
+  }
+
+  /** Stores that this node provides a root, without telling a peer. */
+  keepProvided(root: CID): Promise<void> {
+    return this.#store.told([root])
   }
 
   get #isAlone(): boolean {

@@ -46,7 +46,7 @@ const TOPIC_SCORE = {
   invalidMessageDeliveriesDecay: 0.97,
 }
 
-const RPC_LIMITS = {
+export const RPC_LIMITS = {
   maxSubscriptions: 128,
   maxMessages: 256,
   maxIhaveMessageIDs: 2000,

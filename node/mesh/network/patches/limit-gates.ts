@@ -23,11 +23,11 @@ export function streamGate(members: Members): (components: { registrar: Registra
   const gate: StreamMiddleware = (stream, connection, next) => {
     const [own, theirs] = [members.self.allow, members.limitOf(connection.remotePeer)]
     if (own !== undefined || theirs !== undefined) {
-      const { from = NOBODY, to = NOBODY } = streamRule(stream.protocol, members.meshId) ?? {}
+      const { from = NOBODY, to = NOBODY, resource } = streamRule(stream.protocol, members.meshId) ?? {}
       const isOutbound = stream.direction === 'outbound'
       // The peer would only reset the stream, so this node names the missing right itself.
-      if (isOutbound) requireRight(own, from)
-      if (!holds(theirs, isOutbound ? to : from))
+      if (isOutbound) requireRight(own, from, resource)
+      if (!holds(theirs, isOutbound ? to : from, resource))
         throw new CodedError('E_FORBIDDEN', `the limits of ${connection.remotePeer} do not allow ${stream.protocol}`)
     }
     next(stream, connection)

@@ -41,6 +41,8 @@ describe('the rules for limited members', () => {
   it('use only actions that tokens have', async () => {
     const actions = (await loadRoutes(FEATURES)).flatMap(({ action, otherActions = [] }) => [action, ...otherActions])
     actions.push(...FEATURES.flatMap((feature) => feature.actions ?? []))
+    // Only a program that embeds the node reaches its libp2p, and it needs no token.
+    actions.push('libp2p.use')
     expect(actions).to.include.members([...declaredLimits('actions').keys()])
   })
 
