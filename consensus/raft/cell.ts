@@ -1,10 +1,11 @@
 import { Driver } from './driver.ts'
 import type { Configuration, EngineStatus, InMessage, SnapshotMeta } from '../../wasm/raft/types.ts'
-import { CELL_OPTIONS, type Applied, type CellInit, type CellOptions } from './ports.ts'
+import { CELL_OPTIONS, type Applied, type CellInit, type CellOptions, type Transport } from './ports.ts'
 import { noQuorum, Proposals } from './proposals.ts'
 import { Reads } from './reads.ts'
 import { LostEntries } from './lost-entries.ts'
 import { Departures, nextChanges, successor } from './reconcile.ts'
+import { Ticks } from './ticks.ts'
 
 const READ_RETRY_TICKS = 3
 /** A leader counts as silent after this many election timeouts. */
@@ -20,14 +21,13 @@ export class Cell {
   readonly #init: CellInit
   readonly #options: CellOptions
   readonly #driver: Driver
+  readonly #ticks: Ticks
   readonly #proposals = new Proposals()
   readonly #reads: Reads
   readonly #lost = new LostEntries()
   readonly #inbox: InMessage[] = []
   #isScheduled = false
   #isStopped = false
-  /** Undefined while no tick is due. */
-  #cancelTick: (() => void) | undefined
   /** The ticks since the last message of the leader. */
   #silentTicks = 0
   /** Called when another member becomes the leader, or when this member stops. */
@@ -37,7 +37,16 @@ export class Cell {
     this.#init = init
     this.#options = { ...CELL_OPTIONS, ...init.options }
     this.#reads = new Reads(init.nonce)
-    this.#driver = new Driver(init, this.#options, {
+    this.#ticks = new Ticks(init, this.#options, {
+      status: () => this.status,
+      configuration: () => this.configuration,
+      isIdle: () => this.#isIdle,
+      tick: () => this.#tick(),
+    })
+    const transport: Transport = {
+      send: (to, bytes, snapshot) => init.transport.send(to, this.#ticks.mark(to, bytes), snapshot),
+    }
+    this.#driver = new Driver({ ...init, transport }, this.#options, {
       onStatus: (status, before) => this.#onStatus(status, before),
       onRead: (context, index) => this.#reads.answered(context, index, this.#driver.applied),
       onApplied: (applied) => this.#onApplied(applied),
@@ -57,13 +66,18 @@ export class Cell {
   static async start(init: CellInit): Promise<Cell> {
     const cell = new Cell(init)
     await cell.#driver.begin()
-    cell.#tickLater()
+    cell.#ticks.start()
     return cell
   }
 
   /** A learner starts no election, so its status names a leader for however long that leader has been silent. */
   get isLeaderSilent(): boolean {
     return this.status.role !== 'leader' && this.#silentTicks > SILENT_ELECTIONS * this.#options.electionTicks
+  }
+
+  /** Whether this member has stopped ticking because its cell has nothing to do. */
+  get isQuiet(): boolean {
+    return this.#ticks.isQuiet
   }
 
   get status(): EngineStatus {
@@ -103,6 +117,7 @@ export class Cell {
   async propose(id: string, command: Uint8Array, timeoutMs: number): Promise<Applied> {
     this.#refuseStopped()
     const result = this.#proposals.add(id, command, this.#init.clock.now() + timeoutMs)
+    this.#ticks.wake()
     this.#schedule()
     return result
   }
@@ -115,6 +130,7 @@ export class Cell {
   async read(timeoutMs: number): Promise<void> {
     this.#refuseStopped()
     const done = this.#reads.add(this.#init.clock.now() + timeoutMs)
+    this.#ticks.wake()
     this.#schedule()
     return done
   }
@@ -133,6 +149,12 @@ export class Cell {
 
   unreachable(id: number): void {
     this.#driver.give({ type: 'unreachable', id })
+    this.#ticks.noteUnreachable(id)
+  }
+
+  /** A member that returns must not have to wait for a slow heartbeat to find its leader. */
+  connected(id: number): void {
+    this.#ticks.noteConnected(id)
   }
 
   snapshotSent(id: number, ok: boolean): void {
@@ -145,6 +167,8 @@ export class Cell {
    * @returns false if no other voter is known to answer. This is so for one round trip after each check of the quorum.
    */
   transfer(to?: number): boolean {
+    // The engine refuses proposals until a failed transfer has timed out, which takes ticks.
+    this.#ticks.wake(this.#options.electionTicks)
     const target = to ?? successor(this.status, this.configuration, this.#init.id)
     if (target !== undefined) this.#driver.give({ type: 'transfer', to: target })
     return target !== undefined
@@ -185,27 +209,16 @@ export class Cell {
     if (this.#isStopped) return
     this.#isStopped = true
     this.#onSucceeded()
-    this.#cancelTick?.()
+    this.#ticks.stop()
     this.#proposals.failAll()
     this.#reads.failAll()
   }
 
-  #tickLater(): void {
-    if (this.#isStopped) return
-    this.#cancelTick ??= this.#init.clock.after(this.#options.tickMs, () => {
-      this.#cancelTick = undefined
-      if (this.#isAtRest) return
-      this.#tickLater()
-      this.#tick()
-    })
-  }
-
-  /** A leader without other members has nobody to send heartbeats to, so it needs no ticks until something happens. */
-  get #isAtRest(): boolean {
-    const { voters, votersOutgoing, learners } = this.configuration
-    const isAlone = this.status.role === 'leader' && voters.length + votersOutgoing.length + learners.length === 1
-    if (!isAlone || !this.#driver.isRunning || !this.#proposals.isEmpty || !this.#reads.isEmpty) return false
-    return nextChanges(this.#init.desired(), this.configuration, this.status).length === 0
+  get #isIdle(): boolean {
+    const { role, commit, lastIndex } = this.status
+    if (!this.#driver.isRunning || !this.#proposals.isEmpty || !this.#reads.isEmpty) return false
+    if (commit < lastIndex || this.hasLostEntries) return false
+    return role !== 'leader' || nextChanges(this.#init.desired(), this.configuration, this.status).length === 0
   }
 
   #tick(): void {
@@ -248,7 +261,6 @@ export class Cell {
   #schedule(): void {
     if (this.#isScheduled || this.#isStopped) return
     this.#isScheduled = true
-    this.#tickLater()
     this.#init.clock.after(0, () => {
       this.#isScheduled = false
       if (this.#driver.isRunning) this.#turn()
@@ -273,14 +285,16 @@ export class Cell {
   #step(messages: readonly InMessage[]): void {
     const hadLost = this.hasLostEntries
     if (messages.some(({ from }) => from === this.status.leader)) this.#silentTicks = 0
+    for (const message of messages) this.#ticks.noteMessage(message)
     const admitted = messages.flatMap((message) => this.#lost.admit(message, this.status) ?? [])
     if (admitted.length > 0) this.#driver.give({ type: 'step', messages: admitted })
     if (!hadLost && this.hasLostEntries) this.#init.events.onLost?.()
+    this.#ticks.settle()
   }
 
   #onStatus(status: EngineStatus, before: EngineStatus | undefined): void {
+    this.#ticks.reset()
     this.#init.events.onStatus?.(status)
-    if (before !== undefined) this.#tickLater()
     if (status.leader === 0 || status.leader === before?.leader) return
     this.#silentTicks = 0
     if (status.leader !== this.#init.id) this.#onSucceeded()
@@ -295,7 +309,7 @@ export class Cell {
     this.#reads.applied(this.applied)
     this.#init.events.onApplied?.(applied)
     // The entries may have changed the desired members.
-    this.#tickLater()
+    if (this.status.role === 'leader') this.#ticks.wake()
     if (this.#driver.isSnapshotDue && this.#driver.fetching.length === 0) this.#startSnapshot()
   }
 

@@ -86,6 +86,8 @@ export interface CellOptions {
   readonly tickMs: number
   readonly electionTicks: number
   readonly heartbeatTicks: number
+  /** The time between the heartbeats of a quiet cell, in ticks. */
+  readonly quietTicks: number
   /** The number of applied entries between two snapshots. */
   readonly snapshotEvery: number
   /** A snapshot is also taken after this many bytes of entries, because the engine holds its log in memory. */
@@ -104,6 +106,7 @@ export const CELL_OPTIONS: CellOptions = {
   tickMs: 80,
   electionTicks: 10,
   heartbeatTicks: 1,
+  quietTicks: 38,
   snapshotEvery: 20_000,
   snapshotBytes: 32 << 20,
   keepEntries: 5_000,

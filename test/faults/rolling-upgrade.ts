@@ -68,5 +68,26 @@ export function testRollingUpgrade(release: string): void {
       await clients!.stop()
       expect(clients!.verdict).to.deep.equal({ ok: true })
     })
+
+    if (release === '0ff44b8')
+      it('is quiet only while the member that was taken back is away', async function () {
+        this.timeout(2 * LONGEST_START_MS)
+        const countQuiet = async () =>
+          (await Promise.all(['b', 'c'].map((name) => cell.status(name)))).filter(({ isQuiet }) => isQuiet).length
+        await cell.end('a')
+        await eventually('the others go quiet', async () => (await countQuiet()) === 2)
+        await cell.run('a')
+        await eventually(
+          'a writes',
+          async () => (await cell.stage.kairos('a', ['kv', 'set', 'key', 'back'])).code === 0,
+        )
+        // A stall of the old member rightly lets the others go quiet, so this waits for a long run of looks.
+        let awakeLooks = 0
+        await eventually(
+          'the others stay awake',
+          async () => (awakeLooks = (await countQuiet()) ? 0 : awakeLooks + 1) > 25,
+        )
+        for (const name of cell.names) expect((await cell.status(name)).counters.refusedMessages).to.equal(0)
+      })
   })
 }

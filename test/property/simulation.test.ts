@@ -25,6 +25,13 @@ describe('whole cells under virtual time, network and disk', () => {
     })
   }
 
+  it('go quiet in idle spells, and are struck by faults then', async () => {
+    let struck = 0
+    for (let seed = 1; seed <= 30 && struck === 0; seed++)
+      struck = (await simulate({ ...OPTIONS, nodes: 3, seed })).quietFaults ?? 0
+    expect(struck).to.be.above(0)
+  })
+
   it('replay byte for byte from their seed', async () => {
     for (const seed of newSeeds(2)) {
       const [first, second] = [await simulate({ ...OPTIONS, seed }), await simulate({ ...OPTIONS, seed })]

@@ -36,6 +36,7 @@ export class Clients {
   /** of each command the tries that may have taken effect */
   readonly tries = new Map<string, number>()
   active = true
+  #isAnswered = false
   #moment = 0
   #value = 0
   readonly #init: ClientsInit
@@ -53,7 +54,12 @@ export class Clients {
   }
 
   #think(client: number, number: number): void {
-    this.#init.time.after(this.#init.dice.exponential(this.#init.profile.thinkMs), () => {
+    const { time, dice, profile } = this.#init
+    const { busyMs, idleMs } = profile.spells
+    const intoSpellMs = time.now % (busyMs + idleMs)
+    // The spells begin once the cell has answered something.
+    const restMs = this.#isAnswered && intoSpellMs > busyMs ? busyMs + idleMs - intoSpellMs : 0
+    time.after(restMs + dice.exponential(profile.thinkMs), () => {
       if (this.active) this.#begin(client, number)
     })
   }
@@ -126,6 +132,7 @@ export class Clients {
   #settle(operation: Operation, command: Command, until: number | undefined, done: () => void, answer: Answer): void {
     if (answer.kind === 'refused') this.#tried(operation.id, -1)
     if (answer.kind === 'done') {
+      this.#isAnswered = true
       operation.returned = ++this.#moment
       operation.result = answer.result
       if (operation.kind !== 'get' || command.number % 2 === 1) this.#init.answered(operation.id)

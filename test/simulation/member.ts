@@ -18,6 +18,7 @@ export interface Member {
   unreachable(id: number): void
   snapshotSent(id: number, ok: boolean): void
   status(): EngineStatus | undefined
+  isQuiet(): boolean
   /** the process is gone: its memory goes too */
   kill(): void
 }
@@ -33,6 +34,7 @@ export interface MemberPorts {
   readonly snapshotEvery: number
   readonly keepEntries: number
   readonly retryMs: number
+  readonly quietTicks: number
   readonly seed: number
   readonly trapped: (cause: unknown) => void
   readonly stopped: (cause: unknown) => void
@@ -79,13 +81,14 @@ export function cellMember(ports: MemberPorts): Member {
     unreachable: (id) => cell?.unreachable(id),
     snapshotSent: (id, ok) => cell?.snapshotSent(id, ok),
     status: () => cell?.status,
+    isQuiet: () => cell?.isQuiet === true,
     kill: () => void cell?.stop(),
   }
 }
 
 function initOf(ports: MemberPorts): Parameters<typeof Cell.start>[0] {
   const { id, createEngine, log, transport, machine, clock, seed, desired } = ports
-  const { snapshotEvery, keepEntries, retryMs } = ports
+  const { snapshotEvery, keepEntries, retryMs, quietTicks } = ports
   const nonce = new Uint8Array(8)
   new DataView(nonce.buffer).setUint32(0, id)
   new DataView(nonce.buffer).setUint32(4, seed)
@@ -100,7 +103,7 @@ function initOf(ports: MemberPorts): Parameters<typeof Cell.start>[0] {
     desired,
     loadEngine: async () => createEngine,
     events: { onTrap: ports.trapped, onFatal: ports.stopped },
-    options: { snapshotEvery, keepEntries, retryMs },
+    options: { snapshotEvery, keepEntries, retryMs, quietTicks },
   }
 }
 

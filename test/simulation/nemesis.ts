@@ -22,6 +22,8 @@ const MAX_NODES = 9
 /** Makes one fault after the other, each of which ends by itself, until it is told to stop. */
 export class Nemesis {
   active = true
+  /** The faults that have struck a quiet member. */
+  quietFaults = 0
   #flips = 0
   #reforms = 0
   readonly #founders: number
@@ -62,6 +64,7 @@ export class Nemesis {
     const { trace, time, dice, nodes } = this.#init
     const node = dice.pick([...nodes.values()])!
     trace.note(fault, time.now, node.id)
+    if (node.member?.isQuiet() === true) this.quietFaults++
     STRIKES[fault](this.#init, node, (ms, run) => time.after(ms, () => this.active && run()))
     if (fault === 'bit-flip') this.#flip(node)
     if (fault === 'membership') this.#reform()
@@ -95,8 +98,10 @@ type Later = (ms: number, run: () => void) => void
 type Strike = (init: NemesisInit, node: SimulatedNode, later: Later) => void
 
 const STRIKES: Record<Fault, Strike> = {
-  crash: ({ dice, profile }, node, later) => {
+  crash: ({ dice, profile, nodes }, node, later) => {
     node.crash(profile.tear && dice.chance(0.7))
+    // A killed process closes its connections, but a machine without power does not.
+    if (dice.chance(0.5)) for (const other of nodes.values()) other.after(1, () => other.member?.unreachable(node.id))
     later(dice.between(1, 2500), () => node.start())
   },
   'crash-all': ({ dice, profile, nodes }, _node, later) => {

@@ -214,6 +214,7 @@ export class SimulatedNode implements Door {
       snapshotEvery: profile.snapshotEvery,
       keepEntries: profile.keepEntries,
       retryMs: profile.retryMs,
+      quietTicks: profile.quietTicks,
       trapped: (cause) => observer.report('the engine never traps', `${this.id}: ${String(cause)}`),
       stopped: (cause) => this.#stopped(cause),
       seed: this.#dice.whole(0, 2 ** 32 - 1),

@@ -1,3 +1,4 @@
+import { CELL_OPTIONS } from '../../consensus/raft/ports.ts'
 import { Dice } from './dice.ts'
 import type { NetworkProfile } from './network.ts'
 
@@ -31,6 +32,9 @@ export interface Profile {
   /** mean milliseconds between two operations of a client */
   readonly thinkMs: number
   readonly keys: number
+  /** All clients work for `busyMs` and then rest for `idleMs`, in which the cell goes quiet. */
+  readonly spells: { readonly busyMs: number; readonly idleMs: number }
+  readonly quietTicks: number
   /** whether the nodes keep the product's own state beside the registers: it takes its time */
   readonly isAgreed: boolean
 }
@@ -84,6 +88,8 @@ export function profileOf(seed: number): Profile {
     clients: dice.whole(2, 5),
     thinkMs: dice.between(20, 200),
     keys: dice.whole(1, 4),
+    spells: { busyMs: dice.between(300, 2500), idleMs: some(0.5, 800, 5000) },
+    quietTicks: dice.chance(0.5) ? CELL_OPTIONS.quietTicks : dice.whole(5, 20),
     isAgreed: seed % AGREED_EVERY === 0,
   }
 }

@@ -24,6 +24,8 @@ export interface Outcome {
   readonly answered: number
   readonly elections: number
   readonly committed: number
+  /** faults that struck a quiet member */
+  readonly quietFaults?: number
   readonly lines: readonly string[]
 }
 
@@ -89,8 +91,16 @@ class Schedule {
     this.#nemesis.heal()
     if (await this.#until(endMs)) return this.#observer.violation
     this.#clients.active = false
+    // No client helps here: the members must find a leader, catch up and go quiet by themselves.
+    while (this.#world.profile.spells.idleMs > 0 && !this.#hasLostQuorum()) {
+      const detail = this.#difference() ?? this.#findAwake()
+      if (detail === undefined) break
+      if (this.#time.now > endMs + HEAL_MS) return { invariant: 'an idle cell converges and goes quiet', detail }
+      if (await this.#until(this.#time.now + POLL_MS)) return this.#observer.violation
+    }
+    const idleMs = this.#time.now - endMs
     this.#clients.finalWrite(() => (this.#written = true))
-    for (let at = endMs; at <= healMs + HEAL_MS; at += POLL_MS) {
+    for (let at = endMs + idleMs; at <= healMs + idleMs + HEAL_MS; at += POLL_MS) {
       if (await this.#until(at)) return this.#observer.violation
       if (this.#written && this.#difference() === undefined) return this.#judge(this.#clients.history)
     }
@@ -110,6 +120,7 @@ class Schedule {
       events: this.#trace.count,
       answered: this.#clients.history.filter(({ returned }) => returned !== undefined).length,
       elections: this.#observer.elections.length,
+      quietFaults: this.#nemesis.quietFaults,
       committed: this.#observer.topChosen,
       lines: this.#options.verbose ? [...this.#trace.lines, ...ends] : [],
     }
@@ -187,6 +198,11 @@ class Schedule {
       }
     }
     return undefined
+  }
+
+  #findAwake(): string | undefined {
+    const awake = this.#doors().find(({ member }) => member?.isQuiet() !== true)
+    return awake && `${awake.id} is awake`
   }
 
   #diverged(id: number, other: number): string {

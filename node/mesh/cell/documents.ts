@@ -55,6 +55,7 @@ export function cellDocument(
     ...(unidentified.length > 0 && { unidentified: unidentified.map(peerOf) }),
     absent,
     hasQuorum: 2 * absent.length < voters.length,
+    isQuiet: cell?.isQuiet ?? false,
     problem: problem === undefined ? null : problemOf(problem),
   }
 }

@@ -68,6 +68,7 @@ const cellStatus = z.object({
     .describe('The labels that stand for members whose peer id this node does not know yet'),
   absent: z.array(z.string()).describe('Voters that this node is not connected to'),
   hasQuorum: z.boolean().describe('A majority of voters is connected, as far as this node sees'),
+  isQuiet: z.boolean().exactOptional().describe('The cell has nothing to do, so it sends only slow heartbeats'),
   problem,
   renewed: z
     .array(z.string())

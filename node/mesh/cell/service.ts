@@ -160,6 +160,7 @@ export class NodeCell implements CellService {
     await this.#transport.start()
     this.#transport.members(this.#peers.byId())
     this.#init.libp2p.addEventListener('peer:connect', this.#onConnect)
+    this.#init.libp2p.addEventListener('peer:disconnect', this.#onDisconnect)
     this.#keepVersions()
     await this.#memberDialer.start()
     const raftId = await this.#identity.known()
@@ -234,6 +235,7 @@ export class NodeCell implements CellService {
     this.#abort.abort()
     await this.#memberDialer.stop()
     this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
+    this.#init.libp2p.removeEventListener('peer:disconnect', this.#onDisconnect)
     await this.#joining
     await this.#sleepMark.settled()
     this.#leaderTasks?.stop()
@@ -452,7 +454,7 @@ export class NodeCell implements CellService {
   #membersChanged(): void {
     this.#peers.changed()
     this.#sleepMark.follow(this.#machine.tree)
-    this.#memberDialer.membersChanged()
+    this.#memberDialer.resume()
     this.#keepVersions()
     this.#leaderTasks?.membersChanged()
     this.#transport.members(this.#peers.byId())
@@ -462,6 +464,15 @@ export class NodeCell implements CellService {
   #onConnect = ({ detail }: CustomEvent<PeerId>): void => {
     this.roster.report(detail.toString())
     this.#transport.connected(detail)
+    const raftId = this.#peers.leastIdOf(detail)
+    if (raftId) this.#cell?.connected(raftId)
+  }
+
+  #onDisconnect = ({ detail }: CustomEvent<PeerId>): void => {
+    this.#memberDialer.resume()
+    const raftId = this.#peers.leastIdOf(detail)
+    // A send can close a connection, and the engine must not be called while it hands out its messages.
+    if (raftId) queueMicrotask(() => this.#cell?.unreachable(raftId))
   }
 
   readonly #connected = (): string[] => this.#init.libp2p.getPeers().map(String)

@@ -19,16 +19,12 @@ export interface MemberDialerInit extends Scheduled {
 
 /**
  * Keeps all members of a cell connected to each other. Members that joined through the same node know only that node,
- * and could not elect a leader if it failed.
+ * and could not elect a leader if it failed. The owner must call `resume` when the members change or a peer disconnects.
  */
-export function createMemberDialer({
-  libp2p,
-  members,
-  scheduler,
-}: MemberDialerInit): Service & { membersChanged(): void } {
+export function createMemberDialer({ libp2p, members, scheduler }: MemberDialerInit): Service & { resume(): void } {
   const abort = new AbortController()
   const absences = new Map<string, { since: number; triedAt: number }>()
-  const task = ticker({ scheduler }, 'dial members', LOOK_EVERY_MS, look, () => members().length > 0)
+  const task = ticker({ scheduler }, 'dial members', LOOK_EVERY_MS, look, () => absences.size > 0)
 
   function look(): void {
     const now = performance.now()
@@ -47,7 +43,7 @@ export function createMemberDialer({
   return {
     name: 'acquaintance',
     start: async () => task.start(),
-    membersChanged: () => task.resume(),
+    resume: () => task.resume(),
     stop: async () => {
       await task.stop()
       abort.abort()

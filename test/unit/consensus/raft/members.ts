@@ -167,7 +167,7 @@ export class Members {
   /** In a node, the entry that changes the members also wakes a leader that rests. */
   set desired(members: DesiredMember[]) {
     this.#desired = members
-    for (const cell of this.cells.values()) void cell.receive([])
+    for (const cell of this.cells.values()) if (cell.isQuiet) cell.read(1000).catch(() => undefined)
   }
 
   async start(id: number, changes: Partial<Parameters<typeof Cell.start>[0]> = {}): Promise<Cell> {
