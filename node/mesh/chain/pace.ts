@@ -64,6 +64,13 @@ export class ChainPace {
     return this.#expectsHeartbeats ? pulseMs(policy) : policy.idleEpochMs
   }
 
+  /** Whether this validator and a quorum have lately said that the chain rests at this node's height, and no epoch is awaited. */
+  restsWith(validator: Uint8Array): boolean {
+    const { height, policy } = this.#init.state()
+    const saidAt = Math.min(this.#aliveAt, this.#beats.get(hex(validator)) ?? -Infinity)
+    return this.#lastWake.height <= height && this.#init.clock.now() - saidAt <= 1.1 * pulseMs(policy)
+  }
+
   /**
    * Call it when the node takes part in the topic.
    *

@@ -209,6 +209,7 @@ export class NodeChain implements ChainService {
       describe: (peer) => ({ isFellow: recovery.isFellow(String(peer)), isAcross: recovery.isAcross(String(peer)) }),
       skip: (sources, isBlocked, signal) => this.#catchUp.skips.take(sources, isBlocked, signal),
       onDiverged: (peer) => recovery.ask(peer),
+      restsWith: ({ publicKey }) => publicKey !== undefined && this.pace.restsWith(publicKey.raw),
       judge: (peer, verdict) => recovery.judgeSource(peer, verdict),
       tally: this.#tally,
     })

@@ -125,6 +125,7 @@ class MeshNetwork implements Network {
   readonly #made: NetworkParts
   readonly #now: () => number
   readonly #status: StatusService
+  readonly ownHeads = new Map<string, string>()
   readonly #watchdog: Watchdog
   readonly #reconnect: Reconnect
   readonly #few: FewPeers
@@ -300,7 +301,7 @@ class MeshNetwork implements Network {
       this.pubsub.topicValidators.set(spec.topic, validator)
     }
     this.libp2p.addEventListener('peer:connect', ({ detail }) => {
-      this.#watchdog.joined()
+      this.#watchdog.alert()
       this.events.emit('connected', { peerId: detail.toString() })
     })
     this.libp2p.addEventListener('peer:disconnect', ({ detail }) => {
@@ -405,6 +406,7 @@ class MeshNetwork implements Network {
 
   penalise(peerId: string, points: number): void {
     this.#made.ledger.penalise(peerId, points)
+    this.#watchdog.alert()
   }
 
   provide(root: CID): void {
@@ -429,7 +431,8 @@ class MeshNetwork implements Network {
     const { cell, name } = this.#init.membership.self
     const { role, version } = this.#init
     const power = this.#init.config.isLowPower === true && { power: 'low' }
-    const heads = { ...this.#init.heads?.(), ...power, run: this.#run, reach: this.reachability }
+    const given = { ...Object.fromEntries(this.ownHeads), ...this.#init.heads?.() }
+    const heads = { ...given, ...power, run: this.#run, reach: this.reachability }
     return { role, cell, name, version, protocolVersion: PROTOCOL_VERSION, heads, time: this.#now() }
   }
 

@@ -184,6 +184,8 @@ export interface Network extends Service {
   status(peerId: string): PeerStatus | undefined
   /** Cuts all connections and refuses new ones, or ends that. It is for `kairos chaos`. */
   isolate(isIsolated: boolean): void
+  /** The heads that optional features add to this node's status. */
+  readonly ownHeads: Map<string, string>
   /** Tells all connected peers this node's status now, instead of within the next 30 s. */
   refreshStatus(): void
   /** Notes that a message came from a member, which may not be connected. */

@@ -30,6 +30,7 @@ export interface JournalInit {
   readonly now: () => number
   /** Time before which no entries are kept, Unix ms. */
   readonly keptFrom: () => number
+  readonly onWritten?: () => void
   /** A write failed: the node stops. */
   readonly onFatal: (error: unknown) => void
 }
@@ -135,6 +136,7 @@ export class Journal {
         await this.store.append(batch)
         this.#waiting = this.#waiting.slice(batch.length)
         this.#tellWritten(batch.length)
+        this.#init.onWritten?.()
         if (this.#lost > 0) this.#tellLost()
         if (this.#waiting.length === 0) await this.#prune()
       }

@@ -17,6 +17,7 @@ import { JournalCopies, MAX_JOURNALS } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
 import { readEntry, type UntimedEntry } from './entries.ts'
 import { Journal } from './journal.ts'
+import { RestAnnouncer, restsAt } from './resting.ts'
 import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
 import { GAP, isStop, SNAPSHOT, snapshotFrom, STOPPED } from './memory.ts'
@@ -63,6 +64,7 @@ export class RunningJournal {
   readonly #config: JournalConfig
   readonly #protocol
   readonly #outside
+  readonly #rest: RestAnnouncer | undefined
   readonly #stopped = new AbortController()
   #visits: WitnessVisits | undefined
   /** What a witness or a light node does in a large mesh. */
@@ -82,6 +84,7 @@ export class RunningJournal {
   constructor(node: NodeContext, config: JournalConfig) {
     this.#node = node
     this.#config = config
+    this.#rest = node.config.power === 'low' ? undefined : new RestAnnouncer(node.network)
     this.#protocol = createJournalHandler({
       libp2p: node.network.libp2p,
       answer: (request, peer) => this.#answer(request, peer),
@@ -170,6 +173,7 @@ export class RunningJournal {
       const journal = this.#journal as Journal | undefined
       journal?.say({ kind: 'event', type: 'node', data: STOPPED })
       await journal?.close()
+      this.#rest?.stop()
       await this.#database.close()
     }
   }
@@ -294,7 +298,16 @@ export class RunningJournal {
     this.#generation = generation
     this.#sizeAtStart = store.size
     const keptFrom = this.#keptFrom
-    this.#journal = new Journal({ store, privateKey, origin, now: this.#node.clock.now, keptFrom, onFatal: fatal })
+    const onWritten = (): void => this.#rest?.noteWritten(store)
+    this.#journal = new Journal({
+      store,
+      privateKey,
+      origin,
+      now: this.#node.clock.now,
+      keptFrom,
+      onWritten,
+      onFatal: fatal,
+    })
     const asked = this.#config.witnesses.map(({ key }) => key)
     const signed = this.#database.sublevel(`cosigned-${generation}`)
     this.#cosignatures = await Cosignatures.open(signed, this.#journal, asked)
@@ -308,7 +321,10 @@ export class RunningJournal {
     const { network, membership, privateKey, judge, log } = this.#node
     const isFollowed = (peer: PeerId): boolean =>
       copies === 'cell' ? isOfCell(membership, peer, MEMBERS) : membership.member(peer) !== undefined
-    const isDue = sparingLowPower(network)
+    // A witness does not take a node's word for it.
+    const isAtRest = (peerId: string): boolean =>
+      copies === 'cell' && restsAt(network.status(peerId)?.heads, () => this.#copies?.copyOf(peerId)?.store)
+    const isDue = sparingLowPower(network, isAtRest)
     this.#copies = new JournalCopies({
       scheduler: this.#node.scheduler,
       now: this.#node.clock.now,

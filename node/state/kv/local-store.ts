@@ -12,6 +12,8 @@ import { WatchHub } from './watch-hub.ts'
 import { KEY_DEADLINES, restartKeys, writeWhileUnconfirmed } from './unconfirmed-expiry.ts'
 
 const EXPIRED_AT_ONCE = 256
+const MAINTAIN_MS = 250
+const RESTING_MS = 1000
 /** Fewer rows of replaced values are not worth a command. The next compaction removes them. */
 const LEAST_DISCARDED_ROWS = 512
 
@@ -41,6 +43,8 @@ export class LocalStore implements Store {
   readonly #proposer: Proposer
   readonly #timers: LeaseTimers
   #view: kv.KeyView
+  #maintainedIndex = 0
+  #isResting = false
   #leadership = ''
   #hadLeader = true
   /** The last compacted revision whose replaced values have been discarded. */
@@ -101,7 +105,12 @@ export class LocalStore implements Store {
     return { revision, compactRevision, keys, bytes, historyBytes, leases, isFull, maxKeys, quotaBytes }
   }
 
-  /** On the leader, checkpoints and expires leases, and sweeps keys and history. Call this several times a second. */
+  /** No TTL is shorter than the long pause, so a new one ends on time too. */
+  get maintainEveryMs(): number {
+    return this.#isResting ? RESTING_MS : MAINTAIN_MS
+  }
+
+  /** On the leader, checkpoints and expires leases, and sweeps keys and history. Call this after each `maintainEveryMs`. */
   async maintain(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { term, leader } = this.#cell.leadership
@@ -109,9 +118,12 @@ export class LocalStore implements Store {
       this.#leadership = `${term}/${leader}`
       const now = this.#clock.earliest()
       const isRestarting = this.#clock.deadlines.areDue(KEY_DEADLINES)
+      const isUnchanged = this.#maintainedIndex === this.#cell.applied
+      this.#maintainedIndex = this.#cell.applied
+      this.#isResting = isUnchanged && this.view.meta.leases === 0 && !kv.needsSweep(this.view, now + 2 * RESTING_MS)
       if (!this.#cell.isLeader) return
       const requests = this.#timers.due(this.view, EXPIRED_AT_ONCE)
-      if (!isRestarting && kv.needsSweep(this.view, now)) requests.push({ type: 'sweep' })
+      if (!isRestarting && !this.#isResting && kv.needsSweep(this.view, now)) requests.push({ type: 'sweep' })
       if (requests.length === 0) return
       await Promise.all(
         requests.map((request) => this.#proposer.propose(request).catch((error) => unlessHarmless(request, error))),

@@ -40,7 +40,13 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
       await node.network.libp2p.unhandle(KV_PROTOCOL)
     },
     tasks: [
-      { name: 'expire leases and keys', everyMs: 250, run: (signal) => local.maintain(signal) },
+      {
+        name: 'expire leases and keys',
+        get everyMs() {
+          return local.maintainEveryMs
+        },
+        run: (signal) => local.maintain(signal),
+      },
       { name: 'restart the expiry of keys', everyMs: 5000, run: () => local.restartExpiry() },
       { name: 'free the room of deleted keys', everyMs: 5_000, run: (signal) => disk.maintain(signal) },
       { name: 'report progress to watchers', everyMs: 5_000, run: () => local.notifyWatchers() },

@@ -13,7 +13,7 @@ import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { Proofs } from '../ports.ts'
 import { Auditor, isHeldAs } from './auditor.ts'
 import { Collector } from './collector.ts'
-import { PERIOD_MS, POLL_MS, POLLS_MISSED } from './constants.ts'
+import { PERIOD_MS, POLL_MS, POLLS_MISSED, QUIET_POLL_MS } from './constants.ts'
 import { Findings } from './findings.ts'
 import { OwnVerdicts } from './own-verdicts.ts'
 import { Precomputed } from './precomputed.ts'
@@ -66,14 +66,16 @@ class AuditService implements Audit {
     const { cell, self, store, readBlock, periodMs, now, random = randomBytes } = init
     this.#init = init
     this.#pollMs = Math.min(POLL_MS, periodMs / 20)
+    const restMs = Math.min(QUIET_POLL_MS, periodMs / 20) - this.#pollMs
     const canBeAsked = (peerId: string): boolean =>
-      peerId === self || now() - (this.#collector.answeredAt(peerId) ?? -Infinity) <= POLLS_MISSED * this.#pollMs
+      peerId === self ||
+      now() - (this.#collector.answeredAt(peerId) ?? -Infinity) <= restMs + POLLS_MISSED * this.#pollMs
     this.#findings = new Findings({ cell, periodMs, now, canBeAsked })
     this.#own = new OwnVerdicts({ store, periodMs, now })
     this.#precomputed = new Precomputed({ store, readBlock, random })
     const { own, findings, precomputed } = { own: this.#own, findings: this.#findings, precomputed: this.#precomputed }
     this.#auditor = new Auditor({ ...init, random, own, findings, precomputed })
-    this.#collector = new Collector({ ...init, findings })
+    this.#collector = new Collector({ ...init, findings, restMs })
     this.#handler = this.#createHandler()
   }
 

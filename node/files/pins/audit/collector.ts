@@ -15,6 +15,8 @@ export interface CollectorInit {
   findings: Pick<Findings, 'report'>
   log: Log
   now: () => number
+  /** How long a member that had no new verdict is left out of the polls. */
+  restMs?: number
 }
 
 /** Asks the other members for the results of their audits. */
@@ -22,6 +24,7 @@ export class Collector {
   readonly #init: CollectorInit
   readonly #cursors = new Map<string, number>()
   readonly #answeredAt = new Map<string, number>()
+  readonly #withoutNews = new Set<string>()
 
   constructor(init: CollectorInit) {
     this.#init = init
@@ -37,14 +40,21 @@ export class Collector {
     const members = seats(cell.tree).map(({ peerId }) => peerId)
     for (const known of this.#answeredAt.keys()) if (!members.includes(known)) this.#forget(known)
     const asked = members.filter(
-      (peerId) => peerId !== self && libp2p.getConnections(peerIdFromString(peerId)).length > 0,
+      (peerId) =>
+        peerId !== self && !this.#isResting(peerId) && libp2p.getConnections(peerIdFromString(peerId)).length > 0,
     )
     await Promise.all(asked.map((peerId) => this.#ask(peerId, signal)))
+  }
+
+  #isResting(peerId: string): boolean {
+    const { now, restMs = 0 } = this.#init
+    return this.#withoutNews.has(peerId) && Math.abs(now() - this.#answeredAt.get(peerId)!) < restMs
   }
 
   async #ask(peerId: string, signal: AbortSignal): Promise<void> {
     const { libp2p, findings, log, now } = this.#init
     const limit = { signal, deadlineMs: POLL_TIMEOUT_MS }
+    this.#withoutNews.delete(peerId)
     try {
       for (let pages = 0; pages < POLL_PAGES; pages++) {
         const { rows, next } = await askResults(libp2p, peerIdFromString(peerId), this.#cursors.get(peerId) ?? 0, limit)
@@ -53,6 +63,7 @@ export class Collector {
           findings.report(peerId, { cid, peerId: copy, isProven, at: at - agoMs })
         this.#cursors.set(peerId, next)
         this.#answeredAt.set(peerId, at)
+        if (rows.length === 0 && pages === 0) this.#withoutNews.add(peerId)
         if (rows.length === 0) return
       }
     } catch (error) {
@@ -67,6 +78,7 @@ export class Collector {
 
   #forget(peerId: string): void {
     this.#cursors.delete(peerId)
+    this.#withoutNews.delete(peerId)
     this.#answeredAt.delete(peerId)
   }
 }

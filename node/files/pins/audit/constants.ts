@@ -30,6 +30,8 @@ export const MAX_WALKED_BLOCKS = 262_144
 
 /** Others are asked for their verdicts so often. */
 export const POLL_MS = 10_000
+/** A member that had no new verdict is asked again only after this time, which is still short beside a period. */
+export const QUIET_POLL_MS = 120_000
 export const POLL_TIMEOUT_MS = 5_000
 /** The number of pages that are requested from one member in a poll. */
 export const POLL_PAGES = 16

@@ -67,7 +67,11 @@ async function accept({ chain, verify, take, peers }: SyncRun, source: Source, e
 }
 
 /** Resolves when an epoch that others had at one check is still missing here at the next. */
-async function watch({ chain, peers, options }: SyncRun, source: Source, signal: AbortSignal): Promise<void> {
+async function watch(
+  { chain, peers, options, restsWith }: SyncRun,
+  source: Source,
+  signal: AbortSignal,
+): Promise<void> {
   for (let said = 0; ;) {
     await rest(options.checkMs, signal)
     if (signal.aborted) return
@@ -77,7 +81,8 @@ async function watch({ chain, peers, options }: SyncRun, source: Source, signal:
         new CodedError('E_SYNC_BEHIND', `it is behind its peers, which have epoch ${said}`),
       )
     }
-    const others = await peers.ask(signal, ASKED_AT_CHECK)
-    said = Math.max(0, ...others.filter(({ peer }) => !peer.equals(source.peer)).map(({ height }) => height))
+    if (restsWith?.(source.peer) === true) continue
+    const others = await peers.ask(signal, ASKED_AT_CHECK, source.peer)
+    said = Math.max(0, ...others.map(({ height }) => height))
   }
 }

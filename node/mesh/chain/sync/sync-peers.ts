@@ -36,6 +36,8 @@ export interface FollowInit {
   skip(sources: readonly KnownSource[], isBlocked: boolean, signal: AbortSignal): Promise<Refusal[] | undefined>
   /** Invalid data is rejected. A failure that may be innocent is ignored, and the peer is not asked for a while. */
   judge(peer: PeerId, verdict: Verdict): void
+  /** Whether heartbeats show that this peer is a validator and cannot be withholding an epoch. */
+  restsWith?(peer: PeerId): boolean
   /** Called when `take` has failed. Syncing has stopped. */
   onFatal(cause: unknown): void
   log: Logger
@@ -73,7 +75,10 @@ export const FOLLOW_OPTIONS: FollowOptions = {
 export const HEADS_AT_ONCE = 8
 
 /** What a run of `catchUp` or `followOne` works with. */
-export interface SyncRun extends Pick<FollowInit, 'client' | 'chain' | 'verify' | 'take' | 'participant'> {
+export interface SyncRun extends Pick<
+  FollowInit,
+  'client' | 'chain' | 'verify' | 'take' | 'participant' | 'restsWith'
+> {
   peers: FollowPeers
   options: FollowOptions
   signal: AbortSignal
@@ -123,8 +128,8 @@ export class FollowPeers {
    *
    * @returns the peers that answered promptly
    */
-  async ask(signal: AbortSignal, count = HEADS_AT_ONCE): Promise<Source[]> {
-    const peers = this.#choose(count)
+  async ask(signal: AbortSignal, count = HEADS_AT_ONCE, except?: PeerId): Promise<Source[]> {
+    const peers = this.#choose(count).filter((peer) => except === undefined || !peer.equals(except))
     const found: Source[] = []
     const first = Promise.withResolvers<void>()
     const asked = peers.map(async (peer) => {

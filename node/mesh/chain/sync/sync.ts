@@ -105,7 +105,7 @@ export class ChainSync {
 interface FollowingInit
   extends
     Pick<ChainServiceInit, 'role' | 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'>,
-    Pick<FollowInit, 'participant' | 'peers' | 'describe' | 'skip'> {
+    Pick<FollowInit, 'participant' | 'peers' | 'describe' | 'skip' | 'restsWith'> {
   /** The epochs of this peer do not continue those here. */
   onDiverged: (peer: PeerId) => void
   tally: ChainCounters

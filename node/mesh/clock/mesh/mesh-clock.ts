@@ -207,7 +207,9 @@ export class MeshClock implements KeptMeshTime {
     this.#nextRoundAt = this.#quickRounds-- > 0 ? 0 : performance.now() + ROUND_MS - 500
     this.sources.keepOnly(peerIds)
     const { network, membership } = this.#node
-    const isBrief = network.isLarge && membership.self.role === 'light' && this.#quickRounds < 0
+    // Nobody follows the clock of a node that is no validator, and its bound holds with any number of pings.
+    const isUnused = performance.now() >= this.#usedUntil && this.#roster().leaders.length > 0
+    const isBrief = (isUnused || (network.isLarge && membership.self.role === 'light')) && this.#quickRounds < 0
     const how = { isBrief, isAfterCrash: this.#awaitsPeers }
     const measured = await Promise.all(
       peerIds.map(async (peerId) => [peerId, await this.sources.measure(peerId, how)] as const),

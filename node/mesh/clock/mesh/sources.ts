@@ -50,7 +50,7 @@ export class Sources {
   }
 
   /**
-   * @param isBrief - sends few pings, because the peer may have a thousand other nodes to answer
+   * @param isBrief - sends few pings, because the time is not in use, or the peer may have a thousand other nodes to answer
    * @returns undefined if the peer did not answer properly and in time
    */
   async measure(peerId: string, { isBrief = false, isAfterCrash = false } = {}): Promise<Measurement | undefined> {

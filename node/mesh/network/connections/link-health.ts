@@ -2,6 +2,9 @@ import { DEAD_AFTER_MS, PING_INTERVAL_MS } from '../limits.ts'
 
 /** A watched connection is pinged when nothing has arrived on it for this long. */
 const QUIET_MS = 1_500
+/** Between the members of a quiet cell, whose heartbeats come every 3 s, it takes this long, or bytes that get no answer. */
+const RESTING_MS = 4_000
+const UNANSWERED_MS = 1_000
 /** A ping that has no answer after this time and four round trips makes its connection suspect. */
 const TIMEOUT_MS = 2_000
 const TIMEOUT_ROUND_TRIPS = 4
@@ -12,6 +15,8 @@ const GRACE_MS = 1_000
 export interface LinkHealth {
   /** When bytes last arrived. */
   heardAt: number
+  /** When bytes were first sent after that. */
+  askedAt?: number | undefined
   /** When the last ping was sent. */
   pingedAt: number
   isPingOpen: boolean
@@ -46,11 +51,13 @@ export function isOutlived(link: LinkHealth, other: LinkHealth): boolean {
  * answers on another connection is not busy, and then the silent one ends at once.
  *
  * @param isWatched - whether a failure of this connection must be noticed within seconds
+ * @param mayRest - whether that may take a little longer while nothing is sent
  */
-export function judgeLink(link: LinkHealth, now: number, isWatched: boolean): LinkVerdict {
+export function judgeLink(link: LinkHealth, now: number, isWatched: boolean, mayRest = false): LinkVerdict {
   if (silenceMs(link, now) >= DEAD_AFTER_MS) return 'dead'
   if (isSuspect(link, now)) return now - (link.outlivedAt ?? now) >= GRACE_MS ? 'dead' : 'suspect'
   if (link.isPingOpen) return 'alive'
-  const isDue = now - link.pingedAt >= PING_INTERVAL_MS || (isWatched && now - link.heardAt >= QUIET_MS)
+  const quietMs = mayRest && now - (link.askedAt ?? now) < UNANSWERED_MS ? RESTING_MS : QUIET_MS
+  const isDue = now - link.pingedAt >= PING_INTERVAL_MS || (isWatched && now - link.heardAt >= quietMs)
   return isDue ? 'ping' : 'alive'
 }

@@ -3,7 +3,7 @@ import type { Connection, ComponentLogger, Libp2p, PeerId } from '@libp2p/interf
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Service } from '../../../base/host/service.ts'
-import { partsOf } from '../patches/connection-parts.ts'
+import { countTraffic, partsOf } from '../patches/connection-parts.ts'
 import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
 import { isOutlived, isSuspect, judgeLink, type LinkHealth } from './link-health.ts'
 
@@ -34,6 +34,8 @@ export interface LivenessInit extends Scheduled {
   logger: ComponentLogger
   /** Whether the node depends on this peer so much that a broken connection must be replaced within seconds. */
   isWatched(peerId: string): boolean
+  /** Whether a watched peer is pinged less often while nothing is sent to it. */
+  mayRest?(peerId: string): boolean
   /** The clock of link-health.ts advances by TICK_MS this often; tests make it run faster. */
   tickEveryMs?: number
 }
@@ -116,9 +118,12 @@ export class Liveness implements Service {
     this.#links.set(connection, link)
     partsOf(connection).maConn?.addEventListener('message', () => {
       link.heardAt = this.#now
-      link.outlivedAt = undefined
+      link.askedAt = link.outlivedAt = undefined
       link.isSuspect = false
     })
+    // What is sent in the tick in which bytes arrived is probably an answer itself.
+    const sent = (): void => void (this.#now > link.heardAt && (link.askedAt ??= this.#now))
+    countTraffic(connection, { sent, received: () => undefined })
     this.#ping(link)
   }
 
@@ -130,8 +135,9 @@ export class Liveness implements Service {
     this.#now += TICK_MS
     for (const link of this.#links.values()) {
       const { connection } = link
-      const isWatched = link.isSuspect || this.#init.isWatched(connection.remotePeer.toString())
-      const verdict = judgeLink(link, this.#now, isWatched)
+      const peerId = connection.remotePeer.toString()
+      const isWatched = link.isSuspect || this.#init.isWatched(peerId)
+      const verdict = judgeLink(link, this.#now, isWatched, isWatched && this.#init.mayRest?.(peerId))
       if (verdict === 'dead') this.#cut(link, 'the peer answers no ping')
       else if (verdict === 'suspect') this.#investigate(link, isWatched)
       else {

@@ -32,7 +32,10 @@ export function recoveryServices({
     dependsOn(membership.self, membership.member(peerId)) || relays().includes(peerId)
   reconnect.dependOn(isWatched)
   const pace = isLowPower === true ? { isWatched: () => false, tickEveryMs: LOW_POWER_TICK_MS } : { isWatched }
-  const liveness = new Liveness({ libp2p, logger, scheduler, ...pace })
+  // Only this node can mend the connection through which others reach it, so that one never rests.
+  const mayRest = (peerId: string): boolean =>
+    membership.self.role === 'full' && membership.member(peerId)?.role === 'full' && !relays().includes(peerId)
+  const liveness = new Liveness({ libp2p, logger, scheduler, mayRest, ...pace })
   const changes = new HostChanges({
     scheduler,
     ...(isLowPower === true && { everyMs: LOW_POWER_LOOK_MS }),

@@ -3,7 +3,11 @@ import type { Service } from '../../../base/host/service.ts'
 import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from './gossip.ts'
 import type { PeerScores } from '../peers/peer-score.ts'
 import { LOW_POWER_SLOWDOWN, WATCHDOG_INTERVAL_MS } from '../limits.ts'
-import { ticker, type Scheduled, type Task } from '../../../base/host/task.ts'
+import { Task, type Scheduled } from '../../../base/host/task.ts'
+
+/** After so many looks without a new peer or a negative score, the watchdog looks only once a second. */
+const ALERT_LOOKS = 100
+const CALM_INTERVAL_MS = 1000
 
 /** gossipsub's class has these beyond its interface. */
 export interface ScoredGossip {
@@ -52,7 +56,7 @@ export interface WatchdogInit extends Scheduled {
 
 /**
  * gossipsub only ignores a peer below its graylist threshold, and still decodes all it sends; this
- * hangs up and bans. Runs every 200 ms, so a flooder at line rate is gone within a second.
+ * hangs up and bans. A flooder at line rate is gone within a second.
  */
 export class Watchdog implements Service {
   readonly name = 'watchdog'
@@ -60,16 +64,25 @@ export class Watchdog implements Service {
   /** The scores that were negative at the last check. */
   readonly #last = new Map<string, number>()
   readonly #ticker: Task
+  #calmLooks = 0
 
   constructor(init: WatchdogInit) {
     this.#init = init
-    const everyMs = WATCHDOG_INTERVAL_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
-    this.#ticker = ticker(
-      init,
-      'score peers',
-      everyMs,
-      () => this.#look(),
-      () => [...init.connected()].length > 0,
+    const alertMs = WATCHDOG_INTERVAL_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
+    const pauseMs = (): number => (this.#calmLooks < ALERT_LOOKS ? alertMs : Math.max(alertMs, CALM_INTERVAL_MS))
+    this.#ticker = new Task(
+      {
+        name: 'score peers',
+        get everyMs() {
+          return pauseMs()
+        },
+        delayMs: alertMs,
+        maxRetryMs: alertMs,
+        isPunctual: true,
+        run: () => this.#look(),
+        isNeeded: () => [...init.connected()].length > 0,
+      },
+      init.scheduler,
     )
   }
 
@@ -87,8 +100,10 @@ export class Watchdog implements Service {
     return (peerId) => gossip.of(peerId) + this.#init.ledger.score(peerId)
   }
 
-  /** To be called when a peer connects, because the watchdog rests while there is none. */
-  joined(): void {
+  /** To be called when a peer connects or is penalised, because the watchdog rests or looks less often until then. */
+  alert(): void {
+    if (this.#calmLooks >= ALERT_LOOKS) this.#ticker.wake()
+    this.#calmLooks = 0
     this.#ticker.resume()
   }
 
@@ -101,11 +116,14 @@ export class Watchdog implements Service {
 
   #look(): void {
     const scores = this.#gossipScores()
+    this.#calmLooks += 1
     for (const peerId of this.#init.connected()) {
       const gossip = scores.of(peerId)
       if (gossip < 0) this.#last.set(peerId, gossip)
       else this.#last.delete(peerId)
       const score = gossip + this.#init.ledger.score(peerId)
+      // A penalty halves with time, and never reaches zero.
+      if (score <= -1) this.#calmLooks = 0
       if (score < GRAYLIST_THRESHOLD) this.#init.ban(peerId, score)
     }
   }

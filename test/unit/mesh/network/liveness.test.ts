@@ -19,6 +19,12 @@ describe('the health of a link', () => {
     expect([9_500, 10_000].map((now) => judgeLink(idle, now, false))).to.deep.equal(['alive', 'ping'])
   })
 
+  it('lets a link between members rest for 4 s, unless something that was sent gets no answer', () => {
+    expect([3_500, 4_000].map((now) => judgeLink(idle, now, true, true))).to.deep.equal(['alive', 'ping'])
+    const asked = { ...idle, askedAt: 500 }
+    expect([1_000, 1_500].map((now) => judgeLink(asked, now, true, true))).to.deep.equal(['alive', 'ping'])
+  })
+
   it('suspects a silent link early, but gives a peer that may be busy 20 s', () => {
     const verdicts = [1_500, 2_000, 19_500, 20_000].map((now) => judgeLink(pinged, now, true))
     expect(verdicts).to.deep.equal(['alive', 'suspect', 'suspect', 'dead'])
