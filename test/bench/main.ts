@@ -21,6 +21,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   journal: async () => (await import('./journal/journal.ts')).benchJournal,
   admission: async () => (await import('./admission.ts')).benchAdmission,
   cell: async () => (await import('./cell/cell.ts')).benchCell,
+  quiet: async () => (await import('./cell/quiet.ts')).benchQuiet,
   state: async () => (await import('./cell/state.ts')).benchState,
   disk: async () => (await import('./cell/state-keys.ts')).benchStateKeys,
   room: async () => (await import('./cell/kv-room.ts')).benchRoom,
@@ -60,7 +61,7 @@ const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
 const longestMs = (name: string) =>
-  ['disk', 'folders', 'idle', 'phone', 'pins', 'scale', 'search', 'sync'].includes(name) ? 3_600_000 : 900_000
+  ['disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync'].includes(name) ? 3_600_000 : 900_000
 
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()

@@ -77,7 +77,7 @@ function find(figures: Figure[], name: string): Figure | undefined {
 /** Both figures must be times, rates or sizes, in the same unit. */
 function verdict(own: Figure, other: Figure): string {
   const ratio = own.value / other.value
-  if (own.unit === 'B') return inWords(ratio, SIZE)
+  if (['B', 'MB', 'min'].includes(own.unit)) return inWords(ratio, SIZE)
   return inWords(TIME_UNITS.includes(own.unit) ? 1 / ratio : ratio, SPEED)
 }
 

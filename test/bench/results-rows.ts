@@ -81,6 +81,18 @@ export const SECTIONS: Record<string, Section> = {
     ],
     method: 'Three nodes commit values of 256 bytes.',
   },
+  quiet: {
+    rows: [
+      beside('an idle day in a cell of three: CPU time of a member', 'etcd', 'CPU time of a member in a day'),
+      beside('an idle day in a cell of three: all packets', 'etcd', 'bytes of packets in a day'),
+      [
+        'write again after the leader of a quiet cell is killed; frozen, median',
+        ['leader killed *, p50 *', 'leader frozen *, p50 *'],
+      ],
+    ],
+    method:
+      'Both have their default settings and one key, and run at the same time in separate network namespaces. Packets count with their IP and TCP headers.',
+  },
   kv: {
     rows: [
       beside('put keys with 64 clients', 'etcd', 'puts, 64 clients'),

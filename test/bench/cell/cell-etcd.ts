@@ -11,7 +11,7 @@ import { post, VALUE, type Write } from './cell-load.ts'
 
 const base64 = (text: string) => Buffer.from(text).toString('base64')
 
-/** Three etcd processes on loopback. */
+/** Three etcd processes on loopback. They encrypt what they send to each other, as the members of a cell do. */
 export class ThreeEtcds {
   readonly #root: string
   readonly #children: ChildProcess[]
@@ -32,14 +32,19 @@ export class ThreeEtcds {
     }
   }
 
+  static describe(): string {
+    const version = ThreeEtcds.version()
+    return version === undefined ? 'etcd is not on the PATH.' : `etcd ${version} runs with TLS between its members.`
+  }
+
   static async start(): Promise<ThreeEtcds> {
     const root = await mkdtemp(join(tmpdir(), 'k-etcd-'))
     const ports = await Promise.all(Array.from({ length: 6 }, () => holdPort(0)))
     await Promise.all(ports.map(({ release }) => release()))
-    const url = (at: number) => `http://127.0.0.1:${ports[at]!.port}`
+    const url = (at: number) => `${at < 3 ? 'https' : 'http'}://127.0.0.1:${ports[at]!.port}`
     const cluster = [0, 1, 2].map((n) => `n${n}=${url(n)}`).join(',')
     const children = [0, 1, 2].map((n) => {
-      const peer = ['--listen-peer-urls', url(n), '--initial-advertise-peer-urls', url(n)]
+      const peer = ['--peer-auto-tls', '--listen-peer-urls', url(n), '--initial-advertise-peer-urls', url(n)]
       const client = ['--listen-client-urls', url(3 + n), '--advertise-client-urls', url(3 + n)]
       const start = ['--name', `n${n}`, '--data-dir', join(root, `n${n}`), '--initial-cluster', cluster]
       return spawn('etcd', [...start, ...peer, ...client], { stdio: 'ignore' })

@@ -26,6 +26,19 @@ export function post(url: string, body: unknown, headers: Record<string, string>
   })
 }
 
+const KEYS = 100_000
+export const KEYS_REMARK = 'Each put takes the next of 100 000 keys in a scattered order.'
+
+/** Names keys all over a large range, so that neither a cache nor a batch can absorb the puts. */
+export class ScatteredKeys {
+  #count = 0
+
+  readonly next = (): string => nameKey(this.#count++)
+  readonly pickWritten = (): string => nameKey(Math.floor(Math.random() * this.#count))
+}
+
+const nameKey = (number: number): string => `k${(number * 61_803) % KEYS}`
+
 export interface Load {
   perSecond: number
   p50: number

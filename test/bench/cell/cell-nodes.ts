@@ -30,18 +30,28 @@ export class ThreeNodes {
     })
   }
 
-  /** Writes a label of 256 bytes through a node. */
+  /** Puts a value of 256 bytes through a node. */
   async writer(name: Name): Promise<Write> {
     const read = async (file: string) => (await readFile(join(this.#stage.path(name), file), 'utf8')).trim()
     const [url, token] = [await read('api'), await read('api.token')]
-    const peer = (await this.#stage.json<{ peerId: string }>(name, ['id'])).peerId
     const authorization = `Bearer ${token}`
-    return (key) => post(`${url}/api/v1/members/label`, { peer, key, value: VALUE }, { authorization })
+    return (key) => post(`${url}/api/v1/kv/put`, { key, value: VALUE }, { authorization })
   }
 
   async kill(name: Name): Promise<void> {
     await this.#running.get(name)?.stop('SIGKILL')
     this.#running.delete(name)
+  }
+
+  signal(name: Name, signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#running.get(name)?.child.kill(signal)
+  }
+
+  async untilQuiet(): Promise<void> {
+    await eventually('a quiet cell', async () => {
+      const all = await Promise.all(NAMES.map((name) => this.status(name)))
+      return all.every((status) => status?.isQuiet === true && status.term === all[0]?.term)
+    })
   }
 
   async run(name: Name): Promise<void> {

@@ -1,4 +1,6 @@
-import { load, type Load, type Write } from './cell-load.ts'
+import { setTimeout as delay } from 'node:timers/promises'
+import { CELL_OPTIONS } from '../../../consensus/raft/index.ts'
+import { KEYS_REMARK, load, ScatteredKeys, type Load, type Write } from './cell-load.ts'
 import { ThreeEtcds } from './cell-etcd.ts'
 import { ThreeNodes } from './cell-nodes.ts'
 import { batchedEntries } from './cell-batched.ts'
@@ -17,13 +19,13 @@ const KILLS = Number(process.env.BENCH_KILLS ?? 10)
 export const benchCell: Bench = async (peers) => {
   const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
   const remarks = [
-    `Writes: medians of ${ROUNDS} rounds of ${LOAD_MS / 1000} s in turn, after ${WARM_MS / 1000} s of load.`,
+    `Writes: medians of ${ROUNDS} rounds of ${LOAD_MS / 1000} s in turn, after ${WARM_MS / 1000} s of load. ${KEYS_REMARK}`,
   ]
   if (version !== undefined)
     remarks.push(
-      `The HTTP peer is the gateway of etcd ${version}, asked by the same client as the cell. Its gRPC is asked over one connection of Node's HTTP/2.`,
+      `${ThreeEtcds.describe()} The HTTP peer is its gateway, asked by the same client as the cell. Its gRPC is asked over one connection of Node's HTTP/2.`,
     )
-  else if (peers.has('etcd')) remarks.push('No etcd on the PATH: `apt install etcd-server`.')
+  else if (peers.has('etcd')) remarks.push(ThreeEtcds.describe())
   return {
     figures: [...(await processFigures(version !== undefined)), await raftMessages(), await batchedEntries()],
     remarks,
@@ -35,12 +37,18 @@ async function processFigures(withEtcd: boolean): Promise<Figure[]> {
   let etcds: ThreeEtcds | undefined
   try {
     if (withEtcd) etcds = await ThreeEtcds.start()
-    const writers = { cell: await nodes.writer(await nodes.leader()), ...(await etcds?.leaderWriters()) }
+    const plain = { cell: await nodes.writer(await nodes.leader()), ...(await etcds?.leaderWriters()) }
+    const writers = Object.fromEntries(Object.entries(plain).map(([who, write]) => [who, scatter(write)]))
     for (const write of Object.values(writers)) await load(write, MANY, WARM_MS)
     return [...(await loads(writers, 1)), ...(await loads(writers, MANY)), ...(await elections(nodes, KILLS))]
   } finally {
     await Promise.all([nodes.close(), etcds?.close()])
   }
+}
+
+function scatter(write: Write): Write {
+  const keys = new ScatteredKeys()
+  return () => write(keys.next())
 }
 
 async function loads(writers: Record<string, Write>, clients: number): Promise<Figure[]> {
@@ -69,16 +77,28 @@ function loadFigures(who: string, rounds: readonly Load[]): Figure[] {
   ]
 }
 
-/** From the kill of the leader to the next acknowledged write, through a node that lives. */
-export async function elections(nodes: ThreeNodes, kills: number): Promise<Figure[]> {
+/** From the failure of the leader to the next acknowledged write, through a node that lives. */
+export async function elections(
+  nodes: ThreeNodes,
+  kills: number,
+  { fault = 'killed', isQuiet = false }: { fault?: 'killed' | 'frozen'; isQuiet?: boolean } = {},
+): Promise<Figure[]> {
   const times: number[] = []
   for (let n = 0; n < kills; n++) {
+    // A thawed leader believes for a moment that it still leads.
+    if (isQuiet) await nodes.untilQuiet()
     const leader = await nodes.leader()
     const [other] = nodes.others(leader)
     const write = await nodes.writer(other!)
     await write('k0')
+    if (isQuiet) {
+      await nodes.untilQuiet()
+      // The faults are spread over the time between two heartbeats.
+      await delay(((n + 0.5) / kills) * CELL_OPTIONS.quietTicks * CELL_OPTIONS.tickMs)
+    }
     const began = performance.now()
-    await nodes.kill(leader)
+    if (fault === 'killed') await nodes.kill(leader)
+    else nodes.signal(leader, 'SIGSTOP')
     for (;;) {
       const isDone = await write('k0').then(
         () => true,
@@ -87,17 +107,18 @@ export async function elections(nodes: ThreeNodes, kills: number): Promise<Figur
       if (isDone) break
     }
     times.push(performance.now() - began)
-    await nodes.run(leader)
+    if (fault === 'killed') await nodes.run(leader)
+    else nodes.signal(leader, 'SIGCONT')
   }
   return [
     {
-      name: `leader killed to next acknowledged write, p50 of ${kills}`,
+      name: `leader ${fault} to next acknowledged write, p50 of ${kills}`,
       value: quantile(times, 0.5),
       unit: 'ms',
-      target: '≤ 1500',
+      target: fault === 'killed' ? '≤ 1500' : '≤ 3000',
     },
     {
-      name: `leader killed to next acknowledged write, worst of ${kills}`,
+      name: `leader ${fault} to next acknowledged write, worst of ${kills}`,
       value: Math.max(...times),
       unit: 'ms',
       target: '≤ 5000',

@@ -1,6 +1,6 @@
 import { EtcdClient } from '../../helpers/keys/etcd-client.ts'
 import { ThreeEtcds } from './cell-etcd.ts'
-import { load, VALUE } from './cell-load.ts'
+import { KEYS_REMARK, load, ScatteredKeys, VALUE } from './cell-load.ts'
 import { ThreeNodes } from './cell-nodes.ts'
 import { heldAgainst, inTurns, median, quantile, type Figure, type Peer, type Report } from '../figure.ts'
 
@@ -17,10 +17,10 @@ export async function benchKv(peers: ReadonlySet<Peer>): Promise<Report> {
   const figures = await besideEtcd(version !== undefined)
   const remarks = [
     `Three members run on loopback. The same gRPC client calls the leader on one connection, with values of 256 bytes. Each figure is the median of ${ROUNDS} rounds.`,
+    `${KEYS_REMARK} Each read takes one of the written keys at random.`,
     'The delay of a watch event runs from sending a put to receiving its event.',
   ]
-  if (peers.has('etcd'))
-    remarks.push(version === undefined ? 'etcd is not on the PATH.' : `etcd has version ${version}.`)
+  if (peers.has('etcd')) remarks.push(ThreeEtcds.describe())
   return { figures, remarks }
 }
 
@@ -32,7 +32,9 @@ async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
     clients['ours'] = await EtcdClient.of(nodes.path(await nodes.leader()))
     etcds = hasEtcd ? await ThreeEtcds.start() : undefined
     if (etcds !== undefined) clients['etcd'] = new EtcdClient(await etcds.leaderUrl())
-    const sides = Object.fromEntries(Object.entries(clients).map(([name, client]) => [name, () => round(client)]))
+    const sides = Object.fromEntries(
+      Object.entries(clients).map(([name, client]) => [name, round.bind(undefined, client, new ScatteredKeys())]),
+    )
     // The first round warms the compilers up.
     await inTurns(1, sides)
     const { ours, etcd } = await inTurns(ROUNDS, sides)
@@ -52,9 +54,9 @@ async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
   }
 }
 
-async function round(client: EtcdClient): Promise<Round> {
-  const puts = await load((key) => client.call('Put', { key: Buffer.from(key), value }), CLIENTS, ROUND_MS)
-  const reads = await load((key) => client.call('Range', { key: Buffer.from(key) }), CLIENTS, ROUND_MS)
+async function round(client: EtcdClient, keys: ScatteredKeys): Promise<Round> {
+  const puts = await load(() => client.call('Put', { key: Buffer.from(keys.next()), value }), CLIENTS, ROUND_MS)
+  const reads = await load(() => client.call('Range', { key: Buffer.from(keys.pickWritten()) }), CLIENTS, ROUND_MS)
   const key = Buffer.from('watched')
   const stream = client.stream('Watch')
   stream.send({ create: { key } })

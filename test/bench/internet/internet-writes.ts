@@ -34,7 +34,10 @@ export function distantWrites(peers: ReadonlySet<Peer>): Promise<Report> {
     const etcd = times['etcd'] && figure(`etcd: ${NAME}`, times['etcd'])
     const ours = heldAgainst(figure(NAME, times['ours']!), etcd, '≤', 1.2)
     if (etcd !== undefined)
-      return { figures: [ours, etcd], remarks: [`etcd ${version} is written to over its HTTP gateway.`] }
+      return {
+        figures: [ours, etcd],
+        remarks: [`etcd ${version} runs with TLS between its members, and is written to over its HTTP gateway.`],
+      }
     return { figures: [ours], remarks: peers.has('etcd') ? ['etcd was asked for, but it is not on the PATH.'] : [] }
   })
 }
@@ -47,10 +50,10 @@ async function writeFor(host: Host, job: WriterJob): Promise<number[]> {
 
 /** @returns a function that measures one round */
 async function startEtcds(hosts: Host[]): Promise<() => Promise<number[]>> {
-  const urlOf = (host: Host) => `http://${host.address}:2380`
+  const urlOf = (host: Host) => `https://${host.address}:2380`
   const cluster = hosts.map((host) => `${host.name}=${urlOf(host)}`).join(',')
   for (const host of hosts) {
-    const peer = ['--listen-peer-urls', urlOf(host), '--initial-advertise-peer-urls', urlOf(host)]
+    const peer = ['--peer-auto-tls', '--listen-peer-urls', urlOf(host), '--initial-advertise-peer-urls', urlOf(host)]
     const client = ['--listen-client-urls', ETCD_API, '--advertise-client-urls', ETCD_API]
     const start = ['--name', host.name, '--data-dir', `${host.path}.etcd`, '--initial-cluster', cluster]
     startQuietly(host, ['etcd', ...start, ...peer, ...client])
