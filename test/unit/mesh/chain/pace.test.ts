@@ -57,6 +57,18 @@ describe('the pace of a quiet chain', () => {
     expect([pace.silenceMs, pace.signEveryMs, wakes()]).to.deep.equal([0, PULSE_MS, []])
   })
 
+  it('rests with a validator only while it and a quorum send heartbeats, and no epoch is awaited', async () => {
+    const { pace, others, pulses } = scene()
+    await pulses(2, others.slice(0, 2))
+    expect(others.map((key) => pace.restsWith(key))).to.deep.equal([true, true, false])
+    pace.wake()
+    expect(pace.restsWith(others[0])).to.equal(false)
+
+    const withheld = scene({ version: 2 })
+    await withheld.pulses(2, withheld.others.slice(0, 1))
+    expect([withheld.wakes(), withheld.pace.restsWith(withheld.others[0])]).to.deep.equal([[], false])
+  })
+
   it('asks for two epochs after each leap of the date, even if the last ones have not caught up with it', async () => {
     const state = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
     const clock = new VirtualClock()
