@@ -72,14 +72,17 @@ describe('a public site and Kubo', () => {
   })
 
   it('announces 10,000 files to 20 servers with at most 200 lookups', async () => {
+    const pages = await Promise.all(Array.from({ length: 10_000 }, (_, at) => block(`page ${at}`)))
+    const root = await directory({ ...pages })
+    await writeFile(stage.path('pages.car'), carOf([root, ...pages]))
+    await node.did('add', '--car', stage.path('pages.car'), '--pin')
     for (let count = 1; count < 20; count++) await start({ dht: 'server' })
     await eventually(
       'the DHT has formed',
       async () => (await dht.ipfs('stats', 'dht', 'lan')).match(/12D3/g)?.length === 19,
     )
     await node.restart()
-    const files = Object.fromEntries(Array.from({ length: 10_000 }, (_, at) => [`${at % 10}/${at}`, `page ${at}`]))
-    await node.did('add', '-rQ', await writeTree(stage.path('many'), files), '--pin', '--public')
+    await node.did('pin', 'add', `${root.cid}`, '--public')
     await eventually(
       'all are announced',
       async () => (await node.did('gateway', 'ls')).includes('(announced to 20 peers)'),
@@ -90,7 +93,7 @@ describe('a public site and Kubo', () => {
     expect(lookups).to.be.at.most(200)
     for (let at = 0; at < 10_000; at += 100)
       expect(
-        await kubos.at(-1 - (at % 19)).call(`routing/findprovs?num-providers=1&arg=${(await block(`page ${at}`)).cid}`),
+        await kubos.at(-1 - (at % 19)).call(`routing/findprovs?num-providers=1&arg=${pages[at].cid}`),
       ).to.include(address.split('/').at(-1))
   })
 })
