@@ -85,15 +85,16 @@ describe('a public site and Kubo', () => {
     await node.did('pin', 'add', `${root.cid}`, '--public')
     await eventually(
       'all are announced',
-      async () => (await node.did('gateway', 'ls')).includes('(announced to 20 peers)'),
+      async () => !/still to|\(not |announcement not/.test(await node.did('gateway', 'ls')),
       200_000,
     )
+    expect(await node.did('gateway', 'ls')).to.include('(announced to 20 peers)')
     const lookups = await node.lookups()
     console.log(`lookups: ${lookups}`)
     expect(lookups).to.be.at.most(200)
     for (let at = 0; at < 10_000; at += 100)
-      expect(
-        await kubos.at(-1 - (at % 19)).call(`routing/findprovs?num-providers=1&arg=${pages[at].cid}`),
-      ).to.include(address.split('/').at(-1))
+      expect(await kubos.at(-1 - (at % 19)).call(`routing/findprovs?num-providers=1&arg=${pages[at].cid}`)).to.include(
+        address.split('/').at(-1),
+      )
   })
 })

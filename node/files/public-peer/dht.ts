@@ -35,6 +35,8 @@ export class DhtClient {
   readonly #onLookup: (() => void) | undefined
   /** The connected peers that serve the DHT. */
   readonly #servers = new Set<string>()
+  /** Twenty servers get the same message. Each group has CID objects of its own. */
+  readonly #records = new WeakMap<CID, Uint8Array>()
   #failure: Obstacle | undefined
 
   constructor(libp2p: Libp2p, dht: KadDHT, config: PeerConfig, onLookup?: () => void) {
@@ -124,7 +126,10 @@ export class DhtClient {
     const answers = readFrames(stream, { maxFrameBytes: MAX_ANSWER_BYTES, signal })
     try {
       const [own, addresses] = [libp2p.peerId.toMultihash().bytes, libp2p.getMultiaddrs().map(withoutPeer)]
-      const records = listBlocks().map((cid) => providerMessage(cid, libp2p.peerId, addresses))
+      const records = listBlocks().map((cid) => {
+        if (!this.#records.has(cid)) this.#records.set(cid, providerMessage(cid, libp2p.peerId, addresses))
+        return this.#records.get(cid)!
+      })
       sendFrames(stream, [...records, Uint8Array.of(...FIND_NODE, own.length, ...own)])
       if ((await answers.next()).done === true) throw new Error('the server has closed the stream without an answer')
     } finally {

@@ -82,12 +82,13 @@ export class ServerMap<Server extends Placed> {
     return pickClosest(answered, place)
   }
 
-  /** Where two lookups disagree about a zone, the smaller zone counts. */
+  /** Where two lookups disagree about a zone, the smaller zone counts, and then the one with more servers. */
   #noteZone(place: number, zoneDepth: number, servers: Server[]): void {
     let [tree, depth] = [this.#root, 0]
     while (depth < Math.min(zoneDepth, MAX_DEPTH) || tree.halves !== undefined)
       tree = (tree.halves ??= [{}, {}])[readBit(place, depth++)]
-    if (depth >= zoneDepth) tree.servers = servers.filter((one) => Math.clz32(one.place ^ place) >= depth)
+    const inside = servers.filter((one) => Math.clz32(one.place ^ place) >= depth)
+    if (depth >= zoneDepth && inside.length >= (tree.servers?.length ?? 0)) tree.servers = inside
   }
 }
 
