@@ -36,6 +36,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   content: async () => (await import('./content/content.ts')).benchContent,
   files: async () => (await import('./content/many-files.ts')).benchManyFiles,
   pins: async () => (await import('./content/pins.ts')).benchPins,
+  wear: async () => (await import('./content/wear.ts')).benchWear,
   scrub: async () => (await import('./content/scrub.ts')).benchScrub,
   folders: async () => (await import('./content/folders.ts')).benchFolders,
   gateway: async () => (await import('./content/gateway.ts')).benchGateway,
@@ -61,7 +62,7 @@ const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
 const longestMs = (name: string) =>
-  ['disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync'].includes(name) ? 3_600_000 : 900_000
+  ['disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync', 'wear'].includes(name) ? 3_600_000 : 900_000
 
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()

@@ -161,6 +161,12 @@ export const SECTIONS: Record<string, Section> = {
     ],
     method: 'The gateways run on loopback. Kubo pins with `ipfs dag import`.',
   },
+  wear: {
+    rows: [
+      ['bytes written ÷ bytes added, for 300 MB and 3 GB of small files', ['wear: first tree', 'wear: all trees']],
+      ['space that `repo gc` gives back', ['wear: given back']],
+    ],
+  },
   scrub: {
     rows: [
       ['bytes written, of those read', ['scrub: written, *']],

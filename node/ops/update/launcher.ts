@@ -50,7 +50,10 @@ export async function restart(paths: Paths): Promise<number> {
 async function forwardVerb(root: string): Promise<number | undefined> {
   // Otherwise the node's user could make an administrator run any code.
   if (!isOwner(root)) return undefined
-  const release = currentOf(await readLaunchState(root).catch(() => ({})))
+  const state: LaunchState = await readLaunchState(root).catch(() => ({}))
+  // A system image on trial runs the verbs too, and `restore` writes to the stores.
+  if (state.trial?.isImage === true && state.trial.version === OWN_VERSION) beginTrial(state.trial.formats)
+  const release = currentOf(state)
   const program = programOf(root, release, false)
   if (release === undefined || !existsSync(program.bin)) return undefined
   become(program)

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { readdir } from 'node:fs/promises'
+import { mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -34,6 +34,18 @@ export async function openBlockStore(path: string, init: Partial<BlockStoreInit>
   })
   await store.open()
   return store
+}
+
+/** A store that has this directory uses packs from its first block. */
+export async function startPacks(path: string): Promise<void> {
+  await mkdir(join(path, 'packs'), { recursive: true, mode: 0o700 })
+}
+
+/** Returns those of the blocks whose first or last bytes are in some file of the store. */
+export async function findOnDisk(path: string, blocks: Block[]): Promise<Block[]> {
+  const entries = (await readdir(path, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile())
+  const all = Buffer.concat(await Promise.all(entries.map((entry) => readFile(join(entry.parentPath, entry.name)))))
+  return blocks.filter(({ bytes }) => all.includes(bytes.subarray(0, 16)) || all.includes(bytes.subarray(-16)))
 }
 
 /** The files of large blocks. */

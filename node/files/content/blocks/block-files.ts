@@ -220,7 +220,7 @@ export class BlockFiles {
 }
 
 /** A recursive `mkdir` would report a read-only or full disk as ENOENT. @returns whether the directory is new */
-function makeDirectory(path: string): Promise<boolean> {
+export function makeDirectory(path: string): Promise<boolean> {
   return mkdir(path, { mode: DIRECTORY_MODE }).then(
     () => true,
     (error: unknown) => (codeOf(error) === 'EEXIST' ? false : Promise.reject(error)),
@@ -253,7 +253,7 @@ function decodeName(name: string): MultihashDigest | undefined {
 }
 
 /** After a failed sync the kernel drops the data that it could not write, and no later sync reports the loss. */
-function syncFailed(cause: unknown): never {
+export function syncFailed(cause: unknown): never {
   throw new CodedError('E_STORAGE_SYNC', `the disk did not keep what was written: ${messageOf(cause)}`, {
     hint: 'check the disk and the system log, then start the node again',
     cause,

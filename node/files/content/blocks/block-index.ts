@@ -1,7 +1,9 @@
 import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { openDatabase, type Database } from '../../../base/storage/database.ts'
+import { openDatabase, setVersion, type Database } from '../../../base/storage/database.ts'
+import { directorySize } from '../../../base/storage/directory-size.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
+import type { Range } from './pack-format.ts'
 import { decodeRow, encodeRow, type Row } from './row.ts'
 
 /** The index lies beside the files. Shards have two-letter names, so this name cannot collide with one. */
@@ -9,10 +11,42 @@ export const INDEX_DIRECTORY = 'index'
 const MIB = 1_048_576
 /** An idle node keeps this much in memory at most, and maps 38 table files of 2 MiB. */
 const LEVEL = { cacheSize: 2 * MIB, writeBufferSize: 4 * MIB, maxOpenFiles: 48, compression: false }
+const VERSION_WITH_PACKS = 2
+/** Deleted blocks are worth a compaction from this size on, if they are also this share of the database. */
+const COMPACTED_FROM = { bytes: 8 * MIB, share: 1 / 4 }
+/** A compaction cannot be interrupted, so it goes in steps of about this size. */
+const COMPACTED_AT_ONCE_BYTES = 64 * MIB
 
 export interface Totals {
   bytes: number
   blocks: number
+  /** The growth of the blocks in the database itself. Older releases drop this count and the next. */
+  innerBytes?: number
+  /** The blocks that were deleted from the database itself since its last compaction. */
+  staleBytes?: number
+}
+
+/** What the index knows of one pack. All numbers are bytes. */
+export interface PackEntry {
+  /** The blocks that rows point to. */
+  live: number
+  /** Deleted blocks and the remains of failed writes. */
+  dead: number
+  /** The part of `dead` that is overwritten with zeros. */
+  erased: number
+  /** The blocks up to here have rows. A sealed pack has no such mark. */
+  indexed: number | undefined
+  /** These parts could not be read for indexing. They are kept, and each start tries them again. */
+  unread: Range[]
+}
+
+interface CommitOptions {
+  /** Called in the same step in which the totals count the change. */
+  onAccepted?: (() => void) | undefined
+  /** An undefined entry is deleted. */
+  packs?: [pack: number, entry: PackEntry | undefined][]
+  /** A commit of these changes has failed, so some may be there already. */
+  isRepeated?: boolean
 }
 
 /**
@@ -26,6 +60,7 @@ interface Opened {
   rows: Sublevel
   packed: Sublevel
   checksums: Sublevel
+  packs: Sublevel
   meta: Sublevel
 }
 
@@ -49,7 +84,7 @@ export interface Change {
 }
 
 /**
- * A row for every block of the store, the small blocks themselves, checksums of the files, and the
+ * A row for every block of the store, the small blocks that are in no pack, checksums of the files, and the
  * totals, which change in the same batch as the rows. Keys are multihashes.
  */
 export class BlockIndex {
@@ -114,6 +149,34 @@ export class BlockIndex {
     return (await this.#readable()).checksums.get(key).catch(nullIfDamaged)
   }
 
+  /** From now on, releases that know no packs refuse the store. @throws {CodedError} E_UPDATE_TRIAL */
+  async allowPacks(): Promise<void> {
+    await setVersion((await this.#writable()).database, VERSION_WITH_PACKS)
+  }
+
+  async *packEntries(): AsyncGenerator<[pack: number, entry: PackEntry]> {
+    for await (const [key, value] of (await this.#readable()).packs.entries())
+      yield [Number(Buffer.from(key).toString()), JSON.parse(Buffer.from(value).toString())]
+  }
+
+  /** Removes deleted blocks from the files of the database, if the disk has room for that. */
+  async compact(isThorough: boolean, signal: AbortSignal): Promise<void> {
+    const { staleBytes = 0 } = this.#totals
+    if (staleBytes < (isThorough ? 1 : COMPACTED_FROM.bytes) || !(await this.#init.canReopen())) return
+    const size = await directorySize(this.#path)
+    if (!isThorough && staleBytes < size * COMPACTED_FROM.share) return
+    const { database, packed } = await this.#writable()
+    const step = Math.ceil((256 * COMPACTED_AT_ONCE_BYTES) / size)
+    // Nearly all keys are SHA-256 hashes.
+    for (let byte = step; byte < 256; byte += step) {
+      await database.compact(packed, Buffer.of(0x12, 32, byte - step), Buffer.of(0x12, 32, byte))
+      signal.throwIfAborted()
+    }
+    await database.compactAll()
+    this.#totals = { ...this.#totals, staleBytes: this.#totals.staleBytes! - staleBytes }
+    await this.commit([])
+  }
+
   /** In the order of the multihashes' bytes. */
   async list(after: Uint8Array | undefined, limit: number): Promise<{ key: Uint8Array; row: Row }[]> {
     const { rows } = await this.#readable()
@@ -127,21 +190,20 @@ export class BlockIndex {
   /**
    * Resolves when the rows and their totals are on disk, all or none.
    *
-   * @param onAccepted - called in the same step in which the totals count the change
    * @throws {CodedError} E_DISK_FULL when the rows may or may not be there; E_STORAGE_*
    */
-  async commit(changes: readonly Change[], onAccepted?: () => void): Promise<void> {
+  async commit(changes: readonly Change[], options: CommitOptions = {}): Promise<void> {
     try {
-      await this.#write(changes, onAccepted)
+      await this.#write(options.isRepeated === true ? await this.#rebase(changes) : changes, options)
     } catch (error) {
       const isFull = error instanceof CodedError && error.code === 'E_DISK_FULL'
       if (!isFull || !(await this.#init.canReopen())) throw error
       // The failure may have been an earlier one in the background, and the disk may have room by now.
-      await this.#write(await this.#missing(changes))
+      await this.#write(await this.#rebase(changes), options)
     }
   }
 
-  async #write(changes: readonly Change[], onAccepted?: () => void): Promise<void> {
+  async #write(changes: readonly Change[], { onAccepted, packs = [] }: CommitOptions): Promise<void> {
     const opened = await this.#writable()
     onAccepted?.()
     const totals = changes.reduce(counted, this.#totals)
@@ -153,7 +215,8 @@ export class BlockIndex {
           { sublevel: opened.rows, writes: changes.map(rowWrite) },
           { sublevel: opened.packed, writes: changes.flatMap(packedWrite) },
           { sublevel: opened.checksums, writes: changes.flatMap(checksumWrite) },
-          { sublevel: opened.meta, writes: [totalsWrite(totals)] },
+          { sublevel: opened.packs, writes: packs.map(([pack, entry]) => jsonWrite(String(pack), entry)) },
+          { sublevel: opened.meta, writes: [jsonWrite('totals', totals)] },
         ],
         { sync },
       )
@@ -165,12 +228,10 @@ export class BlockIndex {
     }
   }
 
-  async #missing(changes: readonly Change[]): Promise<Change[]> {
-    const { rows } = await this.#writable()
-    const isMissing = await Promise.all(
-      changes.map(async ({ key, row }) => ((await rows.get(key)) === undefined) !== (row === undefined)),
-    )
-    return changes.filter((_, i) => isMissing[i])
+  /** Lets changes start from the rows that are there now, so that none counts twice. */
+  async #rebase(changes: readonly Change[]): Promise<Change[]> {
+    await this.#writable()
+    return Promise.all(changes.map(async (change) => ({ ...change, before: await this.row(change.key) })))
   }
 
   async close(): Promise<void> {
@@ -183,7 +244,8 @@ export class BlockIndex {
       if (error.code === 'E_DISK_FULL') this.#isFull = true
       else this.#init.onFatal(error)
     }
-    const database = await openDatabase(this.#path, { onFatal, configKey: 'content.path', level: LEVEL })
+    const options = { onFatal, configKey: 'content.path', level: LEVEL, newestVersion: VERSION_WITH_PACKS }
+    const database = await openDatabase(this.#path, options)
     const meta = database.sublevel('meta')
     const totals = await meta.get('totals').catch(async (error: unknown) => {
       await database.close()
@@ -195,7 +257,7 @@ export class BlockIndex {
     const packed = database.sublevel('packed', { selfChecked: true })
     // A damaged checksum of a file does no harm: the file is hashed then.
     const checksums = database.sublevel('checksums', { selfChecked: true })
-    return { database, meta, packed, checksums, rows: database.sublevel('rows') }
+    return { database, meta, packed, checksums, rows: database.sublevel('rows'), packs: database.sublevel('packs') }
   }
 
   #readable(): Promise<Opened> {
@@ -232,10 +294,15 @@ function nullIfDamaged(error: unknown): null {
   throw error
 }
 
-function counted({ bytes, blocks }: Totals, { row, before }: Change): Totals {
+const isInner = (row: Row | undefined): boolean => row?.packed === true && row.place === undefined
+
+export function counted({ bytes, blocks, innerBytes = 0, staleBytes = 0 }: Totals, { row, before }: Change): Totals {
+  const growth = (isInner(row) ? row!.bytes : 0) - (isInner(before) ? before!.bytes : 0)
   return {
     bytes: bytes + (row?.bytes ?? 0) - (before?.bytes ?? 0),
     blocks: blocks + (row === undefined ? 0 : 1) - (before === undefined ? 0 : 1),
+    innerBytes: Math.max(0, innerBytes + growth),
+    staleBytes: staleBytes + Math.max(0, -growth),
   }
 }
 
@@ -245,7 +312,7 @@ function rowWrite({ key, row }: Change): Write {
 
 function packedWrite({ key, row, before, bytes }: Change): Write[] {
   if (bytes !== undefined && row?.packed === true) return [{ type: 'put', key, value: bytes }]
-  return before?.packed === true && row?.packed !== true ? [{ type: 'del', key }] : []
+  return isInner(before) && !isInner(row) ? [{ type: 'del', key }] : []
 }
 
 function checksumWrite({ key, row, before, checksum }: Change): Write[] {
@@ -253,6 +320,6 @@ function checksumWrite({ key, row, before, checksum }: Change): Write[] {
   return row === undefined && before?.packed === false ? [{ type: 'del', key }] : []
 }
 
-function totalsWrite(totals: Totals): Write {
-  return { type: 'put', key: 'totals', value: Buffer.from(JSON.stringify(totals)) }
+function jsonWrite(key: string, value: object | undefined): Write {
+  return value === undefined ? { type: 'del', key } : { type: 'put', key, value: Buffer.from(JSON.stringify(value)) }
 }

@@ -5,24 +5,25 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
-import type { BlockIndex, State, Totals } from './block-index.ts'
+import type { State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
 import { DiskRoom } from '../../../base/storage/disk-room.ts'
 import { FreshBlocks } from './fresh-blocks.ts'
 import { matches } from './hashes.ts'
+import { Packs } from './packs.ts'
 import { pipelined } from './pipelined.ts'
 import { RecentRows } from './recent-rows.ts'
-import { absent, damaged, isDiskError, overQuota, unreadable } from './refusals.ts'
+import { reclaimPacks, type ReclaimOptions } from './reclaim.ts'
+import { absent, closed, damaged, isDiskError, overQuota, unreadable } from './refusals.ts'
 import type { Row } from './row.ts'
 import { openIndex } from './salvage-index.ts'
 import { UnreadableBlocks } from './unreadable-blocks.ts'
 
-/**
- * Smaller blocks are packed into the database, where one sync serves many. Measured on a busy disk:
- * of 16 KiB 2 400/s packed and 800/s as files, of 64 KiB 1 300 and 300, of 256 KiB 300 and 300.
- */
+/** Smaller blocks lie together in packs or in the index, where one sync serves many. */
 export const PACKED_BELOW_BYTES = 128 * 1024
 const ADOPTED_AT_ONCE = 64
+/** No block has this key in the queue. */
+const RECLAIMING = ''
 
 export interface BlockStoreInit {
   path: string
@@ -40,7 +41,7 @@ export interface BlockStoreInit {
   onDamaged?: (cid: CID, cause: CodedError) => void
   /** Called before `onStored` when a put has replaced damage that no read had found. */
   onReplaced?: (cid: CID) => void
-  /** Called when a block's whole directory has gone, so that more blocks are likely to be missing. */
+  /** Called when a block's whole directory or pack has gone, so that more blocks are likely to be missing. */
   onDirectoryGone?: () => void
   /** Called when `open` finds the index damaged and rebuilds it. */
   onIndexDamaged?: (error: unknown) => void
@@ -81,7 +82,7 @@ export class BlockStorage {
   readonly #unreadable = new UnreadableBlocks()
   /** The last block whose file could not be written, until a probe in its directory succeeds. */
   #unwritten: MultihashDigest | undefined
-  #index: BlockIndex | undefined
+  #packs: Packs | undefined
   #state: State = 'closed'
   #adopting: Promise<void> | undefined
   #isAdopted = false
@@ -102,38 +103,43 @@ export class BlockStorage {
   async open(): Promise<void> {
     await this.#files.open()
     // Until the index is open, a failure is thrown.
-    const onFatal = (error: CodedError): void => this.#index && this.#fail(error)
+    const onFatal = (error: CodedError): void => this.#packs && this.#fail(error)
     const canReopen = (): Promise<boolean> => this.#room.isEnoughToReopen()
     const index = await openIndex(this.#init.path, { onFatal, canReopen }, this.#init.onIndexDamaged)
+    const packs = new Packs(this.#init.path, index)
     try {
       const left = await index.state()
       if (left === undefined) await index.setUnchecked(true)
       this.#isAdopted = left === 'closed'
       this.#state = left === undefined || left === 'adopting' ? 'adopting' : 'open'
       await index.setState(this.#state)
+      await packs.open()
     } catch (error) {
       await index.close()
       throw error
     }
-    this.#index = index
+    this.#packs = packs
     if (!this.#isAdopted) this.#adopt().catch(() => undefined)
   }
 
   async close(): Promise<void> {
-    const index = this.#index
-    if (index === undefined) return
+    const packs = this.#packs
+    if (packs === undefined) return
+    const { index } = packs
     this.#state = 'closed'
     await this.#adopting?.catch(() => undefined)
+    await this.#queue.takeOver(RECLAIMING, closed(), async () => {}).catch(() => undefined)
     await this.#queue.idle()
-    this.#index = undefined
+    this.#packs = undefined
+    await packs.close()
     if (this.#isAdopted && this.#failed === undefined) await index.setState('closed').catch(() => undefined)
     await index.close()
   }
 
   async checkIfNew(check: () => Promise<void>): Promise<void> {
-    if (!(await this.#opened().isUnchecked())) return
+    if (!(await this.#opened().index.isUnchecked())) return
     await check()
-    await this.#opened().setUnchecked(false)
+    await this.#opened().index.setUnchecked(false)
   }
 
   get totals(): Readonly<Totals> {
@@ -163,8 +169,13 @@ export class BlockStorage {
 
   /** Reports a block as `get` does if its file has gone, without reading a file that is there. */
   async checkPresence(cid: CID, row: Row): Promise<void> {
-    if (row.packed || (await this.#files.sizeOf(cid.multihash).catch(ignoreDiskError)) === row.bytes) return
+    if (row.packed && !this.#isPackGone(row)) return
+    if (!row.packed && (await this.#files.sizeOf(cid.multihash).catch(ignoreDiskError)) === row.bytes) return
     await this.get(cid).catch(() => undefined)
+  }
+
+  #isPackGone({ place }: Row): boolean {
+    return place !== undefined && this.#opened().files.measure(place.pack) === undefined
   }
 
   async sizeOf(cid: CID): Promise<number | undefined> {
@@ -223,9 +234,18 @@ export class BlockStorage {
     return files.length > 0
   }
 
-  #opened(): BlockIndex {
-    if (this.#index === undefined) throw new CodedError('E_STORAGE_CLOSED', 'the block store is closed')
-    return this.#index
+  reclaim({ isThorough, signal: outer }: ReclaimOptions): Promise<void> {
+    return this.#queue.run(RECLAIMING, outer, (signal) =>
+      this.#write([], async () => {
+        await reclaimPacks(this.#opened(), this.#write.bind(this), { isThorough, signal })
+        await this.#opened().index.compact(isThorough, signal)
+      }),
+    )
+  }
+
+  #opened(): Packs {
+    if (this.#packs === undefined) throw closed()
+    return this.#packs
   }
 
   #write(cids: readonly Pick<CID, 'multihash'>[], task: () => Promise<void>): Promise<void> {
@@ -279,7 +299,7 @@ export class BlockStorage {
   /** A writer may delete its own copy next, so a damaged block is replaced instead of being taken for the new one. */
   async #isStoredAs({ multihash }: CID, row: Row, bytes: Uint8Array): Promise<boolean> {
     if (row.bytes !== bytes.byteLength) return false
-    const reading = row.packed ? this.#opened().packed(multihash.bytes) : this.#files.read(multihash, row.bytes)
+    const reading = row.packed ? this.#opened().readSmall(multihash.bytes, row) : this.#files.read(multihash, row.bytes)
     const stored = await reading.catch(() => undefined)
     return stored != null && Buffer.compare(stored, bytes) === 0
   }
@@ -296,9 +316,9 @@ export class BlockStorage {
     }
     if (!packed) await this.#noting(cid, this.#files.write(multihash, bytes))
     try {
-      await this.#opened().commit([change], release)
+      await this.#noting(cid, this.#opened().commit([change], release))
       if (isDeferred) this.#deferred.written += 1
-      this.#recent.set(textOf(multihash), row)
+      this.#remember(multihash, row)
       if (!packed) this.fresh.add(cid, row.bytes)
     } catch (error) {
       // The row may or may not exist. The next start checks, and until then the files are consulted.
@@ -320,7 +340,13 @@ export class BlockStorage {
     if (row.codecs.includes(cid.code)) return
     const more = { ...row, codecs: [...row.codecs, cid.code] }
     await this.#opened().commit([{ key: cid.multihash.bytes, row: more, before: row }])
-    this.#recent.set(textOf(cid.multihash), more)
+    this.#remember(cid.multihash, more)
+  }
+
+  /** A block in a pack can move, and the packs have their own recent rows. */
+  #remember(multihash: MultihashDigest, row: Row): void {
+    if (this.#opened().areUsed) this.#recent.delete(textOf(multihash))
+    else this.#recent.set(textOf(multihash), row)
   }
 
   /** Checked and counted in one step before the write, so that many at once cannot pass the quota together. */
@@ -337,23 +363,21 @@ export class BlockStorage {
 
   /** @returns the block; undefined if it is not here, and null if it is damaged */
   async #sound(cid: CID, check: Check): Promise<Uint8Array | undefined | null> {
-    const packed = await this.#opened().packed(cid.multihash.bytes)
-    const bytes = packed ?? (await this.#file(cid.multihash))
+    const { small, row } = await this.#opened().read(cid.multihash.bytes)
+    const bytes = row === undefined ? small : await this.#file(cid.multihash, row)
     if (bytes == null) return bytes
-    if (check === 'checksum' && packed == null && (await this.#hasChecksum(cid, bytes))) return bytes
+    if (check === 'checksum' && row !== undefined && (await this.#hasChecksum(cid, bytes))) return bytes
     return (await matches(cid, bytes)) ? bytes : null
   }
 
   async #hasChecksum({ multihash }: CID, bytes: Uint8Array): Promise<boolean> {
-    const noted = await this.#opened().checksum(multihash.bytes)
+    const noted = await this.#opened().index.checksum(multihash.bytes)
     return noted != null && Buffer.compare(checksumOf(bytes), noted) === 0
   }
 
-  async #file(multihash: MultihashDigest): Promise<Uint8Array | undefined | null> {
-    const row = await this.#opened().row(multihash.bytes)
+  async #file(multihash: MultihashDigest, row: Row): Promise<Uint8Array | undefined | null> {
     // An oversized block has bypassed `put`, and sending it would hang bitswap. The setting applies only to new blocks.
-    if (row === undefined) return undefined
-    return row.packed || row.bytes > MAX_BLOCK_BYTES ? null : this.#files.read(multihash, row.bytes)
+    return row.bytes > MAX_BLOCK_BYTES ? null : this.#files.read(multihash, row.bytes)
   }
 
   /**
@@ -382,6 +406,7 @@ export class BlockStorage {
     const { multihash } = cid
     const row = await this.#row(multihash)
     if (row === undefined) return undefined
+    if (this.#isPackGone(row) && !this.isUnreadable(cid)) this.#init.onDirectoryGone?.()
     const bytes = await this.#sound(cid, 'hash')
     if (bytes != null) return bytes
     if (bytes === undefined) {
@@ -439,7 +464,7 @@ export class BlockStorage {
     for await (const _ of adopted) if (this.#state === 'closed') return
     this.#isAdopted = true
     if (this.#state !== 'adopting') return
-    await this.#opened().setState('open')
+    await this.#opened().index.setState('open')
     this.#state = 'open'
   }
 }

@@ -7,7 +7,8 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
-import { tooLarge } from './refusals.ts'
+import type { ReclaimOptions } from './reclaim.ts'
+import { isDiskError, tooLarge } from './refusals.ts'
 import { withRoom } from './with-room.ts'
 import type { Row } from './row.ts'
 import { BlockStorage, type BlockStoreInit, type StoreOptions } from './block-storage.ts'
@@ -34,7 +35,7 @@ const PAGE = 256
 
 /**
  * The blocks of this node. What was put survives a power cut: large blocks are files, synced with
- * their directories, before the index has a row for them; small ones lie in the index itself. A
+ * their directories, before the index has a row for them; small ones lie in packs or in the index. A
  * block is its multihash, whatever codec a CID gives it. The hash is checked at every `get`.
  * A writer must have checked it too, because `getByChecksum` finds only later damage.
  */
@@ -213,6 +214,13 @@ export class BlockStore implements Blockstore {
     if (stored.length === 0) return
     await this.#inOrder(0, () => this.#shelf.deleteAll(stored))
     this.#deletions += 1
+  }
+
+  /** Returns the space of deleted small blocks to the disk. Only a thorough call reports a disk that prevents it. */
+  async reclaim(options: ReclaimOptions): Promise<void> {
+    await this.#shelf.reclaim(options).catch((error: unknown) => {
+      if (options.isThorough || !isDiskError(error)) throw error
+    })
   }
 
   async *deleteMany(source: Iterable<CID> | AsyncIterable<CID>, options?: AbortOptions): AsyncGenerator<CID> {

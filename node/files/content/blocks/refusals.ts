@@ -13,6 +13,10 @@ export function overQuota(used: number, quota: number): CodedError {
   })
 }
 
+export function closed(): CodedError {
+  return new CodedError('E_STORAGE_CLOSED', 'the block store is closed')
+}
+
 export function absent(cid: CID): CodedError {
   return notFound('E_CONTENT_NOT_FOUND', `block ${cid} is not stored here`)
 }

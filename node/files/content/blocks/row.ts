@@ -1,20 +1,32 @@
 import { decode, encode, encodingLength } from 'uint8-varint'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
-const VERSION = 1
+const [VERSION, VERSION_WITH_PLACE] = [1, 2]
+
+/** A position in a pack. */
+export interface Place {
+  pack: number
+  offset: number
+}
+
+export function isSamePlace(a: Place | undefined, b: Place | undefined): boolean {
+  return a?.pack === b?.pack && a?.offset === b?.offset
+}
 
 /** What the index knows of one block. */
 export interface Row {
   bytes: number
-  /** In the index's own database; else in a file. */
+  /** The block has no file of its own. It lies in a pack if it has a place, and else in the index's database. */
   packed: boolean
+  place?: Place
   /** The codecs under which the block was put, earliest first. It is empty if only its file was found. */
   codecs: readonly number[]
 }
 
-/** Varints: version, packed (1) or file (0), bytes, codecs. */
-export function encodeRow({ bytes, packed, codecs }: Row): Uint8Array {
-  const numbers = [VERSION, packed ? 1 : 0, bytes, ...codecs]
+/** Varints: version; pack and offset, or in version 1 packed (1) or file (0); bytes; codecs. */
+export function encodeRow({ bytes, packed, place, codecs }: Row): Uint8Array {
+  const head = place === undefined ? [VERSION, packed ? 1 : 0] : [VERSION_WITH_PLACE, place.pack, place.offset]
+  const numbers = [...head, bytes, ...codecs]
   const encoded = new Uint8Array(numbers.reduce((sum, number) => sum + encodingLength(number), 0))
   let at = 0
   for (const number of numbers) {
@@ -26,7 +38,12 @@ export function encodeRow({ bytes, packed, codecs }: Row): Uint8Array {
 
 /** @throws {CodedError} E_DATA_VERSION */
 export function decodeRow(encoded: Uint8Array): Row {
-  const [version, packed, bytes = 0, ...codecs] = numbersOf(encoded)
+  const [version, ...numbers] = numbersOf(encoded)
+  if (version === VERSION_WITH_PLACE) {
+    const [pack = 0, offset = 0, bytes = 0, ...codecs] = numbers
+    return { bytes, packed: true, place: { pack, offset }, codecs }
+  }
+  const [packed, bytes = 0, ...codecs] = numbers
   if (version !== VERSION) {
     throw new CodedError('E_DATA_VERSION', `the index of the block store has a row of version ${version}`, {
       hint: 'install the release that wrote it again; data is never downgraded',

@@ -15,7 +15,7 @@ import { rename } from '../../../base/system/files.ts'
 
 /**
  * Opens the index of the block store, and replaces it when it is damaged. The new index gets every small block of the
- * old one that still matches its hash. The rows of the large blocks are rebuilt from their files, as in any new index.
+ * old one that still matches its hash. The other rows are rebuilt from the files and packs, as in any new index.
  *
  * @param onDamage - told why the index is replaced
  */
@@ -45,6 +45,7 @@ export async function openIndex(
 async function openAndFill(index: BlockIndex, aside: string): Promise<BlockIndex> {
   try {
     await index.state()
+    for await (const _ of index.packEntries());
     if (!existsSync(aside)) return index
     for await (const { file, entries } of salvage(aside, 'packed')) {
       const changes = new Map<string, Change>()

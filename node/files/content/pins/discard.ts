@@ -18,4 +18,5 @@ export async function discard(roots: readonly CID[], init: GcInit): Promise<void
     init.signal.throwIfAborted()
     await take(going.slice(at, at + GC_PAGE_BLOCKS_BUSY), init)
   }
+  await init.store.reclaim?.({ isThorough: false, signal: init.signal })
 }

@@ -28,7 +28,7 @@ type Listed = Awaited<ReturnType<PinStore['list']>>[number]
  * is locked but the few blocks that are being decided about, and only for those who want to pin or lease it ({@link
  * Leases} says why that is enough). A crash leaves a store that the next run goes on with.
  */
-export async function* collectGarbage(init: GcInit): AsyncGenerator<GcRow> {
+export async function* collectGarbage(init: GcInit, isThorough: boolean): AsyncGenerator<GcRow> {
   const row: GcRow = { done: false, examined: 0, removed: 0, freedBytes: 0, spared: 0, sparedBytes: 0 }
   const { store } = init
   let reads = store.reads
@@ -51,6 +51,7 @@ export async function* collectGarbage(init: GcInit): AsyncGenerator<GcRow> {
     reads = store.reads
     page = await store.list({ after: page.at(-1)!.cid.multihash.bytes, limit })
   }
+  await store.reclaim?.({ isThorough, signal: init.signal })
   yield { ...row, done: true }
 }
 

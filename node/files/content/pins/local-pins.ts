@@ -81,7 +81,7 @@ class PinIndex implements LocalPins {
       store,
       signal: () => this.#closing,
       stat: () => this.stat(),
-      gc: () => this.gc(this.#closing),
+      gc: () => this.gc(this.#closing, { isThorough: false }),
     })
     const parts = { sublevel: init.sublevel, ledger: this.#ledger, turns: this.#turns, store, now }
     this.#lost = new LostBlockScan({
@@ -250,7 +250,7 @@ class PinIndex implements LocalPins {
     }
   }
 
-  async *gc(signal: AbortSignal): AsyncGenerator<GcRow> {
+  async *gc(signal: AbortSignal, { isThorough = true } = {}): AsyncGenerator<GcRow> {
     if (this.#isKnown !== undefined) await this.#isKnown()
     this.#checkOpen()
     if (this.#young !== undefined) throw new CodedError('E_GC_RUNNING', 'the block store is being swept already')
@@ -265,7 +265,7 @@ class PinIndex implements LocalPins {
     })
     const endSweep = this.#expected.beginSweep()
     try {
-      yield* collectGarbage({ store, sublevel, leases, sparing, signal })
+      yield* collectGarbage({ store, sublevel, leases, sparing, signal }, isThorough)
     } finally {
       endSweep()
       lease.release()

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { collect, type BlockStore } from '../../../../node/files/content/blocks/index.ts'
 import { keepSynced, losses, writeUntilKilled, type Acknowledged } from '../../../helpers/content/block-kills.ts'
-import { blockFiles, LARGE, openBlockStore, randomBlocks, SMALL, type Block } from '../../../helpers/content/blocks.ts'
+import { blockFiles, LARGE, openBlockStore, randomBlocks, SMALL, startPacks, type Block } from '../../../helpers/content/blocks.ts'
 import { canCutPower } from '../../../helpers/cell/cell-power.ts'
 
 const KILLS = Number(process.env['BLOCK_KILLS'] ?? 1)
@@ -13,7 +13,7 @@ const POWER_CUTS = Number(process.env['BLOCK_POWER_CUTS'] ?? 1)
 const FLIPS = 8
 
 describe('the block store on a real disk', function () {
-  this.timeout(300_000 + 15_000 * (KILLS + POWER_CUTS))
+  this.timeout(300_000 + 15_000 * (KILLS + 2 * POWER_CUTS))
   let directory: string
   const blocks = () => join(directory, 'blocks')
 
@@ -38,7 +38,7 @@ describe('the block store on a real disk', function () {
     expect(all.held.size).to.be.greaterThan(0)
   })
 
-  it(`loses nothing that it acknowledged in ${POWER_CUTS} power cuts`, async function () {
+  it(`loses nothing that it acknowledged in ${POWER_CUTS} power cuts, and as many with packs`, async function () {
     if (!canCutPower()) {
       console.warn('      skipped: strace is needed to know what was synced')
       this.skip()
@@ -46,7 +46,8 @@ describe('the block store on a real disk', function () {
     const all: Acknowledged = { held: new Set(), deleted: new Set() }
     const read = new Map<string, number>()
     let gone = 0
-    for (let cut = 0; cut < POWER_CUTS; cut++) {
+    for (let cut = 0; cut < 2 * POWER_CUTS; cut++) {
+      if (cut === POWER_CUTS) await startPacks(blocks())
       const trace = join(directory, `${cut}.trace`)
       merge(all, await writeUntilKilled(blocks(), randomInt(50, 300), trace))
       gone += await keepSynced(blocks(), trace)

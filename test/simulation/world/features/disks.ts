@@ -1,4 +1,5 @@
 /** Disks fill up, turn read-only and fail to read, and the files of stores are damaged. */
+import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DAMAGES, damageFile, listFiles } from '../files.ts'
 import { hasHeir } from '../joining.ts'
@@ -22,6 +23,16 @@ export function createFeature(world: World): Feature {
         run({ machine: { disk } }, part, fault) {
           if (fault === 'unreadable') disk.unreadable = PARTS[part]
           else Object.assign(disk, { faultyPaths: PARTS[part], [fault === 'full' ? 'isFull' : 'isReadOnly']: true })
+        },
+      },
+      // No story adds enough small blocks for a store to begin its packs by itself.
+      '{node} restarts with packs for its small blocks': {
+        kind: 'disk',
+        allows: (node) => !node.isBusy && findData(node, 'blocks/index') && !existsSync(join(node.path, 'blocks/packs')),
+        async run(node) {
+          mkdirSync(join(node.path, 'blocks/packs'), { mode: 0o700 })
+          await world.stop(node)
+          await world.start(node)
         },
       },
       'the disk of {node} works again': {

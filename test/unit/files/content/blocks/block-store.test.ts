@@ -16,6 +16,7 @@ import {
   openBlockStore,
   randomBlocks,
   SMALL,
+  startPacks,
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { collectAll, codeThrown } from '../../../../helpers/content/content-node.ts'
@@ -50,10 +51,13 @@ describe('BlockStore', () => {
   })
 
   for (const [kind, size] of [
+    ['small', SMALL],
     ['packed', SMALL],
     ['file', LARGE],
   ] as const) {
     describe(`with a ${kind} block`, () => {
+      if (kind === 'packed') beforeEach(() => startPacks(path))
+
       it('gives back what was put, also after a restart, and tells once that it is there', async () => {
         const store = await openStore()
         const [first] = await randomBlocks(1, size)

@@ -13,6 +13,7 @@ import {
   openBlockStore,
   randomBlocks,
   SMALL,
+  startPacks,
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { codeThrown } from '../../../../helpers/content/content-node.ts'
@@ -147,12 +148,14 @@ describe('BlockStore after what can happen to it', () => {
     }
 
     for (const [kind, size] of [
-      ['packed', SMALL * 20],
+      ['small', SMALL * 20],
+      ['packed', SMALL * 100],
       ['file', LARGE],
     ] as const) {
       it(`refuses ${kind} blocks when it is full, keeps the others, and goes on when there is room`, async () => {
         const fatal: unknown[] = []
         const init = { onFatal: (error: unknown) => fatal.push(error) }
+        if (kind === 'packed') await startPacks(path)
         const store = await openStore(path, init)
         const blocks = await randomBlocks(Math.ceil(50_000_000 / size), size)
         const results = await Promise.allSettled(blocks.map(({ cid, bytes }) => store.put(cid, bytes)))

@@ -1,0 +1,136 @@
+import { existsSync, readSync, statSync } from 'node:fs'
+import { open, readdir, rm, type FileHandle } from 'node:fs/promises'
+import { join } from 'node:path'
+import { syncDirectory } from '../../../base/storage/files.ts'
+import { InlineReads } from '../../../base/storage/inline-reads.ts'
+import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
+import { makeDirectory, syncFailed } from './block-files.ts'
+import { INDEX_DIRECTORY } from './block-index.ts'
+import type { Range } from './pack-format.ts'
+import type { Place } from './row.ts'
+
+const MAX_READERS = 64
+/** Packs are not kept open for longer, so that a read notices a file that has gone. */
+const READERS_MS = 1000
+const SECTOR_BYTES = 4096
+/** A bad sector can take seconds, so the rest of a pack counts as unreadable after this many. */
+const MAX_BAD_SECTORS = 16
+
+/** The files in `packs`. Only `read` turns the system's errors into ours. */
+export class PackFiles {
+  readonly directory: string
+  readonly #store: string
+  readonly #readers = new Map<number, Promise<FileHandle>>()
+  readonly #inline = new InlineReads()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(store: string) {
+    this.#store = store
+    this.directory = join(store, 'packs')
+  }
+
+  async list(): Promise<number[]> {
+    const names = await readdir(this.directory)
+    return names.filter((name) => /^\d{10}\.pack$/.test(name)).map((name) => Number.parseInt(name, 10))
+  }
+
+  /** @returns undefined if the pack cannot be found */
+  measure(pack: number): number | undefined {
+    try {
+      return statSync(this.#locate(pack)).size
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Resolves when the name of the new pack is durable. */
+  async create(pack: number): Promise<FileHandle> {
+    // Without the index, the drive may be unmounted.
+    if (existsSync(join(this.#store, INDEX_DIRECTORY))) await makeDirectory(this.directory)
+    await (await open(this.#locate(pack), 'wx', 0o600)).close()
+    await Promise.all([this.directory, this.#store].map(syncDirectory)).catch(syncFailed)
+    return open(this.#locate(pack), 'r+')
+  }
+
+  /** @returns null if the pack ends too early. A missing pack is an error, because it may come back with its drive. */
+  async read({ pack, offset }: Place, length: number): Promise<Uint8Array | null> {
+    const bytes = Buffer.allocUnsafeSlow(length)
+    try {
+      for (let at = 0; at < length;) {
+        const handle = await this.#openReader(pack)
+        const count = await this.#inline.run(
+          () => readSync(handle.fd, bytes, at, length - at, offset + at),
+          async () => (await handle.read(bytes, at, length - at, offset + at)).bytesRead,
+        )
+        if (count === 0) return null
+        at += count
+      }
+      return bytes
+    } catch (cause) {
+      await this.#closeReader(pack)
+      throw storageError(cause, this.#locate(pack), 'content.path')
+    }
+  }
+
+  /** Reads a pack, with zeros in place of what cannot be read. */
+  async readAll(pack: number): Promise<{ file: Buffer; isWhole: boolean }> {
+    const size = this.measure(pack)
+    if (size === undefined) return { file: Buffer.alloc(0), isWhole: false }
+    const read = (offset: number, length: number) => this.read({ pack, offset }, length).catch(() => null)
+    const whole = await read(0, size)
+    if (whole !== null) return { file: whole as Buffer, isWhole: true }
+    const file = Buffer.alloc(size)
+    for (let [at, failures] = [0, 0]; at < size && failures < MAX_BAD_SECTORS; at += SECTOR_BYTES) {
+      const sector = await read(at, Math.min(SECTOR_BYTES, size - at))
+      if (sector === null) failures += 1
+      else file.set(sector, at)
+    }
+    return { file, isWhole: false }
+  }
+
+  /** Syncs a pack, after it has overwritten any ranges with zeros. */
+  async settle(pack: number, erased: readonly Range[] = []): Promise<void> {
+    const handle = await open(this.#locate(pack), 'r+')
+    try {
+      for (const [from, to] of erased) await writeAt(handle, Buffer.alloc(to - from), from)
+      await handle.datasync().catch(syncFailed)
+    } finally {
+      await handle.close()
+    }
+  }
+
+  async remove(pack: number): Promise<void> {
+    await this.#closeReader(pack)
+    await rm(this.#locate(pack), { force: true })
+    await syncDirectory(this.directory).catch((cause: unknown) => isMissing(cause) || syncFailed(cause))
+  }
+
+  async closeReaders(): Promise<void> {
+    this.#timer = void clearTimeout(this.#timer)
+    await Promise.all([...this.#readers.keys()].map((pack) => this.#closeReader(pack)))
+  }
+
+  #openReader(pack: number): Promise<FileHandle> {
+    const reader = this.#readers.get(pack) ?? open(this.#locate(pack), 'r')
+    this.#readers.set(pack, reader)
+    if (this.#readers.size > MAX_READERS) void this.#closeReader(this.#readers.keys().next().value!)
+    this.#timer ??= setTimeout(() => void this.closeReaders(), READERS_MS).unref()
+    return reader
+  }
+
+  /** Whoever awaits the handle already starts its read first, and `close` waits for that read. */
+  async #closeReader(pack: number): Promise<void> {
+    const reader = this.#readers.get(pack)
+    this.#readers.delete(pack)
+    await reader?.then((handle) => handle.close()).catch(() => undefined)
+  }
+
+  #locate(pack: number): string {
+    return join(this.directory, `${String(pack).padStart(10, '0')}.pack`)
+  }
+}
+
+export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+  for (let at = 0; at < bytes.length;)
+    at += (await handle.write(bytes, at, bytes.length - at, position + at)).bytesWritten
+}

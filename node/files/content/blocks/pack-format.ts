@@ -1,0 +1,70 @@
+// A pack is a series of records. Each has a marker (4 bytes), a checksum (4), the lengths of the block (3) and of its
+// CID (1), the CID and the block. Zeros lie where records were erased.
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { crc32 } from 'node:zlib'
+import { CID } from 'multiformats/cid'
+import * as Digest from 'multiformats/hashes/digest'
+import { matches } from './hashes.ts'
+import type { Place } from './row.ts'
+
+const MARKER = Buffer.from('\xf7kp1', 'latin1')
+const FIXED_BYTES = 12
+const HASHED_IN_A_TURN = 32
+
+export type Range = readonly [from: number, to: number]
+
+export interface PackRecord {
+  cid: CID
+  bytes: Uint8Array
+  place: Place
+  /** Includes the header. */
+  range: Range
+}
+
+/** @param start - where the header will lie */
+export function encodeHeader(codec: number, multihash: Uint8Array, length: number, start: Place): Buffer {
+  const cid = CID.createV1(codec, Digest.decode(multihash)).bytes
+  const header = Buffer.allocUnsafe(FIXED_BYTES + cid.length)
+  header.set(MARKER)
+  header.writeUIntBE(length, 8, 3)
+  header.writeUInt8(cid.length, 11)
+  header.set(cid, FIXED_BYTES)
+  header.writeUInt32BE(sumHeader(header, start), 4)
+  return header
+}
+
+/** The sum includes the place, so that a pack which somebody has added as content is not taken for records. */
+function sumHeader(header: Buffer, { pack, offset }: Place): number {
+  return crc32(header.subarray(8), crc32(`${pack}/${offset}`))
+}
+
+/** Finds the records whose blocks match their hashes, also behind damage. */
+export async function findRecords(pack: number, file: Buffer, [from, to]: Range): Promise<PackRecord[]> {
+  const [records, part] = [[] as PackRecord[], file.subarray(0, to)]
+  for (let at = from; (at = part.indexOf(MARKER, at)) >= 0;) {
+    const record = await decodeRecord(pack, part, at).catch(() => undefined)
+    at = record?.range[1] ?? at + 1
+    if (record !== undefined && records.push(record) % HASHED_IN_A_TURN === 0) await nextTurn()
+  }
+  return records
+}
+
+async function decodeRecord(pack: number, file: Buffer, at: number): Promise<PackRecord | undefined> {
+  const offset = at + FIXED_BYTES + file.readUInt8(at + 11)
+  const header = file.subarray(at, offset)
+  if (header.readUInt32BE(4) !== sumHeader(header, { pack, offset: at })) return undefined
+  const cid = CID.decode(Uint8Array.from(header.subarray(FIXED_BYTES)))
+  const bytes = file.subarray(offset, offset + header.readUIntBE(8, 3))
+  if (!(await matches(cid, bytes))) return undefined
+  return { cid, bytes, place: { pack, offset }, range: [at, offset + bytes.length] }
+}
+
+/** Returns the parts of a range that none of the others covers. */
+export function findGaps([from, to]: Range, covered: readonly Range[]): Range[] {
+  const gaps: Range[] = []
+  for (const [start, end] of [...covered.toSorted((a, b) => a[0] - b[0]), [to, to] as const]) {
+    if (from < Math.min(start, to)) gaps.push([from, Math.min(start, to)])
+    from = Math.max(from, end)
+  }
+  return gaps
+}

@@ -1,0 +1,82 @@
+import type { CID } from 'multiformats/cid'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { spaceAt } from '../../../base/storage/disk-room.ts'
+import { storageError } from '../../../base/storage/storage-error.ts'
+import type { PackEntry } from './block-index.ts'
+import { findGaps, findRecords, type PackRecord } from './pack-format.ts'
+import { weigh, type Packs } from './packs.ts'
+import { isSamePlace } from './row.ts'
+
+/** A pack is rewritten when this share of it is deleted. A lower share would wear the disk for little room. */
+const [USUAL_SHARE, THOROUGH_SHARE] = [1 / 4, 1 / 16]
+/** The open pack is usually not sealed for less. */
+const LEAST_BYTES = 1_048_576
+const MOVED_AT_ONCE = 256
+
+export interface ReclaimOptions {
+  /** No byte of a deleted block may stay in a file. Otherwise only what is worth the writes is done. */
+  isThorough: boolean
+  signal: AbortSignal
+}
+
+/** Runs a task while nobody else changes these blocks. */
+type Lock = (cids: CID[], task: () => Promise<void>) => Promise<void>
+
+/** Returns the space of deleted blocks. The emptiest packs come first, because they make room for moving the others. */
+export async function reclaimPacks(packs: Packs, lock: Lock, { isThorough, signal }: ReclaimOptions): Promise<void> {
+  const isSparse = ({ live, dead }: PackEntry): boolean =>
+    dead >= (live + dead) * (isThorough ? THOROUGH_SHARE : USUAL_SHARE)
+  const isDue = (entry: PackEntry): boolean => {
+    const hasRemains = entry.dead > entry.erased
+    if (isThorough) return hasRemains || isSparse(entry)
+    return hasRemains && isSparse(entry) && (entry.indexed === undefined || entry.dead >= LEAST_BYTES)
+  }
+  const due = [...packs.entries].filter(([, entry]) => isDue(entry)).sort(([, a], [, b]) => a.live - b.live)
+  const failures: unknown[] = []
+  for (const [pack, entry] of due) {
+    signal.throwIfAborted()
+    await reclaimPack(packs, lock, pack, isSparse(entry)).catch((error: unknown) => {
+      if (codeOf(error) === 'E_STORAGE_SYNC') throw error
+      failures.push(error)
+    })
+  }
+  if (failures.length > 0) throw storageError(failures[0], packs.files.directory, 'content.path')
+}
+
+async function reclaimPack(packs: Packs, lock: Lock, pack: number, isSparse: boolean): Promise<void> {
+  if (await packs.removeIfEmpty(pack)) return
+  const { file, isWhole } = await packs.files.readAll(pack)
+  const records = await findRecords(pack, file, [0, file.length])
+  if (isSparse && spaceAt(packs.files.directory).free > 2 * packs.entries.get(pack)!.live) {
+    await move(packs, lock, await selectLive(packs, records))
+    if (await packs.removeIfEmpty(pack)) return
+  }
+  const entry = (await packs.settle(pack))!
+  const live = await selectLive(packs, records)
+  const spared = [...live.map(({ range }) => range), ...entry.unread]
+  // Unless every counted block was found, one of them may lie in the bytes that are no sound record.
+  const isProven = isWhole && live.reduce((sum, { bytes }) => sum + weigh(bytes.length), 0) === entry.live
+  const sound = records.map(({ range }) => range)
+  if (!isProven) spared.push(...findGaps([0, file.length], sound))
+  const remains = findGaps([0, file.length], spared).filter((gap) => file.subarray(...gap).some(Boolean))
+  // A block may have got another place just now, which must be durable first.
+  await packs.settle(pack)
+  if (remains.length > 0) await packs.files.settle(pack, remains)
+  if (isProven) await packs.settle(pack, { erased: entry.dead })
+}
+
+async function selectLive(packs: Packs, records: readonly PackRecord[]): Promise<PackRecord[]> {
+  const rows = await Promise.all(records.map(({ cid }) => packs.row(cid.multihash.bytes)))
+  return records.filter(({ place }, at) => isSamePlace(rows[at]?.place, place))
+}
+
+async function move(packs: Packs, lock: Lock, records: PackRecord[]): Promise<void> {
+  const moveOne = async ({ cid, bytes, place }: PackRecord): Promise<void> => {
+    const [key, row] = [cid.multihash.bytes, await packs.row(cid.multihash.bytes)]
+    if (isSamePlace(row?.place, place)) await packs.commit([{ key, row, before: row, bytes }])
+  }
+  while (records.length > 0) {
+    const some = records.splice(0, MOVED_AT_ONCE)
+    await Promise.all(some.map((record) => lock([record.cid], () => moveOne(record))))
+  }
+}

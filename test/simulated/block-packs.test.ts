@@ -1,0 +1,94 @@
+import fs from 'node:fs'
+import { createRequire } from 'node:module'
+import { setTimeout as delay } from 'node:timers/promises'
+import { expect } from 'chai'
+import type { BlockStore } from '../../node/files/content/blocks/index.ts'
+import type { Block } from '../helpers/content/blocks.ts'
+import { state } from '../simulation/system/kernel.ts'
+import { levelBinding } from '../simulation/system/level/binding.ts'
+import { Machine } from '../simulation/system/machine.ts'
+import { Program } from '../simulation/system/process/program.ts'
+
+// The store runs here without the bundle, which would get the stand-in for LevelDB from its loader.
+const binding = createRequire(import.meta.url)('classic-level/binding.js')
+for (const name of Object.getOwnPropertyNames(binding)) binding[name] = levelBinding[name]
+const { findOnDisk, openBlockStore, randomBlocks, startPacks } = await import('../helpers/content/blocks.ts')
+
+const LIVES = 80 * Number(process.env['TEST_ROUNDS'] ?? 1)
+const { signal } = new AbortController()
+
+describe('a store with packs that puts, reads, deletes and collects at once', () => {
+  it('keeps what it acknowledged through kills, power cuts and full disks, and erases what it deleted', async function () {
+    this.timeout(0)
+    const { dice } = state
+    const shared: { run?: () => Promise<unknown> } = {}
+    Object.assign(globalThis, { shared })
+    fs.writeFileSync('/simulated/script.js', '(async function () { globalThis.runMain = async () => void globalThis.shared.run() })')
+    const machine = new Machine('ash', '10.9.1.1', new Program('/simulated/script.js', false))
+    const path = `${machine.home}/blocks`
+    const [held, deleted, faults] = [[] as Block[], [] as Block[], [] as string[]]
+    const note = (error: Error & { code?: string }) => void (error.code === 'E_DISK_FULL' || faults.push(String(error)))
+    const open = () => openBlockStore(path, { onDamaged: (_, error) => note(error), onFatal: note })
+
+    async function put(store: BlockStore): Promise<void> {
+      const [block] = await randomBlocks(1, dice.whole(32, 300))
+      if (dice.chance(0.3)) await store.put(block.cid, block.bytes, { isDeferred: true })
+      await store.put(block.cid, block.bytes)
+      held.push(block)
+    }
+    async function remove(store: BlockStore): Promise<void> {
+      const gone = held.length < 60 ? [] : held.splice(dice.whole(0, held.length - 1), dice.whole(1, 4))
+      await store.deleteAll(gone.map(({ cid }) => cid))
+      deleted.push(...gone)
+    }
+    async function read(store: BlockStore): Promise<void> {
+      const block = held[dice.whole(0, held.length)]
+      if (block) await store.getByChecksum(block.cid).catch((error) => held.includes(block) && note(error))
+    }
+    const reclaim = (store: BlockStore) => store.reclaim({ isThorough: dice.chance(0.7), signal })
+    async function work(): Promise<void> {
+      const store = await open()
+      const toggleRoom = async () => (machine.disk.isFull = dice.chance(0.03))
+      for (const step of [put, put, remove, read, reclaim, toggleRoom])
+        void (async () => {
+          for (;;) await delay(dice.whole(1, 6)).then(() => step(store)).catch(note)
+        })()
+    }
+    async function check(): Promise<void> {
+      const store = await open()
+      for (const { cid } of deleted) expect(await store.has(cid), 'a deleted block').to.equal(false)
+      const listed = await store.list({ limit: 1e6 })
+      expect(await store.usedBytes()).to.equal(listed.reduce((sum, { bytes }) => sum + bytes, 0))
+      const unacknowledged = listed.map(({ cid }) => cid).filter((cid) => !held.some((block) => block.cid.equals(cid)))
+      for (const cid of unacknowledged) await store.getByChecksum(cid)
+      await store.deleteAll(unacknowledged)
+      await store.reclaim({ isThorough: true, signal })
+      for (const { cid } of held) await store.getByChecksum(cid)
+      await store.close()
+    }
+
+    await startPacks(path)
+    let erased = 0
+    for (let life = 1; life <= LIVES; life++) {
+      shared.run = () => work().catch(note)
+      const process = machine.spawn([])
+      process.killAtCall(dice.whole(1, 500))
+      await Promise.race([process.end, delay(10_000).then(() => process.kill('SIGKILL'))])
+      if (dice.chance(0.7)) await machine.cutPower()
+      machine.disk.isFull = false
+      expect(faults).to.deep.equal([])
+      if (life % 4 > 0) continue
+      await new Promise((resolve, reject) => {
+        shared.run = () => check().then(resolve, reject)
+        machine.spawn([])
+      })
+      await machine.cutPower()
+      erased += deleted.length
+      expect(await findOnDisk(path, deleted.splice(0))).to.have.length(0)
+      const needed = held.reduce((sum, { bytes }) => sum + bytes.length + 48, 0)
+      const sizes = fs.readdirSync(`${path}/packs`).map((name) => fs.statSync(`${path}/packs/${name}`).size)
+      expect(sizes.reduce((sum, size) => sum + size, 0)).to.be.at.most((needed * 16) / 15)
+    }
+    expect(erased).to.be.above(LIVES)
+  })
+})
