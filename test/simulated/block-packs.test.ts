@@ -23,11 +23,16 @@ describe('a store with packs that puts, reads, deletes and collects at once', ()
     const { dice } = state
     const shared: { run?: () => Promise<unknown> } = {}
     Object.assign(globalThis, { shared })
-    fs.writeFileSync('/simulated/script.js', '(async function () { globalThis.runMain = async () => void globalThis.shared.run() })')
+    fs.writeFileSync(
+      '/simulated/script.js',
+      '(async function () { globalThis.runMain = async () => void globalThis.shared.run() })',
+    )
     const machine = new Machine('ash', '10.9.1.1', new Program('/simulated/script.js', false))
     const path = `${machine.home}/blocks`
     const [held, deleted, faults] = [[] as Block[], [] as Block[], [] as string[]]
-    const note = (error: Error & { code?: string }) => void (error.code === 'E_DISK_FULL' || faults.push(String(error)))
+    // A process that is killed in a call sees an error, but runs no later event.
+    const note = (error: Error & { code?: string }) =>
+      void (error.code === 'E_DISK_FULL' || setImmediate(() => faults.push(String(error))))
     const open = () => openBlockStore(path, { onDamaged: (_, error) => note(error), onFatal: note })
 
     async function put(store: BlockStore): Promise<void> {
@@ -51,7 +56,10 @@ describe('a store with packs that puts, reads, deletes and collects at once', ()
       const toggleRoom = async () => (machine.disk.isFull = dice.chance(0.03))
       for (const step of [put, put, remove, read, reclaim, toggleRoom])
         void (async () => {
-          for (;;) await delay(dice.whole(1, 6)).then(() => step(store)).catch(note)
+          for (;;)
+            await delay(dice.whole(1, 6))
+              .then(() => step(store))
+              .catch(note)
         })()
     }
     async function check(): Promise<void> {

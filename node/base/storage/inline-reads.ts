@@ -14,11 +14,13 @@ const BACKOFF_FACTOR = 50
  */
 export class InlineReads {
   readonly #now: () => number
+  readonly #turnMs: number
   /** Undefined before the first read of a turn. */
   #turnEndsAt: number | undefined
   #notBefore = 0
 
-  constructor(now = (): number => performance.now()) {
+  constructor(now = (): number => performance.now(), turnMs = TURN_MS) {
+    this.#turnMs = turnMs
     this.#now = now
   }
 
@@ -35,6 +37,6 @@ export class InlineReads {
 
   #beginTurn(now: number): number {
     setImmediate(() => (this.#turnEndsAt = undefined))
-    return now + TURN_MS
+    return now + this.#turnMs
   }
 }

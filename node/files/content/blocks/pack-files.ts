@@ -12,6 +12,8 @@ import type { Place } from './row.ts'
 const MAX_READERS = 64
 /** Packs are not kept open for longer, so that a read notices a file that has gone. */
 const READERS_MS = 1000
+/** This is longer than for a database, whose reads can share a trip to the thread pool. */
+const INLINE_MS = 4
 const SECTOR_BYTES = 4096
 /** A bad sector can take seconds, so the rest of a pack counts as unreadable after this many. */
 const MAX_BAD_SECTORS = 16
@@ -21,7 +23,7 @@ export class PackFiles {
   readonly directory: string
   readonly #store: string
   readonly #readers = new Map<number, Promise<FileHandle>>()
-  readonly #inline = new InlineReads()
+  readonly #inline = new InlineReads(undefined, INLINE_MS)
   #timer: NodeJS.Timeout | undefined
 
   constructor(store: string) {

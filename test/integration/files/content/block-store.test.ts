@@ -5,7 +5,15 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { collect, type BlockStore } from '../../../../node/files/content/blocks/index.ts'
 import { keepSynced, losses, writeUntilKilled, type Acknowledged } from '../../../helpers/content/block-kills.ts'
-import { blockFiles, LARGE, openBlockStore, randomBlocks, SMALL, startPacks, type Block } from '../../../helpers/content/blocks.ts'
+import {
+  blockFiles,
+  LARGE,
+  openBlockStore,
+  randomBlocks,
+  SMALL,
+  startPacks,
+  type Block,
+} from '../../../helpers/content/blocks.ts'
 import { canCutPower } from '../../../helpers/cell/cell-power.ts'
 
 const KILLS = Number(process.env['BLOCK_KILLS'] ?? 1)

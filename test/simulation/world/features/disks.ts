@@ -28,7 +28,8 @@ export function createFeature(world: World): Feature {
       // No story adds enough small blocks for a store to begin its packs by itself.
       '{node} restarts with packs for its small blocks': {
         kind: 'disk',
-        allows: (node) => !node.isBusy && findData(node, 'blocks/index') && !existsSync(join(node.path, 'blocks/packs')),
+        allows: (node) =>
+          !node.isBusy && findData(node, 'blocks/index') && !existsSync(join(node.path, 'blocks/packs')),
         async run(node) {
           mkdirSync(join(node.path, 'blocks/packs'), { mode: 0o700 })
           await world.stop(node)

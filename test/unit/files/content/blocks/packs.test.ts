@@ -1,5 +1,5 @@
-import { cpSync, existsSync } from 'node:fs'
-import { mkdtemp, open, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { cp, mkdtemp, open, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { mock } from 'node:test'
@@ -12,7 +12,15 @@ import { directorySize } from '../../../../../node/base/storage/directory-size.t
 import { collect, type BlockStore } from '../../../../../node/files/content/blocks/index.ts'
 import { PackFiles } from '../../../../../node/files/content/blocks/pack-files.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
-import { blockOf, findOnDisk, openBlockStore, randomBlocks, SMALL, startPacks, type Block } from '../../../../helpers/content/blocks.ts'
+import {
+  blockOf,
+  findOnDisk,
+  openBlockStore,
+  randomBlocks,
+  SMALL,
+  startPacks,
+  type Block,
+} from '../../../../helpers/content/blocks.ts'
 import { codeThrown } from '../../../../helpers/content/content-node.ts'
 
 const RECORD = SMALL + 48
@@ -35,8 +43,8 @@ describe('small blocks', () => {
     await between?.()
     await start()
   }
-  function crash(between?: () => Promise<unknown>): Promise<void> {
-    cpSync(path, (path += '-copy'), { recursive: true })
+  async function crash(between?: () => Promise<unknown>): Promise<void> {
+    await cp(path, (path += '-copy'), { recursive: true })
     return restart(between)
   }
   async function sweep(blocks: Block[], isThorough = true): Promise<void> {
@@ -49,7 +57,11 @@ describe('small blocks', () => {
   }
   async function expectExactly(blocks: Block[]): Promise<void> {
     const bytes = blocks.reduce((sum, block) => sum + block.bytes.length, 0)
-    expect([await countReadable(blocks), await store.count(), await store.usedBytes()]).to.deep.equal([blocks.length, blocks.length, bytes])
+    expect([await countReadable(blocks), await store.count(), await store.usedBytes()]).to.deep.equal([
+      blocks.length,
+      blocks.length,
+      bytes,
+    ])
   }
   async function asksForCheck(): Promise<boolean> {
     let isAsked = false
@@ -86,7 +98,7 @@ describe('small blocks', () => {
     await endTrial()
     blocks.push(...(await add(3)))
     expect(await measurePacks()).to.equal(3 * RECORD)
-    await crash(async () => expect(await codeThrown(openAsReleased)).to.equal('E_DATA_VERSION'))
+    await restart(async () => expect(await codeThrown(openAsReleased)).to.equal('E_DATA_VERSION'))
     await expectExactly(blocks)
   })
 
@@ -103,7 +115,11 @@ describe('small blocks', () => {
 
     it('take one sync for a lone put or for many at once, and none if deferred', async () => {
       await add(1)
-      const spies = [await spyOnFiles('datasync'), await spyOnFiles('sync'), mock.method(ClassicLevel.prototype, 'batch').mock]
+      const spies = [
+        await spyOnFiles('datasync'),
+        await spyOnFiles('sync'),
+        mock.method(ClassicLevel.prototype, 'batch').mock,
+      ]
       const count = () => spies.reduce((sum, spy) => sum + spy.callCount(), 0)
       await add(1)
       const [block] = await randomBlocks(1, SMALL)
@@ -117,7 +133,10 @@ describe('small blocks', () => {
 
     it('are listed in order and with their codec, before and after a crash or the loss of the index', async () => {
       const empty = await blockOf(new Uint8Array())
-      const blocks = [...(await add(70, 130_000)), ...(await put([{ ...empty, cid: CID.createV1(0x70, empty.cid.multihash) }]))]
+      const blocks = [
+        ...(await add(70, 130_000)),
+        ...(await put([{ ...empty, cid: CID.createV1(0x70, empty.cid.multihash) }])),
+      ]
       const cids = blocks.map(({ cid }) => cid).sort((a, b) => Buffer.compare(a.multihash.bytes, b.multihash.bytes))
       expect(await readdir(join(path, 'packs'))).to.have.length(2)
       for (const accident of [() => {}, crash, () => restart(loseIndex)]) {
@@ -132,7 +151,11 @@ describe('small blocks', () => {
 
     it('are erased in place if few are deleted, and give their space back if more are', async () => {
       const blocks = await add(100)
-      for (const [count, recordsLeft] of [[2, 100], [20, 78], [78, 0]]) {
+      for (const [count, recordsLeft] of [
+        [2, 100],
+        [20, 78],
+        [78, 0],
+      ]) {
         const gone = blocks.splice(0, count)
         await sweep(gone)
         expect([await findOnDisk(path, gone), await measurePacks()]).to.deep.equal([[], recordsLeft * RECORD])
