@@ -62,7 +62,9 @@ const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
 const longestMs = (name: string) =>
-  ['disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync', 'wear'].includes(name) ? 3_600_000 : 900_000
+  ['disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync', 'wear'].includes(name)
+    ? 3_600_000
+    : 900_000
 
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()
