@@ -4,10 +4,10 @@ import { isOwnProcess } from './own-process.ts'
 
 const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
 /**
- * A process is calm while its event loop has work for less than this share of the time. CPU time would not tell, because a
- * starved process gets little. The young generation of a calm process stops growing beyond this size.
+ * A process is calm while it stays below these shares of a core and of its event loop's time. The loop shows the work of a
+ * starved process, which gets little CPU time. The young generation of a calm process stops growing beyond this size.
  */
-const CALM = { share: 0.25, youngBytes: 6 * 1_048_576, smoothingMs: 2000 }
+const CALM = { cpuShare: 0.25, loopShare: 0.8, youngBytes: 6 * 1_048_576, smoothingMs: 2000 }
 /**
  * A calm process shrinks its heap when it has grown by so many bytes and by this share, and at most this often. A larger
  * heap is left to V8, because the pause could cost the cell its leader.
@@ -44,16 +44,17 @@ export function fitHeapToLoad(isSmall = false): () => void {
     if (flags.get(name) !== value && !isSmall && !isGiven(name)) v8.setFlagsFromString(`--${name}=${value}`)
     flags.set(name, value)
   }
-  let [before, share] = [readLoopTimes(), 0]
+  let [before, load] = [readTimes(), 0]
   let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
   let lookedAt = -Infinity
   return () => {
-    const now = readLoopTimes()
-    const [passedMs, usedMs] = [Math.max(1, now.at - before.at), now.activeMs - before.activeMs]
+    const now = readTimes()
+    const passedMs = Math.max(1, now.at - before.at)
+    const workMs = Math.max((now.cpuMs - before.cpuMs) / CALM.cpuShare, (now.loopMs - before.loopMs) / CALM.loopShare)
     before = now
     // The average smooths out a single costly request, and a short pause in a burst.
-    share += (usedMs / passedMs - share) * (1 - Math.exp(-passedMs / CALM.smoothingMs))
-    const isCalm = share < CALM.share
+    load += (workMs / passedMs - load) * (1 - Math.exp(-passedMs / CALM.smoothingMs))
+    const isCalm = load < 1
     set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
     set('heap-growing-percent', isCalm ? 20 : 100)
     if (!isCalm) postponeShrink()
@@ -66,7 +67,7 @@ export function fitHeapToLoad(isSmall = false): () => void {
     if (v8.getHeapStatistics().used_heap_size > SHRINK.maxHeapBytes) return
     shrinkHeap()
     // The pause is no work, and must not let the heap grow again.
-    before = readLoopTimes()
+    before = readTimes()
     shrunk = { at: now.at, bytes: process.memoryUsage.rss() }
   }
 }
@@ -76,8 +77,9 @@ export function postponeShrink(): void {
   postponedAt = performance.now()
 }
 
-function readLoopTimes(): { at: number; activeMs: number } {
-  return { at: performance.now(), activeMs: performance.eventLoopUtilization().active }
+function readTimes(): { at: number; cpuMs: number; loopMs: number } {
+  const { user, system } = process.cpuUsage()
+  return { at: performance.now(), cpuMs: (user + system) / 1000, loopMs: performance.eventLoopUtilization().active }
 }
 
 /** Counts both halves of the young generation. `space_size` omits the second half after a collection of the whole heap. */

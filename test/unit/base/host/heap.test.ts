@@ -21,7 +21,7 @@ describe('the heap', () => {
       import { fitHeapToLoad } from '${HEAP}'
       let now = 0, worked = 0, collections = 0
       performance.now = () => now
-      performance.eventLoopUtilization = () => ({ active: worked / 1000 })
+      process.cpuUsage = () => ({ user: worked, system: 0 })
       process.memoryUsage.rss = () => 1e8 + worked
       globalThis.gc = () => collections++
       const check = fitHeapToLoad()
@@ -39,7 +39,7 @@ describe('the heap', () => {
       import { Beats } from '${new URL('../../sensing/signals/acting/beats.ts', HEAP).href}'
       let now = 0, collections = 0, rhythm
       performance.now = () => now
-      performance.eventLoopUtilization = () => ({ active: 0 })
+      process.cpuUsage = () => ({ user: 0, system: 0 })
       process.memoryUsage.rss = () => now > 0 ? 2e8 : 1e8
       globalThis.gc = () => collections++
       const check = fitHeapToLoad()
@@ -62,7 +62,7 @@ describe('the heap', () => {
       process.cpuUsage = () => ({ user: 0, system: 0 })
       const check = fitHeapToLoad()
       const kept = []
-      for (const microseconds of [10_000, 400_000]) {
+      for (const microseconds of [250_000, 480_000]) {
         for (let turn = 0; turn < 500; turn++) {
           kept[turn % 100] = new Array(12_000).fill(turn)
           worked += microseconds
