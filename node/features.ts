@@ -30,6 +30,7 @@ import { kv } from './state/kv/feature.ts'
 import { kubo } from './files/kubo-api/feature.ts'
 import { learn } from './compute/learn/feature.ts'
 import { membership } from './mesh/membership/feature.ts'
+import { memory } from './sensing/memory/feature.ts'
 import { models } from './compute/models/feature.ts'
 import { monitoring } from './ops/status/monitoring/feature.ts'
 import { names } from './files/names/feature.ts'
@@ -122,6 +123,7 @@ export const OPTIONAL: readonly Feature[] = [
   suggestions,
   resolutions,
   readings,
+  memory,
   remoteRead,
   channels,
   alerts,

@@ -42,6 +42,27 @@ export function* pins(tree: Tree, after?: string): Generator<AgreedPin> {
     yield resolved(tree, key.slice(prefix.length), pinRecord.decode(value))
 }
 
+export const MEMORY_PIN_NAME = /^kairos-memory:(snapshot|\d+-\d\d)$/
+
+/** Whether a node has made this pin for its memory. Listings and counts leave such pins out. */
+export function isMemoryPin(pin: Pick<AgreedPin, 'name' | 'metadata'> | undefined): boolean {
+  return pin?.metadata['kind'] === 'memory' && MEMORY_PIN_NAME.test(pin.name)
+}
+
+/** It reads every pin of a dag-cbor block, so a running node asks its index instead. */
+export function* memoryPins(tree: Tree): Generator<AgreedPin> {
+  for (const pin of pins(tree, 'bafyrei')) {
+    if (!pin.cid.startsWith('bafyrei')) return
+    if (isMemoryPin(pin)) yield pin
+  }
+}
+
+/** Counts the pins that listings show, of the cell or of one holder, at the cost of `memoryPins`. */
+export function countListedPins(tree: Tree, holder?: string): number {
+  const hidden = memoryPins(tree).filter(({ allocations }) => holder === undefined || allocations.includes(holder))
+  return hidden.reduce((count) => count - 1, holder === undefined ? pinCount(tree) : pinsHeldBy(tree, holder))
+}
+
 export function pinCount(tree: Tree): number {
   return readRecord(tree, KEY.pinCount, counterRecord) ?? 0
 }

@@ -14,7 +14,7 @@ export class TileTree {
   }
 
   async root(size: number): Promise<Uint8Array> {
-    return size === 0 ? emptyHash() : this.#range(0, size)
+    return size === 0 ? emptyHash() : this.range(0, size)
   }
 
   /** Proves that the entry is in the tree of this size: siblings from the leaf up (RFC 6962 §2.1.1). */
@@ -23,7 +23,7 @@ export class TileTree {
     for (let [from, to] = [0, size]; to - from > 1;) {
       const middle = from + splitOf(to - from)
       const isLeft = index < middle
-      proof.push(await (isLeft ? this.#range(middle, to) : this.#range(from, middle)))
+      proof.push(await (isLeft ? this.range(middle, to) : this.range(from, middle)))
       if (isLeft) to = middle
       else from = middle
     }
@@ -38,16 +38,16 @@ export class TileTree {
     while (old !== to) {
       const middle = from + splitOf(to - from)
       const isLeft = old <= middle
-      proof.push(await (isLeft ? this.#range(middle, to) : this.#range(from, middle)))
+      proof.push(await (isLeft ? this.range(middle, to) : this.range(from, middle)))
       if (isLeft) to = middle
       else from = middle
     }
-    if (from > 0) proof.push(await this.#range(from, to))
+    if (from > 0) proof.push(await this.range(from, to))
     return proof.reverse()
   }
 
   /** Hashes a range of entries. `from` must be a multiple of a power of two that is at least the range's length. */
-  async #range(from: number, to: number): Promise<Uint8Array> {
+  async range(from: number, to: number): Promise<Uint8Array> {
     const count = to - from
     let [level, unit] = [0, 1]
     while (unit * TILE_WIDTH <= count) [level, unit] = [level + 1, unit * TILE_WIDTH]
@@ -56,7 +56,7 @@ export class TileTree {
     const offset = first % TILE_WIDTH
     const tile = await this.#read(level, Math.floor(first / TILE_WIDTH), offset + whole)
     const hashes = tile.slice(offset, offset + whole)
-    if (count > whole * unit) hashes.push(await this.#range(from + whole * unit, to))
+    if (count > whole * unit) hashes.push(await this.range(from + whole * unit, to))
     return foldHashes(hashes)
   }
 }

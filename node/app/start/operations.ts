@@ -87,6 +87,7 @@ export type {
   PinningContentOperations,
   PinOperations,
 } from '../../files/pins/types.ts'
+import { withoutHidden } from '../../files/pins/hidden-pins.ts'
 export type { QueryFilter, QueryParams, QueryRow, QueryTarget, QueryTopic } from '../../ops/query/routes.ts'
 export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from '../../ops/status/schemas.ts'
 
@@ -133,7 +134,14 @@ export function createOperations(
     mesh: createChainOperations(parts),
     content: pinningContent(parts),
     pins: pins?.operations ?? NO_PINS,
-    repo: pins === undefined ? content.repo : { ...content.repo, gc: (signal) => pins.gc(signal) },
+    repo:
+      pins === undefined
+        ? content.repo
+        : {
+            ...content.repo,
+            stat: async () => withoutHidden(await content.repo.stat(), await pins.countHidden?.()),
+            gc: (signal) => pins.gc(signal),
+          },
     log: {
       level: (level, component) => ({ levels: log.setLevel(level, component) }),
       recent: () => log.recent(),

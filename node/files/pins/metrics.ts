@@ -5,6 +5,7 @@ import { ERRORS } from '../../base/host/errors.ts'
 import type { PinService } from './open.ts'
 import type { PinEvent } from './service.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
+import { withoutHidden } from './hidden-pins.ts'
 
 const UNDER_WAY = ['pin_queued', 'pinning', 'pin_error', 'unpin_queued', 'unpinning', 'unpin_error'] as const
 type AuditResult = 'proven' | 'failed' | 'unreachable'
@@ -59,7 +60,7 @@ export function pinCounters({ counter }: Metrics): PinCounters {
 }
 
 export interface PinParts {
-  pins: Pick<PinService, 'counts'>
+  pins: Pick<PinService, 'counts' | 'countHidden'>
   content: Pick<Content, 'repo' | 'local'>
   cell: Pick<CellState, 'tree'> | undefined
 }
@@ -74,9 +75,10 @@ export function observePins({ gauge, beforeScrape }: Metrics, { pins, content, c
   const blocks = gauge('kairos_repo_blocks_count', 'Blocks')
   const pinned = gauge('kairos_repo_pinned_bytes', 'Bytes of blocks that pins hold')
   beforeScrape(async () => {
-    if (cell !== undefined) agreed.set(pinCount(cell.tree))
+    const hidden = await pins.countHidden?.()
+    if (cell !== undefined) agreed.set(pinCount(cell.tree) - (hidden?.agreed ?? 0))
     const [repo, held] = await Promise.all([content.repo.stat(), content.local.stat()])
-    for (const [state, count] of Object.entries(repo.pins)) here.set({ state }, count)
+    for (const [state, count] of Object.entries(withoutHidden(repo, hidden).pins)) here.set({ state }, count)
     const { counts } = pins
     for (const status of UNDER_WAY) underWay.set({ status }, counts[status] ?? 0)
     used.set(repo.usedBytes)

@@ -36,9 +36,12 @@ import type { Recovering } from './reconciler.ts'
 import { serveLightClient } from './serve-light-clients.ts'
 import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
+import { HiddenPins, type HiddenCounts } from './hidden-pins.ts'
 
 const recovered = z.object({ recovered: z.int().min(0) })
-const withCounts = z.object({ pins: z.object({ pinned: z.int(), underWay: z.int(), failed: z.int() }) })
+const withCounts = z.object({
+  pins: z.object({ pinned: z.int(), underWay: z.int(), failed: z.int(), memory: z.int().exactOptional() }),
+})
 
 export interface PinsInit {
   libp2p: Libp2p
@@ -68,6 +71,8 @@ export interface PinService extends Service {
   /** How many pins of this node are in each status that is not final. */
   readonly counts: Partial<Record<Tracked['status'], number>>
   summary(): Promise<PinSummary>
+  /** On a full node, counts the pins of memory. */
+  countHidden?(): Promise<HiddenCounts>
   /** For `doctor`. */
   health(): Promise<PinHealth>
   /** On a full node, asks the holders which copies they have. */
@@ -115,6 +120,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     claims: (cid, peerId, signal) => claims(mesh, { cid, peerId, signal }),
   })
   const removals = new Removals({ store: database.sublevel('pin-removals'), cell, now: init.clock.now })
+  const hidden = new HiddenPins(cell, pinsetIndex, content.local)
   const pins = new NodePins({
     removals,
     clock: init.clock,
@@ -136,9 +142,9 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     measure: () => content.space(),
     findWriteFault: async () => content.health?.findWriteFault(),
     log,
-    onEvent: init.onEvent,
+    onEvent: (event) => void (hidden.hides(event) || init.onEvent(event)),
   })
-  return cellPinService(init, { pins, audit, removals, handlers: handlersOf(init, pins, copyCheck) })
+  return cellPinService(init, { pins, hidden, audit, removals, handlers: handlersOf(init, pins, copyCheck) })
 }
 
 function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): Handler[] {
@@ -165,12 +171,16 @@ function guardOf({ content, log }: PinsInit, copyCheck: CopyCheckInit): CopyGuar
 
 interface CellPins {
   pins: NodePins
+  hidden: HiddenPins
   audit: ReturnType<typeof createAudit>
   removals: Removals
   handlers: readonly Handler[]
 }
 
-function cellPinService({ content, membership }: PinsInit, { pins, audit, removals, handlers }: CellPins): PinService {
+function cellPinService(
+  { content, membership }: PinsInit,
+  { pins, hidden, audit, removals, handlers }: CellPins,
+): PinService {
   return {
     name: 'pins',
     operations: pins,
@@ -179,7 +189,19 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, remova
     get counts() {
       return pins.counts
     },
-    summary: () => pins.summary(),
+    async summary() {
+      const [all, { agreed, here }] = [await pins.summary(), await hidden.count()]
+      const memory = Math.min(all.pinned, here.pinned)
+      const underWay = Math.max(0, all.underWay - here.pinning)
+      return {
+        ...all,
+        agreed: Math.max(0, all.agreed! - agreed),
+        pinned: all.pinned - memory,
+        underWay,
+        ...(memory > 0 && { memory }),
+      }
+    },
+    countHidden: () => hidden.count(),
     health: () => pins.health(),
     census: () => pins.census(),
     findHealing: (cids) => pins.findHealing(cids),
@@ -197,6 +219,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, remova
       content.local.guardGc(() => pins.caughtUp())
       await audit.start()
       await pins.start()
+      hidden.load()
       for (const handler of handlers) await handler.start()
     },
     async stop() {

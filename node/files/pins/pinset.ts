@@ -1,4 +1,4 @@
-import { pinOf, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { isMemoryPin, pinOf, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
@@ -118,7 +118,7 @@ export class AgreedPins {
     const { tree } = cell
     for await (const { cid } of pinsetIndex.find({ by: 'created' })) {
       const pin = pinOf(tree, cid)
-      if (pin !== undefined) yield exportRowOf(pin, claimsOn(tree, pin))
+      if (pin !== undefined && !isMemoryPin(pin)) yield exportRowOf(pin, claimsOn(tree, pin))
     }
   }
 
@@ -211,7 +211,9 @@ function createdBetween(after: string | undefined, before: string | undefined): 
 
 function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin) => boolean {
   const matches = matcherOf(filter)
-  return (pin) => matches(pin) && (holder === undefined || pin.allocations.includes(holder))
+  const withMemory = filter.withMemory ?? filter.metadata?.['kind'] === 'memory'
+  return (pin) =>
+    matches(pin) && (withMemory || !isMemoryPin(pin)) && (holder === undefined || pin.allocations.includes(holder))
 }
 
 function notLocal(): CodedError {

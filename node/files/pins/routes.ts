@@ -54,7 +54,10 @@ const filterSchema = z.strictObject({
     .exactOptional()
     .describe('List what this node stores itself: a light node’s own pins, or a full node’s allocations'),
 })
-export type PinFilter = z.output<typeof filterSchema>
+export type PinFilter = z.output<typeof filterSchema> & {
+  /** Only a full node's own work sets this. People get the pins of memory by asking for their metadata. */
+  withMemory?: true
+}
 
 export const listPins = defineRoute({
   method: 'GET',

@@ -198,6 +198,7 @@ export const pinSummary = z
     pinned: count.describe('Pins stored completely on this node'),
     underWay: count.describe('Pins that this node is still pinning or unpinning'),
     failed: count,
+    memory: count.exactOptional().describe('Pins of memory on this node, which `agreed` and `pinned` leave out'),
     repair: z
       .boolean()
       .nullable()

@@ -23,7 +23,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
   const nameOf = namesOf(parts)
   return {
     status: () => documentOf(cell().status, nameOf),
-    members: async ({ stale }) => cell().members({ stale }),
+    members: async ({ stale }) => listMembers(cell(), parts, stale),
     async remove(member, reason, isStolen) {
       const peerId = await find(cell(), parts, member)
       if (peerId === parts.membership.self.peerId) throw itself()
@@ -49,7 +49,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
     async drain(member, on) {
       const peerId = await find(cell(), parts, member)
       await cell().drain(peerId, on)
-      const row = (await cell().members({ stale: true })).find((one) => one.peerId === peerId)
+      const row = (await listMembers(cell(), parts, true)).find((one) => one.peerId === peerId)
       return { peerId, name: nameOf(peerId), draining: on, copies: row?.copies ?? 0 }
     },
     async setSleeps(member, on) {
@@ -74,6 +74,12 @@ export function createCellOperations(parts: CellParts): CellOperations {
       yield* leaveCell(parts, cell(), options, signal)
     },
   }
+}
+
+/** The counts of copies leave out the pins that no listing shows. */
+async function listMembers(cell: CellService, { pins }: CellParts, stale: boolean): ReturnType<CellService['members']> {
+  const [rows, hidden] = [await cell.members({ stale }), await pins?.countHidden?.()]
+  return rows.map((row) => ({ ...row, copies: Math.max(0, row.copies - (hidden?.byHolder.get(row.peerId) ?? 0)) }))
 }
 
 function outdatedPeers({ membership, network }: CellParts): GrantDocument['needUpgrade'] {

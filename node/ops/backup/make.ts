@@ -15,6 +15,7 @@ import { pinnedBlocks } from './pinned-blocks.ts'
 import { mergedConfig } from '../../base/config/node-config.ts'
 import { placesOf } from './places.ts'
 import type { makeBackup } from './routes.ts'
+import { journal } from '../../sensing/journal/index.ts'
 
 type Options = ParamsOf<typeof makeBackup>
 
@@ -33,9 +34,11 @@ export function backupOf(node: NodeContext, options: Options, signal: AbortSigna
 }
 
 async function* framesOfNode(node: NodeContext, options: Options, signal: AbortSignal): AsyncGenerator<Frame> {
+  await node.ifRunning(journal)?.prepareBackup(options.content && !options.stale, signal)
   const { tree, index } = await agreedState(node, options)
+  const pins = pinCount(tree) - ((await node.pins?.countHidden?.())?.agreed ?? 0)
   const places = placesOf(node.paths)
-  yield jsonFrame('header', { ...headerOf(node, tree, options), index })
+  yield jsonFrame('header', { ...headerOf(node, tree, options), index, pins: Math.max(0, pins) })
   yield* framesOf('files', filesOf(node))
   yield* framesOf(
     'state',
@@ -71,7 +74,7 @@ function headerOf(
   { clock, membership, chain }: NodeContext,
   tree: Tree,
   { stale, content }: Options,
-): Omit<Header, 'index'> {
+): Omit<Header, 'index' | 'pins'> {
   const { cell, peerId } = membership.self
   // A restore compares the name with the configuration, which a renaming does not change.
   const name = membership.certifiedNameOf(peerId)!
@@ -85,7 +88,6 @@ function headerOf(
     name,
     peerId,
     root: root(tree).toString(),
-    pins: pinCount(tree),
     keys: new KeyView(tree).meta.keys,
     height: chain.state.height,
     stale,

@@ -21,7 +21,7 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
   if (identity.kind === 'new')
     yield (
       'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
-      'one. The old members, epochs, journal, IPNS addresses, agents, functions and channels are not restored, and all ' +
+      'one. The old members, epochs, IPNS addresses, agents, functions and channels are not restored, and all ' +
       'tokens are void. Make them again with `kairos invite`, `name publish`, `agent start`, `function deploy` and ' +
       '`token create`. If you have the key, restore into another empty directory with --key FILE.'
     )

@@ -1,6 +1,7 @@
+import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { generationOf, revocations, takeOverPins } from '../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import {
@@ -23,6 +24,7 @@ import { placesOf } from './places.ts'
 import { restoredState } from './state.ts'
 import { hasChain, isWhole, unpack } from './stores.ts'
 import type { Verified } from './verify.ts'
+import { FROM_BACKUP, nameJournalOwner } from '../../sensing/journal/index.ts'
 
 export interface RestoreInit {
   backup: Verified
@@ -44,7 +46,9 @@ export interface RestoreInit {
 export async function restore(init: RestoreInit): Promise<{ generation: number; kept: string[] }> {
   const { paths } = init.place
   const places = placesOf(paths)
-  const staged = [...Object.values(places), paths.key, paths.certificate, paths.genesis].map(stagedOf)
+  const staged = [...Object.values(places), placeEarlierJournal(init), paths.key, paths.certificate, paths.genesis].map(
+    stagedOf,
+  )
   const leftovers = [...staged, ...['new', 'ready'].map((end) => `${stagedOf(places.cell)}.${end}`)]
   const made = [paths.blocks, dirname(places.chain), paths.config].filter((path) => !existsSync(path))
   await removeAll(leftovers)
@@ -70,15 +74,20 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   // The log of this node's own votes stays if it is whole, because it keeps the node from voting twice at one height.
   const hasOwnVotes = identity.isOwnDirectory && (await isWhole(places.wal))
   if (replaced.has('chain') && existsSync(places.wal) && !hasOwnVotes) targets.push(places.wal)
+  // A journal that the node cannot continue may still hold memory that it lacks.
+  const earlier = identity.kind === 'same' && replaced.has('journal') ? undefined : placeEarlierJournal(init)
+  if (earlier !== undefined && !existsSync(earlier)) targets.push(earlier)
   for (const target of targets) if (target !== places.cell) await ensureDirectory(stagedOf(target))
   // The databases name their node, so they serve no other.
   const filled = identity.kind === 'same' ? [...replaced] : []
   const databases = new Map(filled.map(([section, target]) => [section, stagedOf(target)]))
+  if (earlier !== undefined && targets.includes(earlier)) databases.set('journal', stagedOf(earlier))
   const blocks = backup.header.content ? paths.blocks : undefined
   // Only a backup with secrets has the list of foreign blocks.
   const hasList = databases.has('db') && backup.files.key !== undefined
   const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
   await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
+  if (databases.has('journal')) await nameJournalOwner(databases.get('journal')!, backup.header)
   let tree = await restoredState(backup.tree, identity, hasBlocks)
   for (tree of takeOverPins(tree, identity.peerId)) {
     init.signal.throwIfAborted()
@@ -92,6 +101,10 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
     ...(await laterKnowledge(places.cell, identity)),
   })
   return { targets: [...targets, ...(await stageFiles(paths, identity))], generation: number }
+}
+
+function placeEarlierJournal({ place, backup }: RestoreInit): string {
+  return join(place.paths.root, FROM_BACKUP + hash('sha256', backup.digest).slice(0, 12))
 }
 
 /** A store of this node that is whole is newer than that of the backup, and stays. */

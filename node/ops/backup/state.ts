@@ -1,10 +1,11 @@
-import { takeOver, pins, unpin, type Draft, type Tree } from '../../../consensus/cell-state/index.ts'
+import { takeOver, memoryPins, pins, unpin, type Draft, type Tree } from '../../../consensus/cell-state/index.ts'
 import { channelMap } from '../channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
 import type { Identity } from './identity.ts'
 import { holdsSecrets, secrets } from '../../mesh/cell/index.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { SealedMap } from '../../base/host/feature.ts'
+import { wantedCopies } from '../../files/pins/index.ts'
 
 /**
  * The state that the restored cell starts from.
@@ -19,6 +20,7 @@ export async function restoredState(tree: Tree, identity: Identity, hasBlocks: b
   return takeOver(tree, { peerId, isNewMesh }, (draft) => {
     if (lost.length > 0) empty(draft, lost)
     if (isNewMesh || !hasBlocks) unpinEpochs(draft)
+    if (!hasBlocks) unpinMemory(draft, tree, isNewMesh)
   })
 }
 
@@ -53,4 +55,10 @@ function empty(draft: Draft, maps: readonly SealedMap[]): void {
 function unpinEpochs(draft: Draft): void {
   for (const { cid, name, metadata } of pins(draft.tree))
     if (metadata['kind'] === 'epochs' && /^epochs \d+-\d+$/.test(name)) unpin(draft, cid)
+}
+
+/** The journals in the backup are sealed again. A pin stays if another member or a host may still have its blocks. */
+function unpinMemory(draft: Draft, before: Tree, isNewMesh: boolean): void {
+  for (const { cid, allocations } of memoryPins(before))
+    if (isNewMesh || (allocations.length === 1 && wantedCopies(before, cid).next().done)) unpin(draft, cid)
 }

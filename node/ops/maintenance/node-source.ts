@@ -13,18 +13,20 @@ const STATUS_TIMEOUT_MS = 5000
 export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
   const { operations, membership, cellState } = node
   const { peerId: self, name, cell, role } = membership.self
+  const all = cellState && ({ withMemory: true } as const)
   return {
     self: { peerId: self, name, cell, role },
     signal,
     now: node.clock.now,
-    members: () => operations.cell.members({ stale: false }),
+    members: () => (node.cell ?? operations.cell).members({ stale: false }),
     validators: async () => ({ ...pendingOf(node), ...(await node.chain.validators()) }),
     peers: () => node.network.peers(),
     status: (peerId) =>
       peerId === self ? operations.status() : askPeer(node, peerId, { what: 'status', params: {} }, { signal }),
-    pins: ({ allocatedTo, ...page }) => operations.pins.list(allocatedTo ? { allocatedTo } : {}, page, signal),
+    pins: ({ allocatedTo, ...page }) =>
+      operations.pins.list({ ...all, ...(allocatedTo && { allocatedTo }) }, page, signal),
     pinStatuses: ({ allocatedTo, ...page }) =>
-      operations.pins.statuses(allocatedTo ? { allocatedTo } : {}, { ...page, local: false }, signal),
+      operations.pins.statuses({ ...all, ...(allocatedTo && { allocatedTo }) }, { ...page, local: false }, signal),
     label: (peerId, key, value) => operations.cell.label(peerId, key, value),
     async unlist(peerId, until) {
       if (cellState !== undefined && (memberOf(cellState.tree, peerId)?.leaving ?? 0) !== until)

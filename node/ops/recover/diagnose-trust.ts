@@ -245,7 +245,7 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
     losses: [
       `Every change that the cell made without this node after ${cell.changed}.`,
       ...(others.length > 0 ? [`The votes of ${namesIn(others)}, and their later work unless they export it.`] : []),
-      'This node’s journal, and its part in folders that it does not own or that other cells keep.',
+      'This node’s part in folders that it does not own or that other cells keep.',
       VOID,
     ],
     advice: ['Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.'],

@@ -28,7 +28,10 @@ const REPLACEMENTS = {
     'Set the main database aside. The node keeps its key, its content, its epochs and the state of its cell.',
     'Bans, the addresses of peers, and the local data of features, such as named signals, roll-ups and readings that were not handed in. A light node or a witness must pin its own content again.',
   ],
-  journal: ['Set the journal aside, and begin a new one.', 'The history of this node, unless a witness keeps it.'],
+  journal: [
+    'Set the journal aside, and begin a new one.',
+    'The history of this node, unless a witness or another full node keeps it.',
+  ],
   chain: ['Set the epochs aside, and fetch them from other nodes.', 'Epochs that no other node has.'],
   wal: ['Set the log of this node’s votes aside.', 'This node does not vote on the next epoch.'],
 } as const satisfies Partial<Record<Store, readonly [step: string, loss: string]>>

@@ -3,8 +3,7 @@ import {
   generationOf,
   isLeftBehind,
   memberOf,
-  pinCount,
-  pinsHeldBy,
+  countListedPins,
   roster,
   stateOf,
   type Tree,
@@ -30,7 +29,7 @@ export function storedCell(
       rights,
       inviter: certificate ? certificateCodec.decode(certificate).issuer : null,
       seat: seatOf(tree, peerId),
-      copies: pinsHeldBy(tree, peerId),
+      copies: countListedPins(tree, peerId),
       isSelf: peerId === self,
       isConnected: peerId === self || isConnected(peerId),
     })),
@@ -38,7 +37,7 @@ export function storedCell(
     folders: listFolderOwners(tree),
     appliedIndex: applied.index,
     changed: new Date(applied.time).toISOString(),
-    pinsElsewhere: pinCount(tree) - pinsHeldBy(tree, self),
+    pinsElsewhere: countListedPins(tree) - countListedPins(tree, self),
   }
 }
 

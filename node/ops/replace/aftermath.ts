@@ -16,6 +16,10 @@ import { BACKUP_COMMAND } from './text.ts'
 
 /** After this time the operator is taken to want things as they are. */
 const REMIND_MS = 7 * 86_400_000
+const UNMOVED_JOURNALS = [
+  'the old machine’s release could not hand over the journals of former nodes',
+  'copy its directory `memory` to `memory.backup-1` in this node’s directory with `cp -a`, and restart this node',
+] as const
 
 interface Note extends Partial<Belongings> {
   old: string
@@ -135,6 +139,7 @@ export class Aftermath {
     const lost = remind(`these signals have not moved here: ${someOf(withheld)}`, 'add them with `kairos signal add`')
     return [
       ...(withheld.length > 0 ? [lost] : []),
+      ...(note.hasJournals === false ? [remind(...UNMOVED_JOURNALS)] : []),
       remind('the backups of the old machine hold a revoked key', `make a new one with \`${BACKUP_COMMAND}\``),
     ]
   }

@@ -1,4 +1,4 @@
-// What only the old member's own disk has: its signals, and the directories of its folders. The successor asks it directly.
+// What only the old member's own disk has: its journals, its signals, and the directories of its folders. The successor asks it directly.
 import { z } from 'zod'
 import { query } from '../../../protocols/query/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
@@ -13,6 +13,8 @@ import { seal, unseal } from '../../mesh/cell/index.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { signals } from '../../sensing/signals/index.ts'
 import { exportSignals, hasConsented } from './predecessor.ts'
+import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
+import { journal } from '../../sensing/journal/index.ts'
 
 const ASK_TIMEOUT_MS = 15_000
 const MAX_ROWS = 1024
@@ -62,11 +64,14 @@ export interface Belongings {
   adopted: string[]
   /** The signals for which the old member gave no consent, or whose names this node already uses. */
   withheld: string[]
+  /** It is false if the old member's release does not hand over its earlier journals and its copies. */
+  hasJournals: boolean
 }
 
-/** Starts the old member's signals on this node. */
+/** Copies the old member's journals, and starts its signals on this node. */
 export async function takeBelongings(node: NodeContext, old: string, signal: AbortSignal): Promise<Belongings> {
-  const taken: Belongings = { directories: {}, adopted: [], withheld: [] }
+  const hasJournals = await unlessAborted(node.use(journal).takeFrom(memberId(old)), signal)
+  const taken: Belongings = { directories: {}, adopted: [], withheld: [], hasJournals }
   for (const { kind, id, box } of (await askForBelongings(node, old, signal)) ?? []) {
     const content = box === undefined ? undefined : unseal(Buffer.from(box, 'base64'), node.privateKey)
     if (kind === 'signal') taken[content && (await adopt(node, id, content)) ? 'adopted' : 'withheld'].push(id)

@@ -27,6 +27,8 @@ import { canStandBy } from './begin.ts'
 import { takeBelongings } from './belongings.ts'
 import { faultOf, pinPages, takeCopies, takeCopy, type Taking } from './copies.ts'
 import { absenceOf, findPromotionObstacle, obstacleOf, type Party, type ReplacementFacts } from './decisions.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
+import { journal } from '../../sensing/journal/index.ts'
 
 /** The old member goes on working, so it is asked again if its hand-over is older than this. */
 const FRESH_MS = 30_000
@@ -178,6 +180,12 @@ export class Succession {
       settle: async () => {
         await this.#checkCopies(signal)
         const { old } = this.#named
+        // Only the entries since the hand-over are at stake, so a failure does not hold up the revocation.
+        if (!isAway(this.#node, old))
+          await this.#node
+            .use(journal)
+            .takeFrom(memberId(old))
+            .catch(() => undefined)
         const offered = await (await this.#node.load(folders)).takeOver(old, signal)
         await takeCopies(this.#node, old, 'drop', signal)
         await this.#aftermath.note(old, { folders: offered, awaitsVote: false, adopted: [] })

@@ -26,6 +26,7 @@ import { PRUNE_MS } from './journal.ts'
 import type { WitnessRow } from './schemas.ts'
 import { JournalStore, readyAsIs, readyPruned, type Ready } from './store.ts'
 import type { Source } from './tiles.ts'
+import type { StoredJournal } from './past/parts.ts'
 
 const LOOK_MS = 10_000
 /** The polling interval grows with the number of journals, so that following a thousand does not occupy a core. */
@@ -63,6 +64,8 @@ export interface CopiesInit extends Scheduled {
   membership?: Pick<Membership, 'self' | 'member' | 'isRevoked'>
   maxJournals?: number
   say: (said: UntimedEntry) => void
+  /** Called with each journal that a peer has shown as its current one. */
+  onChecked?: ((peer: PeerId, origin: string) => void) | undefined
   /** Returns the time before which entries are pruned, in Unix ms. */
   keptFrom: () => number
   judge: (peer: PeerId, verdict: Verdict) => void
@@ -119,8 +122,10 @@ export class JournalCopies {
   }
 
   async start(): Promise<void> {
-    // A node's first journal sorts before the journals that it started later.
-    for await (const [key, value] of this.#heads.entries()) {
+    const heads: [Uint8Array, Uint8Array][] = []
+    for await (const head of this.#heads.entries()) heads.push(head)
+    // A node's journals must be in the order in which it began them, so `/10` comes after `/9`.
+    for (const [key, value] of heads.sort(([a], [b]) => a.length - b.length)) {
       const { peerId, ...kept } = JSON.parse(Buffer.from(value).toString()) as Kept
       const origin = Buffer.from(key).toString()
       this.#followed.set(origin, { peerId, ...kept, store: await this.#open(origin), notedAt: 0 })
@@ -135,8 +140,21 @@ export class JournalCopies {
     await Promise.allSettled(checked.map(([origin, followed]) => this.#keep(origin, followed)))
   }
 
-  get stores(): JournalStore[] {
-    return Array.from(this.#followed.values(), ({ store }) => store)
+  /** Lists all copies, also of the journals that their nodes have left. */
+  list(): StoredJournal[] {
+    const newest = new Map(Array.from(this.#followed.values(), (one) => [one.peerId, one]))
+    const live = new Set(this.#init.libp2p.getPeers().map((peer) => newest.get(peer.toString())))
+    return Array.from(this.#followed, ([origin, one]) => {
+      const { store, cell } = one
+      return {
+        origin,
+        store,
+        cell,
+        name: this.#nameOf(one),
+        isLive: live.has(one),
+        checkpoint: async () => one.checkpoint,
+      }
+    })
   }
 
   get isFull(): boolean {
@@ -254,7 +272,8 @@ export class JournalCopies {
     const known = [...this.#followed.values()].findLast((one) => one.peerId === peer.toString())
     const { head: newest, entries } = await this.#headOf(peer, { from: known?.store.size ?? 0 })
     const followed = await this.#follow(peer, newest.origin)
-    if (followed.conflict !== undefined) return
+    // The peer has missed the news, or was restored from the same copy again.
+    if (followed.conflict !== undefined) return this.#tellKnown(peer, followed)
     const { store } = followed
     for (let step = 1; ; step++) {
       const next = (Math.floor(store.size / TILE_WIDTH) + MAX_BUNDLES) * TILE_WIDTH
@@ -335,6 +354,7 @@ export class JournalCopies {
     followed.isStored &&= before === [followed.checkpoint, followed.cell, followed.name].join()
     if (!followed.isStored) await this.#keep(head.origin, followed)
     followed.isStored = true
+    this.#init.onChecked?.(peer, head.origin)
     if (isWitness) await this.#cosign(peer, followed, head)
     if (followed.checkedAt - followed.notedAt < NOTE_MS) return
     followed.notedAt = followed.checkedAt
@@ -356,14 +376,18 @@ export class JournalCopies {
 
   /** The peer may have been restored from an older copy, and may not know what it signed after that. */
   async #contradict(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
-    const { libp2p, log, say, nameOf } = this.#init
+    const { log, say, nameOf } = this.#init
     followed.conflict = formatNote(head.note)
     await this.#keep(head.origin, followed)
     const name = nameOf(followed.peerId)
     log.error('a journal was rewritten: two heads that its node signed do not fit', { name, peer: peer.toString() })
     say({ kind: 'event', type: 'journal.conflict', data: { peer: followed.peerId, name, size: followed.store.size } })
-    const { checkpoint } = followed
-    if (checkpoint !== '') await askJournal(libp2p, peer, { type: 'known', checkpoint }, this.#stopped.signal)
+    await this.#tellKnown(peer, followed)
+  }
+
+  async #tellKnown(peer: PeerId, { checkpoint }: Followed): Promise<void> {
+    if (checkpoint !== '')
+      await askJournal(this.#init.libp2p, peer, { type: 'known', checkpoint }, this.#stopped.signal)
   }
 
   async #follow(peer: PeerId, origin: string): Promise<Followed> {

@@ -17,7 +17,7 @@ const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is n
 const common = { v: z.literal(1), t: z.int().min(0) }
 
 /** This node's coherence and the mesh's, as it saw them; null while no signal came. */
-const phase = z.strictObject({
+export const phaseEntry = z.strictObject({
   ...common,
   kind: z.literal('phase'),
   own: complex.nullable(),
@@ -69,9 +69,9 @@ const seen = z.strictObject({
   root: bytes,
 })
 
-const entry = z.discriminatedUnion('kind', [phase, event, call, seen])
+const entry = z.discriminatedUnion('kind', [phaseEntry, event, call, seen])
 export type Entry = z.output<typeof entry>
-export type PhaseEntry = z.output<typeof phase>
+export type PhaseEntry = z.output<typeof phaseEntry>
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 't'> : never
 /** An entry without its timestamp. */
 export type UntimedEntry = Distribute<Entry>

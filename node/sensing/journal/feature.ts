@@ -2,15 +2,28 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
+import type { PeerId } from '@libp2p/interface'
+import type { Part } from './past/parts.ts'
+
+export interface Journals {
+  /** Cuts all journals on this node into stretches. */
+  listParts(): Promise<Part[]>
+  /** Stores the entries of these parts that this node lacks. */
+  adopt(parts: Part[]): Promise<void>
+  /** Copies what another full node has and this one lacks. @returns false if its release passes nothing on */
+  takeFrom(peer: PeerId): Promise<boolean>
+  /** Has another full node copy what only this one has. */
+  handOver(signal: AbortSignal): Promise<void>
+  prepareBackup(seals: boolean, signal: AbortSignal): Promise<void>
+}
 
 /** A node's ordered, tamper-evident log of what happened. */
-export const journal = defineFeature({
+export const journal = defineFeature<Journals>({
   name: 'journal',
   rooms: ['journal'],
   helpTopic: 'Journal',
   verbs: {
     journal: () => import('./cli/cli-journal.ts'),
-    memory: () => import('./cli/cli-memory.ts'),
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
@@ -19,6 +32,9 @@ export const journal = defineFeature({
   service: () => import('./service.ts'),
   limits: {
     actions: { 'journal.read': { isAlsoLocal: true } },
-    streams: { '/kairos/journal/1.0.0': { from: ['journal.read'], to: EVERYBODY } },
+    streams: {
+      '/kairos/journal/1.0.0': { from: ['journal.read'], to: EVERYBODY },
+      '/kairos/stretches/1.0.0': { from: ['journal.read'], to: EVERYBODY },
+    },
   },
 })

@@ -1,4 +1,19 @@
 // What other features may import from this one.
-export { originOf } from './origin.ts'
-export { journalHistory, journalStatus, listJournal, listWitnessed } from './routes.ts'
-export type { HistoryRow, JournalHead, JournalRow, WitnessRow } from './schemas.ts'
+export { keyOfOrigin, originOf } from './origin.ts'
+export { journalHistory, journalStatus, listJournal, listWitnessed, showMemory, takeSnapshot } from './routes.ts'
+export {
+  memoryDocument,
+  type HistoryRow,
+  type JournalHead,
+  type JournalRow,
+  type MemoryDocument,
+  type WitnessRow,
+} from './schemas.ts'
+export { phaseEntry, readEntry } from './entries.ts'
+export { valuesOf } from './entry-row.ts'
+export { journal } from './feature.ts'
+export { summarize, summedLabel } from './past/archive.ts'
+export { FROM_BACKUP, nameJournalOwner } from './past/databases.ts'
+export { Coverage, createPart, findWriter, type Part } from './past/parts.ts'
+export type { PinnedMemory, TakenSnapshot } from './past/past.ts'
+export { refuseStretch, Stretch } from './past/stretch.ts'

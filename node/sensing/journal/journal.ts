@@ -169,6 +169,16 @@ export class Journal {
   }
 }
 
+/** Signs the newest head of a journal that this node has written. */
+export async function signHead(
+  { origin, store }: Pick<Journal, 'origin' | 'store'>,
+  privateKey: Ed25519PrivateKey,
+): Promise<string> {
+  const text = checkpointText({ origin, size: store.size, root: store.root() })
+  const key = { name: origin, kind: 'plain', publicKey: privateKey.publicKey.raw } as const
+  return formatNote({ text, signatures: [await signText(text, key, (message) => privateKey.sign(message))] })
+}
+
 /**
  * An event may hold anything. Values that JSON cannot express are dropped, and an oversized event loses its details.
  */

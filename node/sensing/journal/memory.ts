@@ -15,7 +15,7 @@ export const SNAPSHOT = 'snapshot'
 /** The requester's clock may be this far ahead of the node's. */
 const SKEW_MS = 5000
 /** A running node notes its state much more often, so a longer silence shows that it slept or hung. */
-const LONGEST_SILENCE_MS = 2 * SILENT_MS
+export const LONGEST_SILENCE_MS = 2 * SILENT_MS
 
 const iso = (time: number): string => new Date(time).toISOString()
 
@@ -32,30 +32,74 @@ function documentOf(index: number, entry: PhaseEntry, note: string | undefined):
   return { index, time: iso(entry.t), ...valuesOf(entry), ...(note !== undefined && { note }) }
 }
 
+/** An entry with its place. `origin` is absent for the current journal. */
+export interface Placed {
+  origin?: string | undefined
+  index: number
+  entry: Entry
+}
+
+export function refuseFuture(time: number, now: number): void {
+  if (time <= now + SKEW_MS) return
+  throw new CodedError('E_JOURNAL_EMPTY', `${iso(time)} lies ahead: the node’s time is ${iso(now)}`, {
+    hint: 'give a past time; `kairos memory 0s` shows the present',
+  })
+}
+
+/** Finds the entries on both sides of a time, the last phase entry up to then, and the entry that may hold its note. */
+export async function findAround(store: ReadableJournal, time: number, origin?: string): Promise<Placed[]> {
+  const end = Math.max(await store.indexAt(time + 1), store.first)
+  const next = await entryAt(store, end)
+  const found: Placed[] = []
+  for await (const [index, entry] of entriesBefore(store, end)) {
+    if (found.push({ origin, index, entry }) > 3) found.splice(1, 1)
+    if (entry.kind === 'phase' || time - entry.t > LONGEST_SILENCE_MS) break
+  }
+  return next === undefined ? found : [...found, { origin, index: end, entry: next }]
+}
+
+/** Of two copies of an entry, the one that was found first counts. */
+function arrange(found: readonly Placed[], time: number) {
+  const before = found.filter(({ entry }) => entry.t <= time).sort((a, b) => b.entry.t - a.entry.t || b.index - a.index)
+  const after = found.filter(({ entry }) => entry.t > time).sort((a, b) => a.entry.t - b.entry.t || a.index - b.index)
+  return { last: before[0], phase: before.find(({ entry }) => entry.kind === 'phase'), next: after[0] }
+}
+
+/**
+ * Whether no other journal can know better, because one run of the node has written the entries around the time.
+ *
+ * @param isLive - whether the node still writes to the journal, so that its end is no gap
+ */
+export function isEnclosed(found: readonly Placed[], time: number, isLive = false): boolean {
+  const { last, phase, next } = arrange(found, time)
+  if (last === undefined || phase === undefined || time - phase.entry.t > LONGEST_SILENCE_MS) return false
+  if (phase.entry.t === time) return true
+  return !isStop(last.entry) && (next === undefined ? isLive : next.index === last.index + 1 && !isGap(next.entry))
+}
+
 /**
  * Returns a node's state at a time, from the last phase entry up to then.
  *
- * @throws {CodedError} E_JOURNAL_EMPTY if the journal does not show that the node ran then; E_JOURNAL_LONG
+ * @param found - what `findAround` has found in one or more journals
+ * @throws {CodedError} E_JOURNAL_EMPTY if they do not show that the node ran then
  */
-export async function memoryAt(store: ReadableJournal, time: number, now = time): Promise<MemoryDocument> {
-  if (time > now + SKEW_MS)
-    throw new CodedError('E_JOURNAL_EMPTY', `${iso(time)} lies ahead: the node’s time is ${iso(now)}`, {
-      hint: 'give a past time; `kairos memory 0s` shows the present',
-    })
-  const end = await store.indexAt(time + 1)
-  const next = await entryAt(store, end)
-  let later = next
-  for await (const [index, entry] of entriesBefore(store, end)) {
-    if (index === end - 1 && entry.t < time) requireRunning(time, entry, next)
-    if (entry.kind === 'phase') return documentOf(index, entry, noteOf(later))
-    if (time - entry.t > LONGEST_SILENCE_MS) break
-    later = entry
+export function recall(found: readonly Placed[], time: number): MemoryDocument {
+  const { last, phase, next } = arrange(found, time)
+  if (last !== undefined && last.entry.t < time) requireRunning(time, last.entry, next?.entry)
+  // An old phase of another journal says nothing about this time.
+  if (phase?.entry.kind === 'phase' && (phase.origin === last!.origin || time - phase.entry.t <= LONGEST_SILENCE_MS)) {
+    const { origin, index, entry } = phase
+    const later = found.filter((one) => one.index === index + 1 && Math.abs(one.entry.t - entry.t) < SKEW_MS)
+    const note = later.map((one) => noteOf(one.entry)).find((text) => text !== undefined)
+    return { ...documentOf(index, entry, note), ...(origin !== undefined && { origin }) }
   }
-  const since = store.size === 0 ? 'has no entry yet' : `begins ${iso(await store.firstTime())}`
+  const since = last === undefined && next !== undefined ? `begins ${iso(next.entry.t)}, and ` : ''
   throw new CodedError('E_JOURNAL_EMPTY', `nothing was noted of the coherence before ${iso(time)}`, {
-    hint: `the journal ${since}, and has the coherence while memory.coherence_history is on`,
+    hint: `the journal ${since}has the coherence while memory.coherence_history is on`,
   })
 }
+
+const isGap = (entry: Entry | undefined): boolean => entry?.kind === 'event' && entry.type === GAP
 
 async function entryAt(store: ReadableJournal, index: number): Promise<Entry | undefined> {
   for await (const [, entry] of entriesFrom(store, index, { end: Math.min(index + 1, store.size) })) return entry
@@ -64,7 +108,7 @@ async function entryAt(store: ReadableJournal, index: number): Promise<Entry | u
 
 /** @param last - the last entry before `time`; `next` is the one after it */
 function requireRunning(time: number, last: Entry, next: Entry | undefined): void {
-  const hasCrashed = next?.kind === 'event' && next.type === GAP
+  const hasCrashed = isGap(next)
   if (!isStop(last) && !hasCrashed && time - last.t <= LONGEST_SILENCE_MS) return
   const what = isStop(last)
     ? `the node was off at ${iso(time)}: it stopped at ${iso(last.t)}`

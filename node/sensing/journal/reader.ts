@@ -95,7 +95,7 @@ export async function* entriesBefore(
     const bundle = Math.floor((next - 1) / TILE_WIDTH)
     const first = bundle * TILE_WIDTH
     const entries = (await store.bundle(bundle)).slice(0, next - first)
-    for (next = first + entries.length; next > Math.max(first, begin);)
+    for (next = first + entries.length; next > Math.max(first, begin, store.first);)
       if (mayBe(entries[--next - first]!)) yield* entryOf(next, entries[next - first]!, kind)
   }
 }
@@ -120,7 +120,7 @@ function requireSoon(passed: number, at: number, signal: AbortSignal | undefined
   })
 }
 
-interface Range {
+export interface Range {
   from: number
   to: number
   points: number
@@ -134,16 +134,19 @@ export async function* history(store: ReadableJournal, { from, to, points }: Ran
   for await (const summary of await valuesBetween(store, { from, to, points })) {
     if (summary.count === 0) continue
     const next = Math.floor(((summary.from + summary.to) / 2 - from) / stretch)
-    if (next !== at && waiting.length > 0) yield historyRowOf(joined(waiting))
+    if (next !== at && waiting.length > 0) yield formatHistoryRow(joined(waiting))
     if (next !== at) waiting = []
     waiting.push(summary)
     at = next
   }
-  if (waiting.length > 0) yield historyRowOf(joined(waiting))
+  if (waiting.length > 0) yield formatHistoryRow(joined(waiting))
 }
 
 /** Yields single values for a short range, and summaries of whole bundles for a long one. */
-async function valuesBetween(store: ReadableJournal, { from, to, points }: Range): Promise<AsyncIterable<Summary>> {
+export async function valuesBetween(
+  store: ReadableJournal,
+  { from, to, points }: Range,
+): Promise<AsyncIterable<Summary>> {
   const [first, end] = [await store.indexAt(from), await store.indexAt(to + 1)]
   return end - first > MAX_SINGLE || first < store.first
     ? store.summaries(from, to, points * SUMS_A_STRETCH)
@@ -156,7 +159,7 @@ async function* single(store: ReadableJournal, first: number, end: number): Asyn
 
 const UNKNOWN = { nEff: null, falseAlarm: null }
 
-function historyRowOf(summary: Summary): HistoryRow {
+export function formatHistoryRow(summary: Summary): HistoryRow {
   const { from, to, count, re, im, min, max, power, collapsed, nEff, alarm } = summary
   const t = valueOf([re / count, im / count])
   const times = { from: new Date(from).toISOString(), to: new Date(to).toISOString() }

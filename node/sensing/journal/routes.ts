@@ -34,6 +34,10 @@ export const listJournal = defineRoute({
       .describe('Only these'),
     limit: z.number().int().min(1).max(10_000).default(100).describe('Most entries'),
     peer: whose,
+    earlier: z
+      .boolean()
+      .default(false)
+      .describe('Search the node’s earlier journals too, unless `after` or `follow` is set'),
     follow: z.boolean().default(false).describe('Keep streaming new entries until the client disconnects'),
   }),
   answers: { rows: journalRow },
@@ -90,8 +94,11 @@ export const takeSnapshot = defineRoute({
   policy: 'admin',
   action: 'journal.write',
   subject: [],
-  summary: 'Records the present state of this node in its journal, and answers when it is on disk.',
-  params: z.strictObject({ note: z.string().max(300).default('').describe('Text to keep with the state') }),
+  summary: 'Records the present state of this node in its journal, and pins it as a block if it can.',
+  params: z.strictObject({
+    note: z.string().max(300).default('').describe('Text to keep with the state'),
+    shareNote: z.boolean().default(false).describe('Put the note into the block too, which any member can fetch'),
+  }),
   answers: { document: memoryDocument },
 })
 
@@ -118,6 +125,7 @@ export const proveEntry = defineRoute({
   summary: 'An entry with the proof that it is in the journal (C2SP tlog-proof).',
   params: z.strictObject({
     index: index.describe('Of the entry'),
+    time: time.exactOptional().describe('The time of an entry of an earlier journal, Unix ms'),
     size: index
       .exactOptional()
       .describe('Size of the head to prove against; by default a head that witnesses have signed'),

@@ -16,8 +16,8 @@ import type { JournalConfig } from './config.ts'
 import { JournalCopies, MAX_JOURNALS } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
 import { readEntry, type UntimedEntry } from './entries.ts'
-import { Journal } from './journal.ts'
 import { RestAnnouncer, restsAt } from './resting.ts'
+import { Journal, signHead } from './journal.ts'
 import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
 import { GAP, isStop, SNAPSHOT, snapshotFrom, STOPPED } from './memory.ts'
@@ -32,11 +32,16 @@ import { DEFAULT_MAX_BYTES, trimJournals } from './size-limit.ts'
 import { JournalStore, readOrHashes } from './store.ts'
 import type { Source } from './tiles.ts'
 import { meetFullNodes, visitsOf, type WitnessVisits } from './visits.ts'
+import { readMeta, writeMeta } from './past/databases.ts'
+import { Exchange } from './past/exchange.ts'
+import type { StoredJournal } from './past/parts.ts'
+import { Past, pinnedMemory } from './past/past.ts'
 
 /** Entries are read once and written in order, so a large cache would only waste memory. */
 const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 1_048_576 }
-/** Marks a database that began with a default limit on its size. An upgrade deletes no history. */
+/** Marks, with the time, a database that began with a default limit on its size. An upgrade deletes no history. */
 const BOUNDED = 'bounded'
+const TRIMMED = 'trimmed'
 const TOO_LARGE = warning(
   'journal limit',
   'the journals exceed journal.max_bytes, although they have been shortened',
@@ -60,6 +65,14 @@ const FULL = warning(
 
 /** This node's journal at run time: its store, the sources of its entries, and the answers to peers. */
 export class RunningJournal {
+  past!: Past
+  exchange!: Exchange
+  /** When this database was created, in Unix ms. It is NaN if an earlier release did that. */
+  createdAt = NaN
+  /** The journals that this node has left, by their numbers. */
+  readonly #earlier: Promise<JournalStore>[] = []
+  /** What was older than this when the size limit struck is not gathered again. */
+  #trimmedAt = 0
   readonly #node: NodeContext
   readonly #config: JournalConfig
   readonly #protocol
@@ -122,7 +135,10 @@ export class RunningJournal {
     const stored = await this.#meta.get(GENERATION)
     await this.#begin(stored === undefined ? 0 : Number(Buffer.from(stored).toString()))
     const { store } = this.#journal
-    if (stored === undefined && store.size === 0) await this.#meta.put(BOUNDED, Uint8Array.of(1))
+    if (stored === undefined && store.size === 0)
+      await writeMeta(this.#database, BOUNDED, new Date(clock.now()).toISOString())
+    this.createdAt = Date.parse((await readMeta(this.#database, BOUNDED)) ?? '')
+    this.#trimmedAt = Number((await readMeta(this.#database, TRIMMED)) ?? 0)
     if (await wasKilled(store)) {
       const data = { since: new Date(store.lastTime).toISOString() }
       this.#journal.say({ kind: 'event', type: GAP, data })
@@ -131,7 +147,11 @@ export class RunningJournal {
     if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
     await this.#protocol.start()
     const copies = COPIES[this.#node.membership.self.role]
+    const [node, { signal }, listJournals] = [this.#node, this.#stopped, () => this.#listJournals()]
+    this.past = new Past({ node, database: this.#database, listJournals, keptFrom: this.#keptFrom, signal })
+    this.exchange = new Exchange(node, this.past, signal)
     if (copies !== 'none') await this.#startCopies(copies)
+    await Promise.all([this.#noteOwner(), this.past.start(), this.exchange.start()])
     this.#outside.start()
     if (this.#node.network.isLarge) this.#meetInLargeMesh()
     else this.#node.network.events.on('large', () => this.#meetInLargeMesh())
@@ -164,6 +184,7 @@ export class RunningJournal {
       await this.#outside.stop()
       await this.#copies?.stop()
       await this.#protocol.stop()
+      await (this.exchange as Exchange | undefined)?.stop()
       await this.#leaving
       // The API reports its last calls one turn of the event loop after it has answered them.
       await nextTurn()
@@ -174,18 +195,59 @@ export class RunningJournal {
       journal?.say({ kind: 'event', type: 'node', data: STOPPED })
       await journal?.close()
       this.#rest?.stop()
+      // A disk that has failed has been reported already.
+      if (journal !== undefined) await this.storeHeads().catch(() => undefined)
       await this.#database.close()
     }
   }
 
+  /** Stores the signed heads beside the journals, because a node that finds them later may have another key. */
+  async storeHeads(): Promise<void> {
+    await this.#noteOwner()
+    for (const [generation, { checkpoint }] of (await this.#listOwn()).entries())
+      await writeMeta(this.#database, `head-${generation}`, await checkpoint())
+  }
+
+  #noteOwner(): Promise<void> {
+    const { meshId, self } = this.#node.membership
+    return writeMeta(
+      this.#database,
+      'owner',
+      JSON.stringify({ meshId, cell: self.cell, peerId: self.peerId, name: self.name }),
+    )
+  }
+
+  async #listOwn(): Promise<StoredJournal[]> {
+    const [{ meshId, self }, journal, current] = [this.#node.membership, this.#journal, this.#generation]
+    await journal.settled()
+    const own: StoredJournal[] = []
+    for (let at = 0; at <= current; at++) {
+      const open = () => JournalStore.open(this.#database.sublevel(`journal-${at}`))
+      const store = at === current ? journal.store : await (this.#earlier[at] ??= open())
+      const one = { origin: originOf(meshId, self.peerId, at), name: self.name, store, isLive: at === current }
+      own.push({ ...one, checkpoint: () => signHead(one, this.#node.privateKey) })
+    }
+    return own
+  }
+
+  async #listJournals(): Promise<StoredJournal[]> {
+    return [...(await this.#listOwn()), ...(this.#copies?.list() ?? [])]
+  }
+
   /** Keeps all journals on this node within `journal.max_bytes`. */
   async limitSize(signal: AbortSignal): Promise<void> {
+    const keptFrom = this.#keptFrom()
+    if (keptFrom > 0) {
+      for (const { store, isLive } of await this.#listOwn()) if (!isLive) await store.prune(keptFrom)
+      await this.past.archive.drop(({ times }) => times[1] < keptFrom)
+    }
     const maxBytes = this.#config.max_bytes ?? ((await this.#meta.has(BOUNDED)) ? DEFAULT_MAX_BYTES : 0)
     const measure = () => directorySize(this.#node.paths.memory)
     if (maxBytes === 0 || (await measure()) <= maxBytes) return void (this.#isTooLarge = false)
-    const [own, others, current] = [this.#journal.store, this.#copies?.stores ?? [], this.#generation]
-    for (let generation = 0; generation < current; generation++)
-      others.push(await JournalStore.open(this.#database.sublevel(`journal-${generation}`)))
+    if (!this.#isTooLarge) await this.#node.ifRunning(pinnedMemory)?.trySeal(signal)
+    await writeMeta(this.#database, TRIMMED, String((this.#trimmedAt = this.#node.clock.now())))
+    const [stores, own] = [(await this.#listJournals()).map(({ store }) => store), this.#journal.store]
+    const others = [...stores.filter((store) => store !== own), ...this.past.archive.listTrimmable()]
     const log = this.#node.log.forComponent('kairos:journal')
     log.warn('the journals exceed journal.max_bytes, so the longest lose their oldest entries', { maxBytes })
     const compactedBytes = () => this.#database.compactAll().then(measure)
@@ -343,6 +405,7 @@ export class RunningJournal {
       keptFrom: this.#keptFrom,
       nameOf: (peerId) => this.#nameOf(peerId),
       say: (said) => this.#journal.say(said),
+      onChecked: copies === 'cell' ? (peer, origin) => this.exchange.gather(peer, origin, this.#trimmedAt) : undefined,
       judge,
       log: log.forComponent('kairos:witness'),
     })
@@ -388,6 +451,7 @@ export class RunningJournal {
 
   async #beginNext(first: UntimedEntry, why: string): Promise<void> {
     const old = this.#journal
+    this.#earlier[this.#generation] = Promise.resolve(old.store)
     await old.settled()
     const generation = this.#generation + 1
     await this.#meta.put(GENERATION, Buffer.from(String(generation)))

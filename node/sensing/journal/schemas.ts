@@ -8,6 +8,7 @@ export const journalRow = z
     kind: z.enum(['phase', 'event', 'call', 'seen']),
     type: z.string().describe('The name of an event or the path of a call; otherwise the same as the kind'),
     data: z.record(z.string(), z.unknown()).describe('What the entry says'),
+    origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),
   })
   .meta({ id: 'JournalRow' })
 export type JournalRow = z.output<typeof journalRow>
@@ -48,6 +49,10 @@ export const memoryDocument = z
     height: count.describe('Of the last epoch that was final here'),
     reporting: count.describe('Nodes whose coherence was known then'),
     note: z.string().exactOptional().describe('The note of a snapshot'),
+    origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),
+    cid: z.string().exactOptional().describe('The block of a new snapshot'),
+    isPinned: z.boolean().exactOptional().describe('Whether the cell has pinned that block'),
+    reason: z.string().exactOptional().describe('Why it is not pinned'),
   })
   .meta({ id: 'MemoryDocument' })
 export type MemoryDocument = z.output<typeof memoryDocument>

@@ -4,23 +4,28 @@ import { rest as pause } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ndjson } from '../../base/http/answer.ts'
-import { serve } from '../../base/http/serve.ts'
+import { serve, type Call } from '../../base/http/serve.ts'
 import type { JournalConfig } from './config.ts'
 import { epochOf } from './fixed-by.ts'
 import { HeldJournals } from './held.ts'
-import { memoryAt } from './memory.ts'
 import { orderOf } from './order.ts'
-import { history, listEntries, prove } from './reader.ts'
+import { listEntries, prove } from './reader.ts'
 import * as route from './routes.ts'
 import { COPIES, RunningJournal } from './running.ts'
 import type { JournalStore } from './store.ts'
 import { tailEntries } from './tail.ts'
 import { readResource } from './tiles.ts'
 import { MAX_LISTED_WITNESSES } from './visits.ts'
+import { FOUNDER_RAFT_ID, generationOf, memberOf } from '../../../consensus/cell-state/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import type { Journals } from './feature.ts'
+import { pinnedMemory } from './past/past.ts'
 
 /** A site signs its next report after one epoch. The second epoch names that report, and the third carries it. */
 const EPOCHS_TO_CARRY = 3
 const CARRY_TIMEOUT_MS = 8000
+const HOUR_MS = 3_600_000
 const LIMIT_PACE = { everyMs: 600_000, delayMs: 10_000 }
 
 async function* knownWitnesses({ network }: NodeContext, most: number): AsyncGenerator<object> {
@@ -30,15 +35,17 @@ async function* knownWitnesses({ network }: NodeContext, most: number): AsyncGen
 }
 
 /** The journal on this node, and the answers to questions about it. */
-export function create(node: NodeContext, config: JournalConfig): RunningFeature {
+export function create(node: NodeContext, config: JournalConfig): RunningFeature<Journals> {
   const running = new RunningJournal(node, config)
   const copies = COPIES[node.membership.self.role]
   const held = new HeldJournals(node.membership, running)
   const storeOf = async (peer: string | undefined): Promise<JournalStore> => (await held.of(peer)).store
+  const ask = async () => new (await import('./past/questions.ts')).Questions(node, running, held)
   return {
+    provides: provide(node, running),
     start: () => running.start(),
     stop: () => running.stop(),
-    tasks: [{ name: 'limit the size of the journals', ...LIMIT_PACE, run: (signal) => running.limitSize(signal) }],
+    tasks: [{ name: 'limit the size of the journals', ...LIMIT_PACE, run: createUpkeep(node, running) }],
     checks: () => running.checks(),
     answers: {
       async *journal() {
@@ -49,7 +56,8 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
     },
     handlers: [
       serve(route.listJournal, async (call) => {
-        const { peer, follow, ...listing } = call.params
+        const { peer, follow, earlier, ...listing } = call.params
+        if (earlier && !follow && listing.after === undefined) return (await ask()).list(peer, listing, call.signal)
         if (!follow) return listEntries(await held.entriesOf(peer), listing, call.signal)
         // A refusal must precede the response, and the response starts at once, without waiting for the first entry.
         await storeOf(peer)
@@ -64,16 +72,17 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       ),
       serve(route.journalStatus, () => running.head()),
       serve(route.renewJournal, () => running.renew()),
-      serve(route.showMemory, async ({ params: { time, peer } }) =>
-        memoryAt(await held.entriesOf(peer), time, node.clock.now()),
+      serve(route.showMemory, async ({ params: { time, peer }, signal }) => (await ask()).recall(peer, time, signal)),
+      serve(route.takeSnapshot, (call) => snapshot(node, running, call)),
+      serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range }, signal }) =>
+        (await ask()).history(peer, { ...range, to }, signal),
       ),
-      serve(route.takeSnapshot, ({ params: { note } }) => running.snapshot(note)),
-      serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range } }) =>
-        history(await held.entriesOf(peer), { ...range, to }),
-      ),
-      serve(route.proveEntry, ({ params: { index, size } }) =>
-        textOf(size === undefined ? running.prove(index) : prove(running.journal, index, { size, signatures: [] })),
-      ),
+      serve(route.proveEntry, async ({ params: { index, size, time }, signal }) => {
+        if (time !== undefined) return textOf((await ask()).prove(index, time, signal))
+        return textOf(
+          size === undefined ? running.prove(index) : prove(running.journal, index, { size, signatures: [] }),
+        )
+      }),
       serve(route.fixedBy, async ({ params: { index }, signal }) => {
         const find = () => epochOf(node.operations.mesh, running.journal, index)
         const found = await find()
@@ -85,6 +94,58 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       }),
       ...(copies === 'none' ? [] : [serve(route.listWitnessed, () => running.witnessed())]),
     ],
+  }
+}
+
+function provide(node: NodeContext, running: RunningJournal): Journals {
+  return {
+    listParts: () => running.past.listParts(),
+    adopt: (parts) => running.past.adopt(parts),
+    takeFrom: (peer) => running.exchange.takeFrom(peer),
+    handOver: (signal) => running.exchange.handOver(signal),
+    async prepareBackup(seals, signal) {
+      await running.past.ready
+      if (seals) await node.ifRunning(pinnedMemory)?.trySeal(signal)
+      await running.storeHeads()
+    },
+  }
+}
+
+/** A cell that was founded together with this journal is new, so it keeps its memory from its second day on. */
+function createUpkeep(node: NodeContext, running: RunningJournal): (signal: AbortSignal) => Promise<void> {
+  const startedAt = performance.now()
+  return async (signal) => {
+    await running.limitSize(signal)
+    const tree = node.cellState?.tree
+    if (tree === undefined || performance.now() - startedAt < HOUR_MS || generationOf(tree) !== undefined) return
+    const [own, { createdAt }] = [memberOf(tree, node.membership.self.peerId), running]
+    if (
+      own?.id !== FOUNDER_RAFT_ID ||
+      !(own.since > createdAt - HOUR_MS) ||
+      own.since > node.clock.cutoff(24 * HOUR_MS)
+    )
+      return
+    // Without a quorum, or beside an earlier release, the next run tries again.
+    await node
+      .load(pinnedMemory)
+      .then((memory) => memory.keepByDefault())
+      .catch(() => undefined)
+  }
+}
+
+async function snapshot(
+  node: NodeContext,
+  running: RunningJournal,
+  { params, signal }: Call<ParamsOf<typeof route.takeSnapshot>>,
+) {
+  const { origin, store } = running.journal
+  const state = await running.snapshot(params.note)
+  const [entry] = await store.read(state.index)
+  const taken = { origin, index: state.index, entry: entry!, note: params.shareNote ? params.note : '' }
+  try {
+    return { ...state, ...(await (await node.load(pinnedMemory)).pinSnapshot(taken, signal)) }
+  } catch (error) {
+    return { ...state, isPinned: false, reason: messageOf(error) }
   }
 }
 

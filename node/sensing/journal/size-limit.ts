@@ -7,11 +7,13 @@ const TRIMMED_SHARE = 0.8
 /** Every journal keeps this many entries, whatever the limit. */
 const LEAST_ENTRIES = 4 * TILE_WIDTH
 
+export type Trimmable = Pick<JournalStore, 'first' | 'size' | 'pruneTo'> & Partial<Pick<JournalStore, 'dropHashes'>>
+
 interface Journals {
   /** The current journal of this node. It keeps its hashes, because a new follower needs them all. */
   own: JournalStore
   /** The copies of other journals, and the journals that this node has left. */
-  others: readonly JournalStore[]
+  others: readonly Trimmable[]
   /** Returns the room of deleted rows to the file system, and measures what remains. */
   compactedBytes(): Promise<number>
 }
@@ -25,7 +27,7 @@ export async function trimJournals(journals: Journals, maxBytes: number, signal:
   const all = [journals.own, ...journals.others]
   const wantedBytes = TRIMMED_SHARE * maxBytes
   for (let most = all.reduce((longest, { size, first }) => Math.max(longest, size - first), 0); ;) {
-    for (const store of journals.others) await store.dropHashes()
+    for (const store of journals.others) await store.dropHashes?.()
     const bytes = await journals.compactedBytes()
     if (bytes <= wantedBytes || most <= LEAST_ENTRIES) return bytes <= maxBytes
     signal.throwIfAborted()

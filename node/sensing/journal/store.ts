@@ -21,6 +21,8 @@ const LEVELS = 6
 /** Marks a bundle whose entries were pruned. */
 const DROPPED = new Uint8Array()
 const DROPPED_AT_ONCE = 4096
+/** A peer may sign any time, but a date can show none after this. */
+export const LAST_DATE_MS = 8.64e15
 
 /** An entry that is ready for the store. The expensive work is done before the entry is written in a batch. */
 export interface Ready {
@@ -109,6 +111,13 @@ export class JournalStore {
   async firstTime(): Promise<number> {
     const summary = this.#kept < this.#fullBundles ? await this.#summary(this.#kept) : this.#recent[0]?.summary
     return summary?.from ?? 0
+  }
+
+  /** Returns times that enclose these entries, without reading a bundle. */
+  async timesAround(from: number, to: number): Promise<[number, number]> {
+    const find = async (index: number): Promise<Summary> =>
+      this.#recent[index - this.#fullBundles * TILE_WIDTH]?.summary ?? this.#summary(Math.floor(index / TILE_WIDTH))
+    return [Math.min((await find(from)).from, LAST_DATE_MS), Math.min((await find(to - 1)).to, LAST_DATE_MS)]
   }
 
   root(): Uint8Array {

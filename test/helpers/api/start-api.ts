@@ -99,6 +99,7 @@ async function featuresOf(
     network: {
       libp2p,
       events: { on: () => undefined, off: () => undefined },
+      ownHeads: new Map(),
       expectMembers: () => undefined,
       reachSummary: () => FAKE_REACH,
       peers: async () => [],

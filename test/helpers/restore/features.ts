@@ -344,6 +344,16 @@ const SENSING: Record<string, Data> = {
     },
   },
   journal: answers('journal head', /kairos\.mesh\//),
+  memory: {
+    async fill(cell) {
+      cell.made.moment = JSON.parse(await cell.did('memory snapshot --note meter --json')).time
+      await cell.did('memory keep')
+    },
+    async use(cell) {
+      await cell.says(`memory ${cell.made.moment}`, /note: +meter/)
+      await cell.says('memory seal', /bafy.* open/)
+    },
+  },
   witness: answers('witness key', /\+[0-9a-f]{8}\+/),
 }
 

@@ -128,7 +128,8 @@ describe('journals of a mesh', () => {
       ['one', 'whole'],
     ])
     expect(rows[0]!.size).to.be.at.least(size)
-    const [first] = await rowsOf<JournalRow>('one', ['journal', 'ls', '--from', '1d'])
-    expect(first!.data).to.include({ origin })
+    const all = await rowsOf<JournalRow>('one', ['journal', 'ls', '--from', '1d', '--limit', '10000'])
+    expect(all[0]).to.include({ index: 0, origin })
+    expect(all.find((row) => row.origin === undefined)!.data).to.include({ origin })
   })
 })

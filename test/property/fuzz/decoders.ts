@@ -32,6 +32,7 @@ import { syncCodecs } from '../../../protocols/sync/index.ts'
 import { frameCodec as topicsCodec } from '../../../protocols/topics/index.ts'
 import { timeCodecs } from '../../../protocols/time/index.ts'
 import { webRtcCodecs } from '../../../protocols/webrtc/index.ts'
+import { STRETCH_ANSWERS, STRETCHES } from '../../../protocols/journal/stretches.ts'
 
 /** Anything that turns a peer's bytes into values, with its size limit. */
 export interface Decoder {
@@ -53,6 +54,8 @@ export const DECODERS: readonly Decoder[] = [
   ...foldersCodecs,
   ...hostCodecs,
   ...journalCodecs,
+  STRETCHES.requests,
+  ...Object.values(STRETCH_ANSWERS),
   ...jobsCodecs,
   ...kvCodecs,
   laneCodec,

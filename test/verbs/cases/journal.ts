@@ -1,4 +1,18 @@
-import type { Cases } from '../scene.ts'
+import { existsSync } from 'node:fs'
+import type { Cases, Scene } from '../scene.ts'
+
+let keeper: { node: string; flags: string[] } | undefined
+
+/** The verbs that seal share one node of their own. @returns the flags of its recovery key */
+async function keepMemory(s: Scene): Promise<string[]> {
+  if (keeper === undefined || !existsSync(s.stage.path(keeper.node, 'api')))
+    keeper = { node: await s.lone(), flags: ['--key-file', await s.file()] }
+  s.node = keeper.node
+  await s.did('memory', 'keep', ...keeper.flags)
+  return keeper.flags
+}
+
+const takeSnapshot = async (s: Scene): Promise<string> => JSON.parse(await s.did('memory', 'snapshot', '--json')).cid
 
 export const CASES: Cases = {
   'journal ls': { says: /call|event|phase/, has: 'index' },
@@ -13,6 +27,11 @@ export const CASES: Cases = {
     says: /kairos\.mesh\/\S+\/1$/m,
     has: 'origin',
   },
-  'memory snapshot': { args: ['--note', 'new meter'], says: /note: +new meter/, has: 'note' },
+  'memory snapshot': { args: ['--note', 'new meter'], says: /note: +new meter\ncid: +bafy/, has: 'cid' },
+  'memory show': { args: async (s) => [await takeSnapshot(s)], says: /verified: +yes/, has: 'verified' },
+  'memory ls': { says: /sealing:/, has: 'roots' },
+  'memory keep': { args: (s) => keepMemory(s), says: /sealing: +daily/, has: 'roots' },
+  'memory seal': { args: (s) => keepMemory(s).then(() => []), says: /bafy.* open/, has: 'roots' },
+  'memory recover': { args: (s) => keepMemory(s), says: /Verified and pinned/, has: 'stretches' },
   memory: { args: () => [new Date().toISOString()], says: /epoch/, has: 'height' },
 }

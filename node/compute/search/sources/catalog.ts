@@ -1,4 +1,4 @@
-import type { Tree } from '../../../../consensus/cell-state/index.ts'
+import { isMemoryPin, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -32,6 +32,7 @@ interface Named {
 /** Encrypted folders and the copies of tenants are not this cell's to read, and readings have no text. */
 function pinnedOf({ name, created, metadata, mode, claims }: PinDocument): Pinned | undefined {
   if (claims?.every(({ kind }) => ['folder', 'host', 'readings'].includes(kind)) === true) return undefined
+  if (isMemoryPin({ name, metadata })) return undefined
   const { type } = metadata
   const sort = type === 'glyph' || type === 'model' ? type : mode === 'direct' ? 'opaque' : 'content'
   return { name, time: Date.parse(created), sort }

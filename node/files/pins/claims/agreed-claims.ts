@@ -13,7 +13,7 @@ import {
   withoutExpired,
   type PinRequest,
 } from './claims.ts'
-import { isEpochPin, KEPT_FOR, withoutKey } from '../marks/marks.ts'
+import { isNodePin, KEPT_FOR, withoutKey } from '../marks/marks.ts'
 import { guardPublicClaims } from './public-claims.ts'
 import type { PinRemoval, PinUpdate } from '../schemas.ts'
 
@@ -35,7 +35,7 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   const wanted = withClaim(known(), by, request)
   if (isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
     // A person who pins the node's epochs takes the pin over, and the metadata must say so.
-    const takenOver = isEpochPin(known()) && { metadata: wanted.metadata }
+    const takenOver = isNodePin(known()) && { metadata: wanted.metadata }
     await proposer.vet?.([[cid, known(), wanted]])
     await guardPublicClaims(proposer, [[cid, known(), wanted]])
     await cell.submit({ type: 'pin-set', pins: [{ cid, owner: self, ...request, ...takenOver }] })
@@ -86,7 +86,7 @@ export async function moveClaim(
   const { tree } = cell
   if (pinOf(tree, from) === undefined) throw notPinned(from)
   if (from === to) return
-  if (isPlain(tree, from) && isPlain(tree, to) && pinOf(tree, to) === undefined && !isEpochPin(pinOf(tree, from))) {
+  if (isPlain(tree, from) && isPlain(tree, to) && pinOf(tree, to) === undefined && !isNodePin(pinOf(tree, from))) {
     if (!keep) await proposer.vet?.([[from, new ClaimEdit(tree).get(from), undefined]])
     await cell.submit({ type: 'pin-replace', from, to, keep, owner: self })
     return

@@ -5,7 +5,7 @@ import {
   type PinSpec,
   type Terms,
 } from '../../../../consensus/cell-state/index.ts'
-import { isEpochPin, withoutEpochMark } from '../marks/marks.ts'
+import { isNodePin, withoutNodeMark } from '../marks/marks.ts'
 import type { PinRemoval } from '../schemas.ts'
 
 // The rules of claims (docs/features/pins.md, "Claims"), as pure functions. A cell and a standalone node share them.
@@ -118,10 +118,10 @@ export function described(before: ClaimedPin | undefined, given: Description, by
   // A job only labels content that nobody else wants, so its label gives way to the first other claim.
   const isLabel = by !== JOB && before?.claims.every((claim) => claim.by === JOB) === true
   const name = given.name ?? (isLabel ? undefined : before?.name) ?? ''
-  const metadata = { ...(given.metadata ?? (before && withoutEpochMark(before))), ...ofGlyph }
+  const metadata = { ...(given.metadata ?? (before && withoutNodeMark(before))), ...ofGlyph }
   return {
     name,
-    metadata: before === undefined || isEpochPin(before) ? metadata : withoutEpochMark({ name, metadata }),
+    metadata: before === undefined || isNodePin(before) ? metadata : withoutNodeMark({ name, metadata }),
     origins: given.origins ?? before?.origins ?? [],
     priority: given.priority ?? before?.priority ?? 0,
     ...(created !== undefined && { created }),
@@ -132,7 +132,7 @@ export function described(before: ClaimedPin | undefined, given: Description, by
 
 /** Returns what the next version of some content takes over from the version before. */
 export function inherited({ created: _created, claims: _claims, ...description }: ClaimedPin): Description {
-  return { ...description, metadata: withoutEpochMark(description) }
+  return { ...description, metadata: withoutNodeMark(description) }
 }
 
 function picked(metadata: Metadata, isOfGlyph: boolean): Metadata {

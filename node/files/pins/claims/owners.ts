@@ -1,6 +1,6 @@
 // Which features own a pin, and which right it takes to end or weaken what they hold (docs/features/pins.md, "Who may end a claim").
 import { isDeepStrictEqual } from 'node:util'
-import { strongestTerms, type Terms } from '../../../../consensus/cell-state/index.ts'
+import { MEMORY_PIN_NAME, strongestTerms, type Terms } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
@@ -72,6 +72,7 @@ const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
     instead: 'the cell unpins them when they are old',
     cost: 'these epochs can no longer be read by their CID',
   }),
+  memory: () => ({ what: 'memory of the cell’s nodes', instead: '`kairos memory keep` says how long it stays' }),
   glyph: () => ({ what: 'a glyph', action: 'glyph.write', instead: '`kairos glyph update` replaces it' }),
 }
 
@@ -92,6 +93,7 @@ export function featureClaims(pin: ClaimedPin | undefined): Map<string, Terms> {
     const [{ kind, id }, { name, metadata }] = [claimantOf(by), pin!]
     // The name still counts after somebody has pinned the epochs too, or they could be removed in two steps.
     if (by === OWNER && EPOCH_PIN_NAME.test(name)) found.set('epochs', terms)
+    if (by === OWNER && MEMORY_PIN_NAME.test(name)) found.set('memory', terms)
     for (const key of [KEPT_FOR, ALSO_KEPT_FOR])
       if (by === OWNER && key in metadata) found.set(`model:${metadata[key]}`, terms)
     if (kind === 'name' && metadata['type'] === 'model') found.set(`model:${id}`, terms)

@@ -1,5 +1,13 @@
 import { setImmediate } from 'node:timers/promises'
-import { pinOf, pins, seats, type AgreedPin, type PinShort, type Seat } from '../../../../consensus/cell-state/index.ts'
+import {
+  isMemoryPin,
+  pinOf,
+  pins,
+  seats,
+  type AgreedPin,
+  type PinShort,
+  type Seat,
+} from '../../../../consensus/cell-state/index.ts'
 import type { PinCell, PinMesh, Proofs } from '../ports.ts'
 import type { PinCopy } from '../schemas.ts'
 import type { Observer } from '../status.ts'
@@ -39,7 +47,7 @@ export interface Census {
   /** Whether any member has a pin that failed. */
   hasFailures: boolean
   lacking: LackingPin[]
-  /** The names or CIDs of the pins of which no other member is known to have a copy. Epochs are left out. */
+  /** The names or CIDs of the pins of which no other member is known to have a copy. Epochs and memory are left out. */
   onlyHere: string[]
 }
 
@@ -143,5 +151,5 @@ function tally(
       state === 'whole' || (sleeps && state === 'silent' && proofs.provenAt(cid, peerId) !== undefined),
   )
   const isOnlyHere = having.length === 0 ? leaving.has(cid) : having.every(({ peerId }) => peerId === mesh.self)
-  if (isOnlyHere && metadata['kind'] !== 'epochs') census.onlyHere.push(name || cid)
+  if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin)) census.onlyHere.push(name || cid)
 }

@@ -19,9 +19,9 @@ export function countCopies(min: number, holders: readonly Holder[]): { wants: n
   return { wants, has: countDomains(whole) }
 }
 
-export type HeldCounts = Pick<PinSummary, 'pinned' | 'underWay' | 'failed'>
+export type HeldCounts = Pick<PinSummary, 'pinned' | 'underWay' | 'failed' | 'memory'>
 
 /** A member that has no work left, and as many pins as are allocated to it, need not be asked about each of them. */
-export function holdsAll({ pinned, underWay, failed }: HeldCounts, allocated: number): boolean {
-  return underWay + failed === 0 && pinned >= allocated
+export function holdsAll({ pinned, underWay, failed, memory = 0 }: HeldCounts, allocated: number): boolean {
+  return underWay + failed === 0 && pinned + memory >= allocated
 }

@@ -1,5 +1,7 @@
 // Some facts about claims are kept in a pin's metadata, because the commands of every release can store that.
 
+import { isMemoryPin } from '../../../../consensus/cell-state/index.ts'
+
 type Metadata = Readonly<Record<string, string>>
 
 /** A half-upgraded cell cannot store claims. There, this key says that the owner claims a glyph too. */
@@ -22,14 +24,14 @@ export function givenMetadata(pin: { cid: string; metadata: Metadata }): Metadat
 export const EPOCH_MARK = { key: 'kind', value: 'epochs' } as const
 export const EPOCH_PIN_NAME = /^epochs (\d+)-(\d+)$/
 
-/** Tells whether a node made this pin for its epochs, and may therefore remove it when they are old. */
-export function isEpochPin(pin: { name: string; metadata: Metadata } | undefined): boolean {
-  return pin !== undefined && pin.metadata[EPOCH_MARK.key] === EPOCH_MARK.value && EPOCH_PIN_NAME.test(pin.name)
+/** Tells whether a node made this pin for its epochs or its memory, and may therefore remove it when it is old. */
+export function isNodePin(pin: { name: string; metadata: Metadata } | undefined): boolean {
+  return isMemoryPin(pin) || (pin?.metadata[EPOCH_MARK.key] === EPOCH_MARK.value && EPOCH_PIN_NAME.test(pin.name))
 }
 
 /** Returns the metadata that a pin has once a person has asked for it. No node removes such a pin by itself. */
-export function withoutEpochMark(pin: { name: string; metadata: Metadata }): Metadata {
-  return isEpochPin(pin) ? withoutKey(pin.metadata, EPOCH_MARK.key) : pin.metadata
+export function withoutNodeMark(pin: { name: string; metadata: Metadata }): Metadata {
+  return isNodePin(pin) ? withoutKey(pin.metadata, EPOCH_MARK.key) : pin.metadata
 }
 
 /** Names the model for whose rollback a version is pinned. The registry ends only pins that have this key. */

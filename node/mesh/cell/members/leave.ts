@@ -13,6 +13,8 @@ const readings = optionalService<{ handInAndLeave(leave: () => Promise<void>, si
   'readings',
 )
 
+const journal = optionalService<{ handOver(signal: AbortSignal): Promise<void> }>('journal')
+
 /** @see CellOperations.leave */
 export async function* leaveCell(
   parts: LeaveParts,
@@ -30,7 +32,10 @@ export async function* leaveCell(
     const drainAgain = async (): Promise<void> => {
       for await (const _ of drainThen(() => cell.leave())) signal.throwIfAborted()
     }
-    const leave = (): Promise<void> => parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave()
+    const leave = async (): Promise<void> => {
+      await parts.ifRunning(journal)?.handOver(signal)
+      await (parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave())
+    }
     for await (const copiesLeft of drainThen(leave)) yield { copiesLeft }
   } else await cell.leave()
   try {

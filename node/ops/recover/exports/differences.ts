@@ -5,6 +5,7 @@ import { z } from 'zod'
 import {
   findFork,
   generationOf,
+  isMemoryPin,
   pinOf,
   pins,
   revocations,
@@ -112,7 +113,7 @@ function* listRemovals(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
   }
   for (const pin of pins(kept)) {
     const isGone = pin.created <= forkMs && pin.metadata['kind'] !== 'epochs' && pinOf(yielded, pin.cid) === undefined
-    const isRemoved = isGone && claimsOn(kept, pin).some(({ by }) => OF_PEOPLE.test(by))
+    const isRemoved = isGone && !isMemoryPin(pin) && claimsOn(kept, pin).some(({ by }) => OF_PEOPLE.test(by))
     yield isRemoved ? { type: 'manual', what: `the removal of the pin ${pin.cid}` } : undefined
   }
 }

@@ -14,6 +14,7 @@ const SETTINGS: { map: string; label: string; start?: string; isBusy?: true }[] 
   { map: 'host-guests', label: 'the hosting for', isBusy: true },
   { map: 'learn-consents', label: 'the consent to learning' },
   { map: 'folder-retention', label: 'the retention of the folder' },
+  { map: 'memory', label: 'the memory’s', start: 'settings' },
   { map: 'channels', label: 'the channel' },
   { map: 'alerts', label: 'the recipients of alerts', start: 'to/' },
   { map: 'schemas', label: 'the schema' },

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import { advise, noteCut, type Io } from '../../../base/cli/io.ts'
@@ -76,16 +76,31 @@ function registerList(journal: Command, io: Io): void {
     .action(async (flags: ListFlags) => {
       requireKind(flags.kind)
       const indexes: number[] = []
-      for await (const row of createClient(io).rows(listJournal, flags)) {
+      let [last, hasEarlier] = ['', false]
+      for await (const row of listRows(io, flags)) {
+        ;[last, hasEarlier] = [row.time, hasEarlier || row.origin !== undefined]
         await io.row(row, (width) => rowText(row, width))
         indexes.push(row.index)
       }
       if (indexes.length === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
+      if (hasEarlier) advise(io, 'an index with * belongs to an earlier journal, which --json names')
       if (indexes.length < flags.limit) return
-      if ((flags.from ?? flags.after) !== undefined) noteCut(io, `there may be more: --after ${indexes.at(-1)}`)
+      if (hasEarlier && flags.from !== undefined) noteCut(io, `there may be more: --from ${last}`)
+      else if ((flags.from ?? flags.after) !== undefined) noteCut(io, `there may be more: --after ${indexes.at(-1)}`)
       else if (indexes[0]! > 0) noteCut(io, 'there may be earlier entries: --from TIME, or a higher --limit')
     })
   examples(command, 'kairos journal ls --from 2026-03-01 --to 2026-03-02', 'kairos journal ls --kind call --json')
+}
+
+/** A time may lie in an earlier journal. A node of an earlier release refuses to search those. */
+async function* listRows(io: Io, flags: ListFlags): AsyncGenerator<JournalRow> {
+  const client = createClient(io)
+  try {
+    if ((flags.from ?? flags.to) !== undefined) return yield* client.rows(listJournal, { ...flags, earlier: true })
+  } catch (error) {
+    if (codeOf(error) !== 'E_PARAMETER') throw error
+  }
+  yield* client.rows(listJournal, flags)
 }
 
 function registerTail(journal: Command, io: Io): void {
@@ -108,9 +123,9 @@ function requireKind(kind: string | undefined): void {
   throw new CodedError('E_USAGE', `there is no kind "${kind}"`, { hint: `kinds: ${KINDS.join(', ')}` })
 }
 
-function rowText({ index, time, kind, type, data }: JournalRow, width: number | undefined): string {
+function rowText({ index, time, kind, type, data, origin }: JournalRow, width: number | undefined): string {
   const what = type === kind ? '' : `${printable(type)} `
-  const line = `${String(index).padStart(8)}  ${time}  ${kind.padEnd(5)}  ${what}${printable(JSON.stringify(data))}`
+  const line = `${String(index).padStart(8)}${origin === undefined ? ' ' : '*'} ${time}  ${kind.padEnd(5)}  ${what}${printable(JSON.stringify(data))}`
   return `${width === undefined ? line : clipped(line, width)}\n`
 }
 

@@ -35,9 +35,17 @@ export function registerProve(journal: Command, io: Io): void {
           hint: 'name a file with -o or --epoch',
         })
       const client = createClient(io)
-      const index = 'index' in entry ? entry.index : (await client.ask(showMemory, entry)).index
+      const { index, time } = 'index' in entry ? { ...entry, time: undefined } : await findEntry(client, entry.time)
+      if (time !== undefined && epoch !== undefined)
+        throw new CodedError(
+          'E_JOURNAL_UNFIXED',
+          'that entry is in an earlier journal, for which no epoch is searched',
+          {
+            hint: 'leave out --epoch',
+          },
+        )
       const fixed = epoch === undefined ? undefined : await fixedAt(client, index)
-      const proof = await buffer(client.bytes(proveEntry, { index, size: fixed?.size }))
+      const proof = await buffer(client.bytes(proveEntry, { index, time, size: fixed?.size }))
       const write = () => writeOutput(io, output, [proof], { isText: true })
       const document = { index, file: output, epoch: epoch ?? null, height: fixed?.height ?? null }
       const verb = ['journal', 'verify', isStdout(output) ? 'ENTRY' : output]
@@ -55,6 +63,12 @@ export function registerProve(journal: Command, io: Io): void {
     'kairos journal prove 12 -o entry.tlog-proof',
     'kairos journal prove 2h -o entry.tlog-proof --epoch entry.kairos',
   )
+}
+
+/** An entry of an earlier journal is known by its index and its time together. */
+async function findEntry(client: Client, at: number): Promise<{ index: number; time: number | undefined }> {
+  const { index, origin, time } = await client.ask(showMemory, { time: at })
+  return { index, time: origin === undefined ? undefined : Date.parse(time) }
 }
 
 /** A proof without an epoch rests on the node's key alone. */

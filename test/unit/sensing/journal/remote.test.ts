@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
-import { memoryAt } from '../../../../node/sensing/journal/memory.ts'
+import { findAround, recall } from '../../../../node/sensing/journal/memory.ts'
 import { history, listEntries } from '../../../../node/sensing/journal/reader.ts'
 import { RemoteJournal } from '../../../../node/sensing/journal/remote.ts'
 import { JournalStore, readOrHashes, ready } from '../../../../node/sensing/journal/store.ts'
@@ -9,6 +9,8 @@ import { collect } from '../../../helpers/collect.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
+
+const memoryAt = async (journal, time: number) => recall(await findAround(journal, time), time)
 
 const ENTRIES = 12_000
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { entryCodec } from '../../../../node/sensing/journal/entries.ts'
-import { memoryAt } from '../../../../node/sensing/journal/memory.ts'
+import { findAround, recall } from '../../../../node/sensing/journal/memory.ts'
 import { history } from '../../../../node/sensing/journal/reader.ts'
 import { JournalStore, ready } from '../../../../node/sensing/journal/store.ts'
 import { joined, summaryOf } from '../../../../node/sensing/journal/summary.ts'
@@ -9,6 +9,8 @@ import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { Crashed, Fuse, MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
+
+const memoryAt = async (journal, time: number) => recall(await findAround(journal, time), time)
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 

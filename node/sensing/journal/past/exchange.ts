@@ -1,0 +1,204 @@
+import type { PeerId } from '@libp2p/interface'
+import { STRETCH_ANSWERS, STRETCHES, type StretchRequest } from '../../../../protocols/journal/stretches.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { isUnsupported, openStream } from '../../../../protocols/shared/open-stream.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { isOfCell } from '../../../mesh/membership/index.ts'
+import { createPart, findWriter, overlaps, type Part } from './parts.ts'
+import type { Past } from './past.ts'
+import { refuseStretch, Stretch } from './stretch.ts'
+
+const ASK_MS = 5000
+const MAX_ASKED = 8
+/** These are a million entries, as many as a copy takes at once. */
+const MAX_OF_WRITER = 512
+/** This is shorter than the silence that ends a call. */
+const TAKE_MS = 20_000
+const RETRY_MS = 600_000
+
+type About = Extract<StretchRequest, { op: 'list' }>['about']
+type AnswerTo<R extends StretchRequest> = ReturnType<(typeof STRETCH_ANSWERS)[R['op']]['decode']>
+
+/** Passes stretches between nodes, so that a journal which nobody writes any more outlives the disks that have it. */
+export class Exchange {
+  readonly #node: NodeContext
+  readonly #past: Past
+  readonly #stopped: AbortSignal
+  readonly #answering = new Semaphore(2)
+  /** When each journal's node is next asked for what it has, by origin. */
+  readonly #dueAt = new Map<string, number>()
+  readonly #taking = new Map<string, Promise<unknown>>()
+
+  constructor(node: NodeContext, past: Past, stopped: AbortSignal) {
+    this.#node = node
+    this.#past = past
+    this.#stopped = stopped
+  }
+
+  start(): Promise<void> {
+    return serveCalls(this.#node.network.libp2p, STRETCHES, (...call) => this.#answer(...call), this.#stopped)
+  }
+
+  async stop(): Promise<void> {
+    await this.#node.network.libp2p.unhandle(STRETCHES.id)
+    await Promise.allSettled([this.#past.ready, ...this.#taking.values()])
+  }
+
+  /** A full node gathers from each member of its cell once in a run, and again when that member begins a new journal. */
+  gather(peer: PeerId, origin: string, sinceMs: number): void {
+    const { network, membership, log } = this.#node
+    if (network.isLarge || (this.#dueAt.get(origin) ?? 0) > performance.now()) return
+    this.#dueAt.set(origin, Infinity)
+    const isWanted = (part: Part): boolean =>
+      part.times[1] >= sinceMs && (!part.isLive || findWriter(part) === membership.self.peerId)
+    const taking = this.takeFrom(peer, isWanted).catch((error: unknown) => {
+      this.#dueAt.set(origin, performance.now() + RETRY_MS)
+      log.forComponent('kairos:journal').debug('earlier journals were not copied', { origin, reason: messageOf(error) })
+    })
+    this.#taking.set(
+      origin,
+      taking.finally(() => this.#taking.delete(origin)),
+    )
+  }
+
+  /** @returns false if the peer's release passes nothing on */
+  async takeFrom(peer: PeerId, isWanted: (part: Part) => boolean = () => true): Promise<boolean> {
+    const parts = await this.#list(peer, null, this.#stopped)
+    if (parts === undefined) return false
+    const wanted = parts.filter(isWanted)
+    const select = (all: Part[], peerId: string): Part[] => all.filter((part) => findWriter(part) === peerId)
+    const room = Math.max(0, MAX_OF_WRITER - select(this.#past.archive.parts, `${peer}`).length)
+    // Only a full node may pass on the journals of others, or any amount of its own.
+    const few = [...select(wanted, this.#node.membership.self.peerId), ...select(wanted, `${peer}`).slice(0, room)]
+    await this.#past.adopt(this.#isFellow(peer) ? wanted : few)
+    return true
+  }
+
+  /** Has another full node take all that this one has. @throws why none of those that could has done so */
+  async handOver(signal: AbortSignal): Promise<void> {
+    let failure: unknown
+    for (const peer of this.#node.network.libp2p.getPeers().filter((one) => this.#isFellow(one))) {
+      try {
+        let answer
+        do answer = await this.#ask(peer, { op: 'take' }, signal)
+        while (answer?.isDone === false)
+        if (answer !== undefined) return
+      } catch (error) {
+        failure = error
+      }
+    }
+    if (failure === undefined)
+      return this.#node.log
+        .forComponent('kairos:journal')
+        .warn('no member can take the earlier journals of this node', {})
+    throw new CodedError(codeOf(failure), `no member has taken the journals of this node: ${messageOf(failure)}`, {
+      hint: 'try again; --no-drain gives up what only this node has',
+    })
+  }
+
+  /** Asks a node, the full nodes of this cell and the witnesses what they have of that node at some time. */
+  async search(about: NonNullable<About>, signal: AbortSignal): Promise<Part[]> {
+    const { network, membership } = this.#node
+    const rank = (peer: PeerId): number =>
+      [`${peer}` === about.peerId, this.#isFellow(peer), membership.member(peer)?.role === 'witness'].indexOf(true)
+    const peers = network.libp2p.getPeers().filter((peer) => rank(peer) >= 0)
+    const asked = peers.sort((a, b) => rank(a) - rank(b)).slice(0, MAX_ASKED)
+    const lists = await Promise.all(asked.map((peer) => this.#list(peer, about, signal).catch(() => undefined)))
+    return lists.flatMap((parts = []) => parts.filter((part) => findWriter(part) === about.peerId).slice(-MAX_ASKED))
+  }
+
+  #isFellow(peer: PeerId): boolean {
+    return isOfCell(this.#node.membership, peer, ['full'])
+  }
+
+  async #list(peer: PeerId, about: About, signal: AbortSignal): Promise<Part[] | undefined> {
+    const until = about === null ? signal : anySignal([signal, AbortSignal.timeout(ASK_MS)])
+    return (await this.#ask(peer, { op: 'list', about }, until))?.map((label) =>
+      createPart(label, async () => {
+        const data = await this.#ask(peer, { op: 'read', label }, signal)
+        if (data === undefined || (data.checkpoint === '' && !this.#isFellow(peer)))
+          throw refuseStretch('is not signed')
+        // Only a full node is believed about a name.
+        const name = this.#isFellow(peer) ? data.name : (this.#node.membership.member(findWriter(data))?.name ?? '')
+        return new Stretch({ ...data, name })
+      }),
+    )
+  }
+
+  /** @returns undefined if the peer lacks the protocol */
+  async #ask<R extends StretchRequest>(
+    peer: PeerId,
+    request: R,
+    signal: AbortSignal,
+  ): Promise<AnswerTo<R> | undefined> {
+    const { maxBytes, decode } = STRETCH_ANSWERS[request.op]
+    const open = (until: AbortSignal) => openStream(this.#node.network.libp2p, peer, STRETCHES.id, { signal: until })
+    try {
+      return decode(await callPeer(open, STRETCHES, request, { signal, maxBytes })) as AnswerTo<R>
+    } catch (error) {
+      if (isUnsupported(error) || isUnsupported((error as Error).cause)) return undefined
+      throw error
+    }
+  }
+
+  async #answer(request: StretchRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array> {
+    if (request.op === 'take') return STRETCH_ANSWERS.take.encode({ isDone: await this.#take(peer) })
+    return this.#answering.run(async () => {
+      signal.throwIfAborted()
+      if (request.op === 'list') {
+        const offers = []
+        for await (const { origin, name, from, to, times, isLive = false, rootAt } of this.#offer(
+          peer,
+          request.about,
+          signal,
+        ))
+          offers.push({ origin, name, from, to, times, isLive, root: await rootAt(to) })
+        return STRETCH_ANSWERS.list.encode(offers)
+      }
+      const { origin, from, to, times, root } = request.label
+      for await (const part of this.#offer(peer, { peerId: findWriter({ origin }), times }, signal)) {
+        if (part.origin !== origin || part.from > from || from >= to || to > part.to) continue
+        if (!Buffer.compare(await part.rootAt(to), root))
+          return STRETCH_ANSWERS.read.encode((await part.load(from, to)).data)
+      }
+      throw new CodedError('E_JOURNAL_EMPTY', 'this node does not have that stretch')
+    })
+  }
+
+  /** Everybody may read their own journals. Those of this node and its cell are for the cell and for witnesses. */
+  async *#offer(peer: PeerId, about: About, signal: AbortSignal): AsyncGenerator<Part> {
+    const { membership } = this.#node
+    const { meshId, self } = membership
+    const isInside = isOfCell(membership, peer, ['full', 'light', 'witness', 'relay'])
+    const isWitness = membership.member(peer)?.role === 'witness'
+    const mayRead = (part: Part): boolean =>
+      findWriter(part) === `${peer}` ||
+      ((isInside || (isWitness && part.origin.includes(meshId))) &&
+        (self.role === 'full' || findWriter(part) === self.peerId))
+    const isAll = about === null && self.role === 'full' && isInside
+    const wanted = about
+      ? [about]
+      : [`${peer}`, self.peerId].map((peerId) => ({ peerId, times: [0, Infinity] as const }))
+    for (const one of isAll ? [undefined] : wanted) yield* (await this.#past.listParts(one)).filter(mayRead)
+    if (about === null || !isInside) return
+    const pinned = await this.#past.listPinned(signal)
+    yield* pinned.filter((part) => findWriter(part) === about.peerId && overlaps(part.times, about.times))
+  }
+
+  /** The work goes on after the wait. @returns whether it is done */
+  async #take(peer: PeerId): Promise<boolean> {
+    if (!this.#isFellow(peer) || this.#node.membership.self.role !== 'full')
+      throw new CodedError('E_JOURNAL_STRANGER', 'only the full nodes of a cell hand journals over to each other')
+    const [key, waited] = [`${peer}`, AbortSignal.timeout(TAKE_MS)]
+    const taking = this.#taking.get(key) ?? this.takeFrom(peer).finally(() => this.#taking.delete(key))
+    this.#taking.set(key, taking)
+    return unlessAborted(taking, waited).then(
+      () => true,
+      (error: unknown) => (waited.aborted ? false : Promise.reject(error)),
+    )
+  }
+}

@@ -1,0 +1,145 @@
+import { randomUUID } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { optionalService } from '../../../base/host/feature.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { openDatabase, type Database } from '../../../base/storage/database.ts'
+import { readOptional, writeFileDurable } from '../../../base/storage/files.ts'
+import { signHead } from '../journal.ts'
+import type { MemoryDocument } from '../schemas.ts'
+import { Archive } from './archive.ts'
+import { findDatabases, listJournalsIn, readMeta, writeMeta, type JournalOwner } from './databases.ts'
+import { asHolding, Coverage, cutJournal, findWriter, overlaps } from './parts.ts'
+import type { Part, StoredJournal, Times } from './parts.ts'
+
+/** What the journal uses of the optional feature `memory`. */
+export interface PinnedMemory {
+  /** Lists the pinned stretches that this cell has sealed. */
+  listParts(signal: AbortSignal): Promise<Part[]>
+  /** Seals now, if the cell keeps its memory. It never rejects. */
+  trySeal(signal: AbortSignal): Promise<void>
+  /** Begins to keep the memory, unless the cell has decided on that already. */
+  keepByDefault(): Promise<void>
+  pinSnapshot(taken: TakenSnapshot, signal: AbortSignal): Promise<Pick<MemoryDocument, 'cid' | 'isPinned' | 'reason'>>
+}
+
+export interface TakenSnapshot {
+  origin: string
+  index: number
+  entry: Uint8Array
+  note: string
+}
+
+export const pinnedMemory = optionalService<PinnedMemory>('memory')
+
+interface PastInit {
+  node: NodeContext
+  database: Database
+  /** Lists this node's present and earlier journals, and its copies. */
+  listJournals(): Promise<StoredJournal[]>
+  keptFrom(): number
+  signal: AbortSignal
+}
+
+/** All memory on this node, whichever journal it was written to. */
+export class Past {
+  readonly archive: Archive
+  readonly #init: PastInit
+  readonly #turn = new Semaphore(1)
+  /** Resolves when the databases that were set aside have been read. */
+  ready: Promise<void> = Promise.resolve()
+
+  constructor(init: PastInit) {
+    this.#init = init
+    this.archive = new Archive(init.database.sublevel('archive'))
+  }
+
+  async start(): Promise<void> {
+    await this.archive.open()
+    this.ready = this.#importAll()
+  }
+
+  async listJournals(): Promise<StoredJournal[]> {
+    await this.ready
+    return this.#init.listJournals()
+  }
+
+  /** Lists what this node's disk has, of all nodes or of one node and time. */
+  async listParts(about?: { peerId: string; times: Times }): Promise<Part[]> {
+    const isMeant = (one: { origin: string }): boolean => about === undefined || findWriter(one) === about.peerId
+    const parts: Part[] = []
+    for (const journal of (await this.listJournals()).filter(isMeant)) parts.push(...(await cutJournal(journal, about)))
+    return [
+      ...parts,
+      ...this.archive.parts.filter((one) => isMeant(one) && overlaps(one.times, about?.times ?? one.times)),
+    ]
+  }
+
+  async listPinned(signal: AbortSignal): Promise<Part[]> {
+    const { node } = this.#init
+    if (!(await node.pins?.countHidden?.())?.agreed) return []
+    return (await node.load(pinnedMemory).catch(() => undefined))?.listParts(signal) ?? []
+  }
+
+  /** Stores the entries of these parts that this node lacks. They are durable when this resolves. */
+  adopt(parts: readonly Part[]): Promise<void> {
+    return this.#turn.run(async () => {
+      const { listJournals, keptFrom, signal } = this.#init
+      const journals = (await listJournals()).map(asHolding)
+      const copied = new Coverage(journals)
+      await this.archive.drop(async (part) => (await copied.findLacking(part)) === part.to)
+      const held = new Coverage([...journals, ...this.archive.parts])
+      for (const part of parts.filter(({ times }) => times[1] >= keptFrom())) {
+        signal.throwIfAborted()
+        const from = await held.findLacking(part)
+        const stretch = from < part.to ? await part.load(from) : undefined
+        if (stretch?.data.entries.some(({ length }) => length > 0)) held.add(await this.archive.add(stretch))
+      }
+    })
+  }
+
+  async #importAll(): Promise<void> {
+    const { paths, log } = this.#init.node
+    for (const { directory, isBackup } of await findDatabases(paths))
+      await this.#import(directory, isBackup).catch((error: unknown) => {
+        const fields = { directory, reason: messageOf(error) }
+        log.forComponent('kairos:journal').warn('an earlier journal cannot be read in full', fields)
+      })
+  }
+
+  /** The mark has a half on each side, because either database may be replaced later. */
+  async #import(directory: string, isBackup: boolean): Promise<void> {
+    const [{ database }, file] = [this.#init, join(directory, 'imported')]
+    const mark = (await readOptional(file))?.toString() ?? randomUUID()
+    if ((await readMeta(database, `imported-${mark}`)) !== undefined) return
+    const other = await openDatabase(directory, { onFatal: () => undefined })
+    const hasOwner = await this.#importFrom(other, isBackup).finally(() => other.close())
+    if (isBackup && hasOwner) return rm(directory, { recursive: true })
+    await writeFileDurable(file, mark)
+    await writeMeta(database, `imported-${mark}`, '')
+  }
+
+  /** @returns false if it cannot tell whose journals the database has besides its copies */
+  async #importFrom(other: Database, isBackup: boolean): Promise<boolean> {
+    const { membership, privateKey } = this.#init.node
+    const owner = JSON.parse((await readMeta(other, 'owner')) ?? 'null') as JournalOwner | null
+    // A directory may have served another cell before, whose calls this one must not read.
+    if (!isBackup && (owner?.meshId !== membership.meshId || owner.cell !== membership.self.cell)) return false
+    const failures: unknown[] = []
+    const take = async (journal: StoredJournal): Promise<void> => {
+      if (findWriter(journal) === membership.self.peerId) journal.checkpoint = () => signHead(journal, privateKey)
+      await this.adopt(await cutJournal(journal, { withUnsigned: true }))
+    }
+    for await (const open of listJournalsIn(other, owner))
+      await open()
+        .then(take)
+        .catch((error: unknown) => failures.push(error))
+    const archive = new Archive(other.sublevel('archive'))
+    await archive.open()
+    await this.adopt(archive.parts)
+    if (failures.length > 0) throw failures[0]
+    return owner !== null
+  }
+}

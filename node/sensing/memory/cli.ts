@@ -1,0 +1,152 @@
+import { existsSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { advise, type Io } from '../../base/cli/io.ts'
+import { writeNew } from '../../base/cli/output.ts'
+import { durationArgument, examples, listArgument, sizeArgument, type Register } from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { counted, printable, someOf } from '../../base/cli/text.ts'
+import { timeArgument } from '../../base/cli/time-argument.ts'
+import { spelled } from '../../base/cli/typed-words.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { syncDirectory } from '../../base/storage/files.ts'
+import { showMemory, takeSnapshot } from '../journal/index.ts'
+import { keepMemory, listMemory, readMemory, recoverMemory, sealMemory } from './routes.ts'
+import { formatContent, formatKept, formatState } from './text.ts'
+
+const KEY_FILE = ['--key-file <file>', 'the file that holds the recovery key, or - for standard input'] as const
+
+const parseMoment = (text: string): number | string =>
+  /^(?:\/ipfs\/|ipfs:\/\/)?([a-z][a-z\d]{20,})$/i.exec(text)?.[1] ?? timeArgument(text)
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('memory')
+    .argument(
+      '<time>',
+      'a time such as 2026-03-01T12:00Z, how long ago (90m, 7d), or the CID of some memory',
+      parseMoment,
+    )
+    .description('show a node’s coherence, the mesh’s coherence and the epoch at a past time')
+    .option('--peer <peer>', 'another node (name or peer id), also one that is gone')
+    .action(async (moment: number | string, { peer }: { peer?: string }) => {
+      if (typeof moment === 'string' && peer !== undefined)
+        throw new CodedError('E_USAGE', 'a CID names its nodes itself', { hint: 'leave out --peer' })
+      if (typeof moment === 'string') return read(io, moment, {})
+      const document = await createClient(io).ask(showMemory, { time: moment, peer })
+      await io.document(document, () => formatState(document))
+    })
+  examples(command, 'kairos memory 2h', 'kairos memory 2026-03-01T12:00Z --json')
+  const snapshot = command
+    .command('snapshot')
+    .description('record the present state in the journal, pin it, and print its CID')
+    .option('--note <text>', 'a text of up to 300 characters to keep with it')
+    .option('--share-note', 'put the note into the block too, which any member can fetch')
+    .action(async (flags: { note?: string; shareNote?: true }) => {
+      const document = await createClient(io).ask(takeSnapshot, flags)
+      await io.document(document, () => formatState(document))
+    })
+  examples(snapshot, 'kairos memory snapshot --note "before the new meter"')
+  const show = command
+    .command('show')
+    .argument('<cid>', 'a snapshot, a stretch or a root', (text) => String(parseMoment(text)))
+    .description('read memory by its CID as `kairos memory CID` does, with a key or for a time')
+    .option('--at <time>', 'show the phases of this time instead of the last', timeArgument)
+    .option(...KEY_FILE)
+    .action((cid: string, flags: ReadFlags) => read(io, cid, flags))
+  examples(show, 'kairos memory show bafyreibenogkf6sxavvyw4eeoiwrj5tvgkzkfepgv2wtvphlhozlqbvz7e --at 30d')
+  routeVerb(command, io, listMemory, {
+    name: 'ls',
+    description: 'list the pinned memory of the cell',
+    examples: ['kairos memory ls'],
+    text: formatKept,
+  })
+  routeVerb(command, io, sealMemory, {
+    name: 'seal',
+    description: 'pin the newest entries of the journals now',
+    examples: ['kairos memory seal'],
+    text: formatKept,
+  })
+  registerKeep(command, io)
+  registerRecover(command, io)
+}
+
+interface ReadFlags {
+  at?: number
+  keyFile?: string
+}
+
+async function read(io: Io, cid: string, { at, keyFile }: ReadFlags): Promise<void> {
+  const document = await createClient(io).ask(readMemory, { cid, at, key: keyFile && (await loadKey(io, keyFile)) })
+  await io.document(document, () => formatContent(document))
+}
+
+function registerKeep(memory: Command, io: Io): void {
+  const command = memory
+    .command('keep')
+    .description('have the full nodes seal their journals into pinned content every day')
+    .option('--for <duration>', 'how long it stays, or `forever`; by default as journal.keep_s says', (text) =>
+      text === 'forever' ? 0 : durationArgument(text),
+    )
+    .option('--space <size>', 'beyond this the oldest is given up; by default a tenth of the quota', sizeArgument)
+    .option('--with <cells>', 'have exactly these other operators keep a copy', listArgument)
+    .option(KEY_FILE[0], 'the file of the recovery key, which is created if it does not exist')
+    .option('--off', 'seal nothing more')
+    .action(async (flags: { for?: number; space?: number; with?: string[]; keyFile?: string; off?: true }) => {
+      const { for: keepSeconds, space: spaceBytes, keyFile, ...given } = flags
+      const recipient = keyFile && (await provideKey(io, keyFile))
+      const document = await createClient(io).ask(keepMemory, { ...given, keepSeconds, spaceBytes, recipient })
+      await io.document(document, () => formatKept(document))
+    })
+  spelled(command, { keepSeconds: '--for', spaceBytes: '--space', recipient: '--key-file' })
+  examples(command, 'kairos memory keep', 'kairos memory keep --for 365d --with beta --key-file memory.key')
+}
+
+function registerRecover(memory: Command, io: Io): void {
+  const command = memory
+    .command('recover')
+    .description('fetch, verify and pin the memory that hosts keep for a recovery key; exit code 5 if some is lost')
+    .requiredOption(...KEY_FILE)
+    .action(async ({ keyFile }: { keyFile: string }) => {
+      const document = await createClient(io).ask(recoverMemory, { key: await loadKey(io, keyFile) })
+      const { stretches, nodes, problems, silent, reason } = document
+      const lines = [
+        `Verified ${reason === null ? 'and pinned ' : ''}${counted(stretches, 'part')} of the journals of ${someOf(nodes) || 'no node'}.`,
+        ...problems,
+      ]
+      if (reason !== null)
+        lines.push(`They are on this node, but not pinned: ${reason}. Repeat the command when that has changed.`)
+      if (silent.length > 0) lines.push(`These cells did not answer, and may keep more: ${someOf(silent)}.`)
+      if (problems.length > 0) io.exitCode = EXIT.unhealthy
+      await io.document(document, () => lines.map((line) => printable(line)).join('\n'))
+      advise(io, '`kairos memory TIME --peer NODE` reads it')
+    })
+  examples(command, 'kairos memory recover --key-file memory.key')
+}
+
+async function loadKey(io: Io, file: string): Promise<string> {
+  const { readKey } = await import('../../files/folders/index.ts')
+  return readKey(io, file).catch((error: unknown) => {
+    if (!(error instanceof CodedError) || error.code !== 'E_FOLDER_KEY') throw error
+    throw new CodedError('E_MEMORY_KEY', error.message, {
+      hint: 'name the file that `kairos memory keep --key-file` wrote',
+    })
+  })
+}
+
+/** The key is on the disk before the cell encrypts anything to it. @returns its public half */
+async function provideKey(io: Io, file: string): Promise<string> {
+  const { checkKeyPlace, formatIdentity, identityOf, parseIdentities } = await import('../../files/folders/index.ts')
+  if (file !== '-' && !existsSync(file) && !/AGE-SECRET-KEY-1/i.test(file)) {
+    await checkKeyPlace(createClient(io), file)
+    await writeNew(file, [Buffer.from(`${formatIdentity(identityOf())}\n`)], 0o600, true)
+    await syncDirectory(dirname(resolve(file)))
+    advise(
+      io,
+      printable(`A new recovery key is in ${file}. Keep it away from this machine, because Kairos has no copy.`),
+    )
+  }
+  return Buffer.from(parseIdentities(await loadKey(io, file))[0]!.recipient).toString('hex')
+}

@@ -1,0 +1,36 @@
+import { z } from 'zod'
+import { defineCommand, defineFeatureMap } from '../../../consensus/cell-state/index.ts'
+
+const count = z.int().min(0)
+const settingsSchema = z.strictObject({
+  isOn: z.boolean(),
+  /** Null follows `journal.keep_s`, and 0 sets no limit. */
+  keepMs: count.nullable(),
+  spaceBytes: count,
+  hosts: z.array(z.string().max(32)).max(16),
+  /** The public half of the recovery key in hexadecimal, or empty. */
+  recipient: z.string().max(64),
+  /** Memory from before this time was given up, so it is not sealed again. */
+  floor: count,
+  revision: count,
+})
+export type Settings = z.output<typeof settingsSchema>
+
+export const agreedMemory = defineFeatureMap('memory', settingsSchema, { maxKeys: 1, maxBytes: 4096 })
+
+/** Replaces the settings of the previous revision. @returns false if the cell has another revision */
+export const memorySet = defineCommand({
+  type: 'memory-set',
+  since: 9,
+  schema: { settings: settingsSchema },
+  grows: 1,
+  returns: z.boolean(),
+  apply(draft, { settings }) {
+    if (settings.revision !== (agreedMemory.get(draft.tree, 'settings')?.revision ?? 0) + 1)
+      return { ok: true, value: false }
+    const result = agreedMemory.set(draft, 'settings', settings)
+    return result.ok ? { ok: true, value: true } : result
+  },
+})
+
+export const COMMANDS = [memorySet]

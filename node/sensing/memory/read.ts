@@ -1,0 +1,82 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { CID } from 'multiformats/cid'
+import { parseCheckpoint, wordOf } from '../../../consensus/tlog/index.ts'
+import { parseCid } from '../../../protocols/shared/content-path.ts'
+import { encode } from '../../../protocols/shared/dag-cbor.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { verify } from '../../../protocols/shared/signature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { parseIdentities, type Identity } from '../../files/folders/index.ts'
+import { keyOfOrigin, refuseStretch, valuesOf } from '../journal/index.ts'
+import { openRoot, openStretch, phasesCodec, SNAPSHOT_DOMAIN, type Get, type SnapshotBlock } from './format.ts'
+import { createGet, listCellKeys, listRoots, readBlock } from './roots.ts'
+import type { MemoryContent, readMemory } from './routes.ts'
+
+type Row = MemoryContent['stretches'][number]
+
+const iso = (time: number): string => new Date(time).toISOString()
+
+/** Shows only phases, so that the answer tells nobody who changed what. */
+export async function readContent(
+  node: NodeContext,
+  { cid, at, key }: ParamsOf<typeof readMemory>,
+  signal: AbortSignal,
+): Promise<MemoryContent> {
+  const [link, get] = [parseCid(cid), createGet(node, [], signal)]
+  const block = await readBlock(link, get)
+  if (block.kind === 'snapshot') return { cid, ...readSnapshot(block, cid) }
+  const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
+  const listers = block.kind === 'root' ? [block] : (await listRoots(node, signal)).flatMap((root) => root.block ?? [])
+  for (const root of listers)
+    if (root === block || root.stretches.some(({ stretch }) => link.equals(stretch)))
+      keys.push(...(openRoot(root, keys) ?? []))
+  const listed = block.kind === 'root' ? block.stretches : [{ ...block, stretch: link }]
+  const stretches: Row[] = []
+  for (const { stretch, times } of listed)
+    if (at === undefined || (times[0] <= at && at <= times[1]))
+      stretches.push(await readStretch(stretch, keys, get, at))
+  if (stretches.length === 0)
+    throw new CodedError('E_JOURNAL_EMPTY', `${cid} has no entries around ${iso(at!)}`, {
+      hint: 'leave out --at to see its times',
+    })
+  const verified =
+    (['nothing', 'checkpoint'] as const).find((level) => stretches.some((one) => one.verified === level)) ?? 'all'
+  const [{ origin, name, state }] = stretches as [Row]
+  return { cid, kind: block.kind, verified, ...(block.kind === 'stretch' && { origin, name, ...state }), stretches }
+}
+
+function readSnapshot({ signature, ...body }: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid'> {
+  const { kind, origin, name, index, phase, note } = body
+  const key = keyOfOrigin(origin, 'plain')
+  if (key === undefined || !verify(key.publicKey, SNAPSHOT_DOMAIN, encode(body), signature))
+    throw new CodedError('E_JOURNAL_TAMPERED', `the snapshot ${cid} does not match the signature of its node`, {
+      hint: 'do not rely on it',
+    })
+  return {
+    kind,
+    verified: 'all',
+    origin,
+    name,
+    index,
+    time: iso(phase.t),
+    ...valuesOf(phase),
+    ...(note !== '' && { note }),
+    stretches: [],
+  }
+}
+
+async function readStretch(cid: CID, keys: Identity[], get: Get, at = Infinity): Promise<Row> {
+  await nextTurn()
+  const block = await readBlock(cid, get)
+  if (block.kind !== 'stretch') throw refuseStretch('is not the one that was listed')
+  const { origin, name, checkpoint } = block
+  const [head, key] = [parseCheckpoint(checkpoint), keyOfOrigin(origin, 'plain')]
+  if (checkpoint !== '' && !(key && head?.origin === origin && wordOf(head.note, key)))
+    throw refuseStretch('does not match the signature of its node')
+  const [opened, phases] = [await openStretch(block, keys, get), phasesCodec.decode(await get(block.phases))]
+  const [[from, to], phase] = [opened?.label.times ?? block.times, phases.findLast(({ t }) => t <= at)]
+  const verified = checkpoint === '' ? 'nothing' : opened === undefined ? 'checkpoint' : 'all'
+  const state = phase === undefined ? null : { time: iso(phase.t), ...valuesOf(phase) }
+  return { cid: `${cid}`, origin, name, from: iso(from), to: iso(to), phases: phases.length, verified, state }
+}

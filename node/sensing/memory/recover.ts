@@ -1,0 +1,114 @@
+import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
+import { z } from 'zod'
+import { query } from '../../../protocols/query/index.ts'
+import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { DocumentOf } from '../../base/http/route.ts'
+import { parseIdentities } from '../../files/folders/index.ts'
+import { holds } from '../../files/hosting/index.ts'
+import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
+import { journal } from '../journal/index.ts'
+import { memorySet } from './commands.ts'
+import { blockCodec, locate, openRoot, type Get, type Listed } from './format.ts'
+import { listDistinct } from './plan.ts'
+import { createGet, isOpen, listRoots, openListed, pinRoot, readBlock, readSettings, withBlocks } from './roots.ts'
+import type { recoverMemory } from './routes.ts'
+
+const hostedRow = z.object({ root: z.string().regex(/^bafyrei[a-z2-7]{52}$/) })
+
+/** Finds the roots of memory that this node stores for tenants. It reads each block once, and needs no quorum. */
+export function createHostedSearch({ cellState, content }: NodeContext): (locator: unknown) => Promise<string[]> {
+  let known = new Map<string, string>()
+  return async (locator) => {
+    const found = new Map<string, string>()
+    for (const key of cellState ? holds.keys(cellState.tree).toArray() : []) {
+      const [, subject, root] = key.split('/') as [string, string, string]
+      if (known.has(root)) found.set(root, known.get(root)!)
+      if (known.has(root) || subject !== root || CID.parse(root).code !== dagCbor.code) continue
+      const bytes = await content.stored(CID.parse(root)).catch(() => undefined)
+      const block = bytes && orUndefined(() => blockCodec.decode(bytes))
+      if (bytes !== undefined) found.set(root, block?.kind === 'root' ? block.locator : '')
+    }
+    known = found
+    return [...found].flatMap(([root, its]) => (its !== '' && its === locator ? root : []))
+  }
+}
+
+/** @returns the nodes that offer each root, and the cells that did not answer */
+async function askHosts(node: NodeContext, locators: string[], signal: AbortSignal) {
+  const [offers, silent] = [new Map<string, string[]>(), new Set(knownCells(node))]
+  silent.delete(node.membership.self.cell)
+  const peers = knownCells(node).flatMap((cell) => fullNodesOf(node, cell).map((peer) => ({ cell, peer })))
+  const asked = peers.map(async ({ cell, peer }) => {
+    for (const locator of locators)
+      for await (const row of query(
+        node.network.libp2p,
+        peer,
+        { what: 'hosted-memory', params: { locator } },
+        { signal },
+      )) {
+        const { root } = hostedRow.parse(row)
+        offers.set(root, [...(offers.get(root) ?? []), `${peer}`])
+      }
+    silent.delete(cell)
+  })
+  await Promise.allSettled(asked)
+  for (const locator of locators) for (const root of await createHostedSearch(node)(locator)) offers.set(root, [])
+  return { offers, silent: [...silent] }
+}
+
+/** A new cell cannot pin until the chain has admitted it, but its node can keep the entries beside its journals. */
+async function findObstacle({ cellState }: NodeContext): Promise<string | null> {
+  if (cellState === undefined) return 'this is no full node'
+  return cellState
+    .read()
+    .then(() => cellState.requireKnown(memorySet.type))
+    .then(() => null, messageOf)
+}
+
+/** Verifies all that a recovery key opens, at hosts and in this cell, and pins it under the keys of this cell. */
+export async function recover(
+  node: NodeContext,
+  key: string,
+  signal: AbortSignal,
+): Promise<DocumentOf<typeof recoverMemory>> {
+  const reason = await findObstacle(node)
+  const [given, own] = [parseIdentities(key), await listRoots(node, signal)]
+  const { offers, silent } = await askHosts(
+    node,
+    given.map(({ recipient }) => locate(recipient)),
+    signal,
+  )
+  for (const { pin, block } of own) if (block !== undefined) offers.set(pin.cid, pin.allocations)
+  const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
+  const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
+  for (const [cid, holders] of offers)
+    await withBlocks(node, async (_, lease) => {
+      const fetch = createGet(node, holders, signal)
+      const get: Get = (link) => lease.add(link).then(() => fetch(link))
+      const note = (id: string) => (error: unknown) => void lost.set(id, `${id}: ${messageOf(error)}`)
+      const block = await readBlock(CID.parse(cid), get).catch(note(cid))
+      const keys = block?.kind === 'root' && openRoot(block, given)
+      if (!keys) return
+      const stretches: Listed[] = []
+      for (const listed of block.stretches) {
+        signal.throwIfAborted()
+        const id = `${listed.stretch}`
+        if (found.has(id) || !(await openListed(listed, keys, get).load().catch(note(id)))) continue
+        found.set(id, listed)
+        lost.delete(id)
+        if (!had.has(id)) stretches.push(listed)
+      }
+      if (reason !== null) await node.use(journal).adopt(stretches.map((listed) => openListed(listed, keys, get)))
+      else if (stretches.length > 0) await pinRoot(node, { stretches, keys, level: block.level + 1 }, signal)
+    })
+  if (found.size + lost.size === 0)
+    throw new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
+      hint: `check the key${silent.length === 0 ? '' : `; these cells are away, or need an upgrade to 0.7.0: ${silent.join(', ')}`}`,
+    })
+  const [all, problems] = [[...found.values()], [...lost.values()].slice(0, 100)]
+  if (all.some(({ times }) => times[1] < (readSettings(node)?.floor ?? 0)))
+    problems.push('this cell will give up the oldest of it again, unless `kairos memory keep` raises --for or --space')
+  return { stretches: all.length, nodes: [...new Set(all.map(({ name }) => name))], problems, silent, reason }
+}

@@ -1,0 +1,221 @@
+import { hash } from 'node:crypto'
+import { CID } from 'multiformats/cid'
+import { execute, isMemoryPin, memberOf, pinOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { hosting } from '../../files/hosting/index.ts'
+import { checkStored, copiesOf, type PinDocument } from '../../files/pins/index.ts'
+import { Coverage, findWriter, journal, type Part } from '../journal/index.ts'
+import { memorySet, type Settings } from './commands.ts'
+import { writeStretch, type Listed } from './format.ts'
+import { divide, findFloor, listDistinct, planRoots } from './plan.ts'
+import {
+  isOpen,
+  listParts,
+  listPins,
+  listRoots,
+  pinRoot,
+  prepareKeys,
+  readSettings,
+  withBlocks,
+  type OpenRoot,
+} from './roots.ts'
+
+const DAY_MS = 86_400_000
+/** A light node that floods its journal must not push the memory of others out at once. Its rest waits for later rounds. */
+const SITE_ROUND_BYTES = 16_777_216
+const QUOTA_SHARE = 0.1
+/** Each snapshot takes one of the roots that a host allows. Its entry is in a stretch in any case. */
+const MAX_HOSTED_SNAPSHOTS = 1024
+
+/** Seals what the journals on this full node have beyond the pinned stretches, and keeps the pins few. */
+export class Sealer {
+  /** When this node last sealed all that it had, in Unix ms; 0 if never. */
+  sealedAt = 0
+  /** Why the last round failed. */
+  problem: string | undefined
+  readonly #node: NodeContext
+  readonly #turn = new KeyedLock()
+  #isTidy = false
+
+  constructor(node: NodeContext) {
+    this.#node = node
+  }
+
+  async start(): Promise<void> {
+    this.sealedAt = Number(Buffer.from((await this.#node.store('memory').get('sealed')) ?? []).toString())
+  }
+
+  /** @param isDefault - whether the change applies only to a cell that has no settings */
+  async change(given: Partial<Settings>, isDefault = false): Promise<void> {
+    const spaceBytes = Math.floor(QUOTA_SHARE * (await this.#node.content.usage()).quotaBytes)
+    const usual = { isOn: true, keepMs: null, spaceBytes, hosts: [], recipient: '', floor: 0, revision: 0 }
+    for (;;) {
+      const before = readSettings(this.#node)
+      if ((isDefault && before !== undefined) || (await this.#agree({ ...usual, ...before, ...given }))) return
+    }
+  }
+
+  /** Each node has its own hour, so that the nodes of a cell seldom seal the same entries. */
+  async tick(signal: AbortSignal): Promise<void> {
+    const { membership, clock } = this.#node
+    const periodMs = Math.min(DAY_MS, this.#journalKeepMs / 2 || DAY_MS)
+    const offsetMs = hash('sha256', membership.self.peerId, 'buffer').readUInt32BE()
+    const isDue = Math.floor((clock.now() + offsetMs) / periodMs) !== Math.floor((this.sealedAt + offsetMs) / periodMs)
+    if (isDue || !this.#isTidy) await this.run({ seals: isDue, tidies: true }, signal)
+  }
+
+  run({ seals, tidies }: { seals: boolean; tidies: boolean }, signal: AbortSignal): Promise<void> {
+    return this.#turn.run('', signal, async () => {
+      if (readSettings(this.#node) === undefined) return
+      this.#isTidy = false
+      try {
+        if (seals) await this.#seal(signal)
+        if (tidies) this.#isTidy = await this.#tidy(signal)
+        this.problem = undefined
+      } catch (error) {
+        if (!signal.aborted) this.problem = messageOf(error)
+        throw error
+      }
+    })
+  }
+
+  get #journalKeepMs(): number {
+    return 1000 * (Reflect.get(this.#node.config, 'journal') as { keep_s: number }).keep_s
+  }
+
+  #findCutoff(keepMs: number): number {
+    return keepMs === 0 ? 0 : this.#node.clock.cutoff(keepMs)
+  }
+
+  #agree(settings: Settings): Promise<boolean> {
+    return execute(this.#node.cellState!, memorySet, { settings: { ...settings, revision: settings.revision + 1 } })
+  }
+
+  /** Anybody who may pin can add a root, so only those count that this cell has made, and whose blocks are not lost. */
+  async #listSound(signal: AbortSignal): Promise<OpenRoot[]> {
+    const sound: OpenRoot[] = []
+    for (const root of (await listRoots(this.#node, signal)).filter(isOpen))
+      if ((await this.#node.content.local.get(CID.parse(root.pin.cid)))?.state !== 'failed') sound.push(root)
+    return sound
+  }
+
+  /** The newest entries come first, because the space may not hold all. */
+  async #seal(signal: AbortSignal): Promise<void> {
+    const [node, now] = [this.#node, this.#node.clock.now()]
+    const { key, recipients } = await prepareKeys(node)
+    const { isOn, floor, keepMs, spaceBytes } = readSettings(node)!
+    const since = Math.max(floor, this.#findCutoff(keepMs ?? this.#journalKeepMs))
+    const sealed = new Coverage(listParts(node, await this.#listSound(signal), signal))
+    const parts = (isOn ? await node.use(journal).listParts() : []).filter(({ times }) => times[1] >= since)
+    let left = spaceBytes
+    const spent = new Map<string, number>()
+    for (const some of divide(parts.sort((a, b) => b.times[1] - a.times[1])))
+      await withBlocks(node, async (put) => {
+        const stretches: Listed[] = []
+        for (const part of some) {
+          signal.throwIfAborted()
+          const writer = findWriter(part)
+          const had = memberOf(node.cellState!.tree, writer) === undefined ? (spent.get(writer) ?? 0) : 0
+          if (left < 0 || had > SITE_ROUND_BYTES) continue
+          const from = await sealed.findLacking(await beginAt(part, since))
+          const stretch = from < part.to ? await part.load(from) : undefined
+          if (!stretch?.data.entries.some(({ length }) => length > 0)) continue
+          stretches.unshift(await writeStretch(stretch, recipients, put))
+          sealed.add({ ...part, from })
+          left -= stretches[0]!.bytes
+          spent.set(writer, had + stretches[0]!.bytes)
+        }
+        if (stretches.length > 0) await pinRoot(node, { stretches, keys: [key], level: 0 }, signal)
+      })
+    await node.store('memory').put('sealed', Buffer.from(String(now)))
+    this.sealedAt = now
+  }
+
+  /** @returns whether nothing is left to do */
+  async #tidy(signal: AbortSignal): Promise<boolean> {
+    const [node, cell, now] = [this.#node, this.#node.cellState!, this.#node.clock.now()]
+    const { locator } = await prepareKeys(node)
+    const [settings, roots] = [readSettings(node)!, await this.#listSound(signal)]
+    const cutoff = this.#findCutoff(settings.keepMs ?? (cell.isLeader ? this.#journalKeepMs : 0))
+    const floor = Math.max(settings.floor, Math.min(Math.floor(now), findFloor(roots, cutoff, settings.spaceBytes)))
+    if (floor > settings.floor && !(await this.#agree({ ...settings, floor }))) return false
+    const locked = (await listRoots(node, signal)).filter((root) => !isOpen(root))
+    const { merges, replaced } = planRoots(roots, { floor, locator, now }, locked)
+    let isDone = merges.length === 0
+    const safe = new Set<OpenRoot>()
+    for (const root of new Set([...replaced.values()].flat())) if (await this.#isSafe(root, signal)) safe.add(root)
+    for (const [{ pin }, heirs] of replaced) {
+      const isHeldAt = (cid: string, host: string): boolean =>
+        copiesOf(cell.tree, cid).some((copy) => copy.host === host && copy.state === 'held')
+      const hosts = settings.hosts.filter((host) => copiesOf(cell.tree, pin.cid).some((copy) => copy.host === host))
+      if (!heirs.every((heir) => safe.has(heir) && hosts.every((host) => isHeldAt(heir.pin.cid, host)))) isDone = false
+      else if (isMemoryPin(pinOf(cell.tree, pin.cid)))
+        await node.operations.pins.remove(pin.cid, signal).catch(ignoreUnpinned)
+    }
+    for (const group of merges) {
+      const [keys, level] = [group.flatMap((root) => root.keys), 1 + Math.max(...group.map(({ block }) => block.level))]
+      for (const stretches of divide(listDistinct(group, floor)))
+        await pinRoot(node, { stretches, keys, level }, signal)
+    }
+    await this.#placeAtHosts(signal)
+    return isDone
+  }
+
+  async #isSafe({ pin: { cid } }: OpenRoot, signal: AbortSignal): Promise<boolean> {
+    const { operations, membership } = this.#node
+    const status = await operations.pins.status(cid, { local: false }, signal).catch(ignoreUnpinned)
+    if (status === undefined || status.pinned < Math.max(1, status.replicationMin)) return false
+    const holders = status.copies.flatMap((copy) => (copy.status === 'pinned' ? copy.peerId : []))
+    return (
+      (await checkStored(this.#node, { cell: membership.self.cell, roots: [cid], holders }, signal)).state ===
+      'readable'
+    )
+  }
+
+  /** A token that may pin must not get its content hosted by naming it as memory, so only this cell's roots go. */
+  async #placeAtHosts(signal: AbortSignal): Promise<void> {
+    const [node, { hosts }] = [this.#node, readSettings(this.#node)!]
+    const snapshots: PinDocument[] = []
+    for await (const pin of listPins(node, 'snapshot', signal)) snapshots.push(pin)
+    const first = snapshots.filter(isMemoryPin).sort((a, b) => Date.parse(a.created) - Date.parse(b.created))
+    const roots = (await this.#listSound(signal)).map(({ pin }) => pin)
+    const failures: unknown[] = []
+    for (const pin of [...roots, ...first.slice(0, MAX_HOSTED_SNAPSHOTS)]) {
+      const had = copiesOf(node.cellState!.tree, pin.cid).map(({ host }) => host)
+      const add = hosts.filter((host) => !had.includes(host))
+      const end = had.filter((host) => !hosts.includes(host) && isMemoryPin(pin))
+      if (add.length + end.length === 0 || !(roots.includes(pin) || (await isSnapshot(node, pin.cid)))) continue
+      await (
+        await node.load(hosting)
+      )
+        .place(pin.cid, { add, end }, signal)
+        .catch(ignoreUnpinned)
+        .catch((error: unknown) => failures.push(error))
+      signal.throwIfAborted()
+    }
+    if (failures.length === 0) return
+    throw new CodedError(
+      codeOf(failures[0]),
+      `the memory is pinned, but not at every host: ${messageOf(failures[0])}`,
+      {
+        hint: '`kairos host ls` shows the hosts, and `kairos memory keep --with CELLS` changes them',
+      },
+    )
+  }
+}
+
+async function isSnapshot({ content }: NodeContext, cid: string): Promise<boolean> {
+  const held = await content.local.get(CID.parse(cid))
+  return held?.state === 'pinned' && held.blocks === 1 && held.bytes < 4096
+}
+
+async function beginAt(part: Part, time: number): Promise<Part> {
+  return part.times[0] >= time ? part : { ...part, from: await (await part.load()).indexAt(time) }
+}
+
+/** Another node may be tidying too. */
+function ignoreUnpinned(error: unknown): undefined {
+  if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
+}

@@ -1,0 +1,152 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
+import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
+import { counted, humanSize, printable } from '../../base/cli/text.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { serve } from '../../base/http/serve.ts'
+import { encrypt } from '../../files/folders/index.ts'
+import { hosting } from '../../files/hosting/index.ts'
+import { copiesOf } from '../../files/pins/index.ts'
+import { notInCell } from '../../mesh/cell/index.ts'
+import type { PinnedMemory } from '../journal/index.ts'
+import type { Listed } from './format.ts'
+import { listDistinct } from './plan.ts'
+import { readContent } from './read.ts'
+import { createHostedSearch, recover } from './recover.ts'
+import { isOpen, listParts, listRoots, readSettings } from './roots.ts'
+import * as route from './routes.ts'
+import { Sealer } from './sealer.ts'
+import { pinSnapshot } from './snapshot.ts'
+
+const PACE = { everyMs: 600_000, delayMs: 60_000 }
+/** Work that seals first waits no longer than this. */
+const SEAL_FIRST_MS = 30_000
+
+export function create(node: NodeContext): RunningFeature<PinnedMemory> {
+  const [sealer, searchHosted, stopping] = [new Sealer(node), createHostedSearch(node), new AbortController()]
+  /** `doctor` and the metrics show this, so that they read no blocks. */
+  let last: route.KeptMemory | undefined
+  const survey = async (signal: AbortSignal) => (last = await describe(requireFull(node), signal))
+  const seal = (signal: AbortSignal) => sealer.run({ seals: true, tidies: true }, signal).then(() => survey(signal))
+  const tick = (signal: AbortSignal) => readSettings(node) && sealer.tick(signal).finally(() => survey(signal))
+  const sealed = node.metrics.gauge(
+    'kairos_memory_sealed_timestamp_seconds',
+    'When this node last sealed its journals; 0 if never',
+  )
+  const pinned = node.metrics.gauge('kairos_memory_pinned_bytes', 'Bytes of the pinned stretches of the cell')
+  node.metrics.beforeScrape(() => {
+    sealed.set(sealer.sealedAt / 1000)
+    pinned.set(last?.bytes ?? 0)
+  })
+  return {
+    start: () => sealer.start(),
+    stop: async () => stopping.abort(),
+    provides: {
+      listParts: async (signal) => listParts(node, (await listRoots(node, signal)).filter(isOpen), signal),
+      trySeal: (signal) =>
+        sealer
+          .run({ seals: true, tidies: false }, anySignal([signal, AbortSignal.timeout(SEAL_FIRST_MS)]))
+          .catch(() => undefined),
+      keepByDefault: () => sealer.change({}, true),
+      pinSnapshot: (taken, signal) => pinSnapshot(node, taken, signal),
+    },
+    tasks: node.cellState ? [{ name: 'seal memory', ...PACE, run: tick }] : [],
+    checks: async () => (readSettings(node) ? [check(last ?? (await survey(stopping.signal)), sealer.problem)] : []),
+    answers: {
+      async *'hosted-memory'({ locator }) {
+        for (const root of await searchHosted(locator)) yield { root }
+      },
+    },
+    handlers: [
+      serve(route.listMemory, ({ signal }) => survey(signal)),
+      serve(route.readMemory, ({ params, signal }) => readContent(node, params, signal)),
+      serve(route.keepMemory, ({ params, signal }) =>
+        keep(requireFull(node), sealer, params, signal).then(() => seal(signal)),
+      ),
+      serve(route.sealMemory, async ({ signal }) => {
+        await requireFull(node).cellState!.read()
+        if (readSettings(node)?.isOn) return seal(signal)
+        throw new CodedError('E_MEMORY_OFF', 'this cell does not seal its journals', {
+          hint: 'run `kairos memory keep`',
+        })
+      }),
+      serve(route.recoverMemory, ({ params, signal }) =>
+        recover(node, params.key, signal).finally(() => (last = undefined)),
+      ),
+    ],
+  }
+}
+
+function requireFull(node: NodeContext): NodeContext {
+  if (node.cellState === undefined) throw notInCell(node)
+  return node
+}
+
+async function keep(
+  node: NodeContext,
+  sealer: Sealer,
+  params: ParamsOf<typeof route.keepMemory>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { off, keepSeconds, with: hosts, ...given } = params
+  await node.cellState!.read()
+  const before = readSettings(node)
+  if (given.recipient && !orUndefined(() => encrypt(new Uint8Array(), [Buffer.from(given.recipient!, 'hex')])))
+    throw new CodedError('E_PARAMETER', 'recipient: this is no usable X25519 key')
+  if (hosts?.length && !(given.recipient ?? before?.recipient))
+    throw new CodedError('E_MEMORY_KEY', 'a copy at a host can be found only with a recovery key', {
+      hint: 'add --key-file FILE',
+    })
+  for (const host of hosts ?? [])
+    if (!before?.hosts.includes(host)) await (await node.load(hosting)).allowance(host, signal)
+  await sealer.change({
+    ...given,
+    isOn: !off,
+    ...(hosts && { hosts: [...new Set(hosts)] }),
+    ...(keepSeconds !== undefined && { keepMs: Math.ceil(keepSeconds * 1000) }),
+    ...((keepSeconds ?? given.spaceBytes) !== undefined && { floor: 0 }),
+  })
+}
+
+function measure(all: readonly Listed[]): Pick<route.KeptMemory, 'from' | 'to' | 'stretches' | 'bytes'> {
+  const times = all.flatMap((one) => one.times).sort((a, b) => a - b)
+  const format = (time: number | undefined): string | null => (time === undefined ? null : new Date(time).toISOString())
+  return {
+    from: format(times[0]),
+    to: format(times.at(-1)),
+    stretches: all.length,
+    bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
+  }
+}
+
+async function describe(node: NodeContext, signal: AbortSignal): Promise<route.KeptMemory> {
+  const { isOn = false, keepMs = null, spaceBytes = null, hosts = [], recipient } = readSettings(node) ?? {}
+  const all = await listRoots(node, signal)
+  const roots = all.map(({ pin: { cid }, block, keys }): route.KeptMemory['roots'][number] => ({
+    cid,
+    state: keys ? 'open' : block ? 'locked' : 'unreadable',
+    ...measure(block?.stretches ?? []),
+    heldAt: copiesOf(node.cellState!.tree, cid).flatMap(({ host, state }) => (state === 'held' ? host : [])),
+  }))
+  roots.sort((a, b) => Date.parse(a.to ?? '0') - Date.parse(b.to ?? '0'))
+  const settings = { isOn, keepSeconds: keepMs && keepMs / 1000, spaceBytes, hosts, hasRecoveryKey: Boolean(recipient) }
+  return { ...settings, ...measure(listDistinct(all.filter(isOpen))), roots }
+}
+
+function check({ isOn, from, to, bytes, roots }: route.KeptMemory, problem: string | undefined): Finding {
+  const name = 'pinned memory'
+  if (problem !== undefined)
+    return warning(
+      name,
+      printable(`the last sealing failed: ${problem}`),
+      'remove the cause, and run `kairos memory seal`',
+    )
+  const closed = roots.filter(({ state }) => state !== 'open').length
+  const span = `${from === null ? 'nothing yet' : `${humanSize(bytes)} from ${from} to ${to}`}${isOn ? '' : '; sealing is off'}`
+  if (closed === 0) return good(name, span)
+  const remedy =
+    '`kairos memory ls` names them; `kairos memory recover --key-file FILE` opens locked ones, and `kairos pin rm CID` gives one up'
+  return warning(name, `${span}; this node cannot open ${counted(closed, 'root')}`, remedy)
+}

@@ -1,0 +1,56 @@
+import { CID } from 'multiformats/cid'
+import { cidOf } from '../../../consensus/chain/index.ts'
+import { encode } from '../../../protocols/shared/dag-cbor.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { sign } from '../../../protocols/shared/signature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
+import { notInCell } from '../../mesh/cell/index.ts'
+import { fullNodesOf } from '../../mesh/membership/index.ts'
+import { phaseEntry, readEntry, type PinnedMemory, type TakenSnapshot } from '../journal/index.ts'
+import { memorySet } from './commands.ts'
+import { blockCodec, SNAPSHOT_DOMAIN } from './format.ts'
+import { pinMemory, withBlocks } from './roots.ts'
+
+/** The node signs the block itself, because an inclusion proof would show the hashes of calls, which can be guessed. */
+export async function pinSnapshot(
+  node: NodeContext,
+  { entry, ...taken }: TakenSnapshot,
+  signal: AbortSignal,
+): ReturnType<PinnedMemory['pinSnapshot']> {
+  const body = {
+    v: 1,
+    kind: 'snapshot',
+    ...taken,
+    name: node.membership.self.name,
+    phase: phaseEntry.parse(readEntry(entry)),
+  } as const
+  const bytes = blockCodec.encode({ ...body, signature: await sign(node.privateKey, SNAPSHOT_DOMAIN, encode(body)) })
+  const cid = CID.decode(cidOf(bytes))
+  try {
+    await withBlocks(node, async (put) => {
+      await put(cid.code, bytes)
+      demand(callerOf(signal), 'pin.write', ALL_RESOURCES)
+      await requireCell(node)
+      await pinMemory(node, cid, 'snapshot', signal)
+    })
+    return { cid: `${cid}`, isPinned: true }
+  } catch (error) {
+    return { cid: `${cid}`, isPinned: false, reason: messageOf(error) }
+  }
+}
+
+/** A full node of an earlier release would show the pin in its listings. */
+async function requireCell(node: NodeContext): Promise<void> {
+  const { cell, network, membership } = node
+  if (cell === undefined && membership.self.role !== 'light') throw notInCell(node)
+  if (cell?.status.absent.length && !cell.status.hasQuorum)
+    throw new CodedError('E_NO_QUORUM', 'the cell has no quorum')
+  for (const peer of fullNodesOf(node, membership.self.cell)) {
+    const heads = network.status(`${peer}`)?.heads
+    if (heads !== undefined && !(Number(heads['commands']) >= memorySet.since))
+      throw new CodedError('E_MEMBER_OUTDATED', `${membership.member(peer)?.name ?? peer} needs an upgrade first`)
+  }
+  await node.cellState?.requireKnown(memorySet.type)
+}

@@ -1,0 +1,80 @@
+import { humanDuration, humanSize, list, printable, table } from '../../base/cli/text.ts'
+import type { MemoryDocument } from '../journal/index.ts'
+import type { KeptMemory, MemoryContent } from './routes.ts'
+
+type Line = [label: string, text: string | false | undefined]
+
+const VERIFIED = {
+  all: 'yes, the node of the journal has signed all of it',
+  checkpoint:
+    'only the checkpoint; the phases are unproved without a full node of that cell, or `memory show CID --key-file FILE`',
+  nothing: 'no, some of it has no signature',
+}
+
+const formatLines = (lines: Line[]): string =>
+  list(lines.flatMap(([label, text]): [string, string][] => (text ? [[label, text]] : [])))
+
+function formatPower(
+  state: { magnitudeSquared?: number | null | undefined; collapsed?: boolean | undefined } | null,
+): string {
+  if (typeof state?.magnitudeSquared !== 'number') return 'no signal'
+  return `|T|² ${state.magnitudeSquared.toFixed(3)}${state.collapsed ? ', phase-locked' : ''}`
+}
+
+function listState(state: MemoryDocument | MemoryContent): Line[] {
+  const { time, mesh, height, reporting, index, note, origin } = state
+  return [
+    ['time', time],
+    ['node', mesh && formatPower(state)],
+    ['mesh', mesh && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${reporting} nodes`)],
+    ['epoch', height?.toString()],
+    ['entry', index !== undefined && `${index} of the journal`],
+    ['journal', origin],
+    ['note', note],
+  ]
+}
+
+export function formatState(state: MemoryDocument): string {
+  const { cid, isPinned, reason } = state
+  return formatLines([
+    ...listState(state),
+    ['cid', cid],
+    ['pin', isPinned ? 'pinned' : reason && `not pinned: ${reason}`],
+  ])
+}
+
+export function formatContent(content: MemoryContent): string {
+  const head = formatLines([['kind', content.kind], ...listState(content), ['verified', VERIFIED[content.verified]]])
+  const rows = content.stretches.map(({ cid, origin, name, from, to, phases, state, verified }) =>
+    [cid, name, origin.split('/')[2] ?? '', from, to, String(phases), state ? formatPower(state) : '-', verified].map(
+      (text) => printable(text),
+    ),
+  )
+  return rows.length === 0
+    ? head
+    : `${head.trimEnd()}\n\n${table(['STRETCH', 'NAME', 'PEER', 'FROM', 'TO', 'PHASES', 'STATE', 'VERIFIED'], rows)}`
+}
+
+export function formatKept({ isOn, keepSeconds, spaceBytes, hosts, hasRecoveryKey, bytes, roots }: KeptMemory): string {
+  const head = formatLines([
+    ['sealing', isOn ? 'daily' : 'off; `kairos memory keep` turns it on'],
+    [
+      'kept for',
+      keepSeconds === null ? 'as long as journal.keep_s says' : keepSeconds === 0 ? 'ever' : humanDuration(keepSeconds),
+    ],
+    ['space', `${humanSize(bytes)}${spaceBytes === null ? '' : ` of ${humanSize(spaceBytes)}`}`],
+    ['hosts', hosts.join(', ') || 'none'],
+    ['recovery key', hasRecoveryKey ? 'yes' : 'none'],
+  ])
+  const rows = roots.map((root) => [
+    root.cid,
+    root.from ?? '-',
+    root.to ?? '-',
+    humanSize(root.bytes),
+    root.state,
+    root.heldAt.join(', ') || '-',
+  ])
+  return rows.length === 0
+    ? head
+    : `${head.trimEnd()}\n\n${table(['ROOT', 'FROM', 'TO', 'SIZE', 'STATE', 'HELD AT'], rows)}`
+}

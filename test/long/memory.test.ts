@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { readFile, rename, rm } from 'node:fs/promises'
+import { openDatabase } from '../../node/base/storage/database.ts'
+import { JournalStore, ready } from '../../node/sensing/journal/store.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { needs } from '../helpers/systems.ts'
+import { pidOf } from '../helpers/processes.ts'
+import { useMemories } from '../helpers/sensing/memories.ts'
+import { entriesFrom } from '../unit/sensing/journal/entries.ts'
+
+describe('memory on real disks', function () {
+  this.timeout(600_000)
+  const { mesh, ran, did, json, says, snapshot, recalls, addVoter } = useMemories()
+
+  it('takes under 5 MB of writes for a day with a signal, whose history is the same from every source', async function () {
+    needs(this, 'Linux')
+    await did('one', 'init --name one --profile test')
+    const directory = mesh().stage.path('one', 'memory')
+    const database = await openDatabase(directory, { onFatal: assert.fail })
+    // These are the 8640 phases of a day with all their values, and about 1500 events and calls.
+    const day = entriesFrom(1, 10_200, Date.now() - 2 * 86_400_000).map((entry) =>
+      entry.kind === 'phase'
+        ? { ...entry, emissary: entry.own, master: entry.own, mesh: entry.own ?? entry.mesh }
+        : entry,
+    )
+    await (await JournalStore.open(database.sublevel('journal-0'))).append(day.map(ready))
+    await database.close()
+    await mesh().runApart('one')
+    await mesh().succeeds('one', 'pin', 'ls')
+    const io = `/proc/${await pidOf(mesh().stage.path('one'))}/io`
+    const countWritten = async () => Number(/^write_bytes: (\d+)/m.exec(await readFile(io, 'utf8'))![1])
+    const before = await countWritten()
+    const { roots, bytes } = await json('one', 'memory keep')
+    for (const { cid } of roots) await says('one', `pin status ${cid} --json`, /"pinned": ?1/)
+    const written = (await countWritten()) - before
+    console.log(`      ${written} bytes written for ${bytes} bytes of stretches`)
+    assert.ok(written < 5_000_000)
+
+    const [from, to] = [1000, 5000].map((at) => new Date(day[at].t).toISOString())
+    const countValues = async () =>
+      (await did('one', `coherence history --from ${from} --to ${to} --json`))
+        .matchAll(/"count": ?(\d+)/g)
+        .reduce((sum, [, count]) => sum + Number(count), 0)
+    const [count, { index }] = [await countValues(), await json('one', `memory ${to}`)]
+    for (const lose of [
+      () => rename(directory, `${directory}.old-1`),
+      () => Promise.all(['', '.old-1'].map((end) => rm(directory + end, { recursive: true }))),
+    ]) {
+      await mesh().kill('one')
+      await lose()
+      await mesh().runApart('one')
+      await mesh().succeeds('one', 'pin', 'ls')
+      assert.ok(count > 3000 && Math.abs((await countValues()) - count) < 5)
+      assert.equal((await json('one', `memory ${to}`)).index, index)
+    }
+  })
+
+  it('waits for a member of 0.6.0, and seals what that member wrote once it is upgraded', async function () {
+    const checkout = await Checkout.of('0ff44b8')
+    if (checkout === undefined) return this.skip()
+    mesh().programs.set('old', checkout.bin)
+    await mesh().found('old')
+    await addVoter('new', 'old')
+    const taken = await snapshot('new', 'mixed')
+    assert.match(taken.reason, /old needs an upgrade/)
+    assert.match((await ran('new', 'memory keep')).stderr, /E_MEMBER_OUTDATED.*old/)
+    await says('new', `memory ${taken.time} --peer old`, /epoch/)
+    assert.match(await mesh().stage.did('old', ['journal', 'ls', '--from', '1h']), /phase/)
+    await mesh().end('old')
+    mesh().programs.delete('old')
+    await mesh().run('old')
+    await says('old', 'memory keep', / open/)
+    await recalls('old', taken, 'new')
+  })
+})

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import { useMemories } from '../helpers/sensing/memories.ts'
+import { state } from '../simulation/system/kernel.ts'
+
+describe('memory', function () {
+  // Mocha would count the leaps of the calendar. Every wait has a limit of its own.
+  this.timeout(0)
+  const { mesh, ran, did, json, says, snapshot, recalls } = useMemories()
+
+  it('stays readable on a node and its witness through two restores of one backup', async () => {
+    await mesh().found('one')
+    await mesh().join('notary', 'one', '--role', 'witness')
+    await says('notary', 'witness ls', /one/)
+    const taken = [await snapshot('one', 'before')]
+    await did('one', 'backup --secrets -o ./backup')
+    for (const generation of [1, 2]) {
+      taken.push(await snapshot('one', `lost-${generation}`))
+      await says('notary', 'journal ls --peer one', new RegExp(`lost-${generation}`))
+      await mesh().end('one')
+      await rm(mesh().stage.path('one'), { recursive: true })
+      await did('one', 'restore ./backup')
+      await mesh().run('one')
+      await says('notary', 'witness ls --json', new RegExp(`/${generation}"`))
+      for (const one of taken) for (const node of ['one', 'notary']) await recalls(node, one, 'one')
+    }
+    await says('one', 'journal ls --from 1d --limit 1000', /"before".*lost-1.*lost-2/s)
+    await mesh().end('notary')
+    for (const { time, note } of taken) {
+      await did('one', `journal prove ${time} -o ./${note}`)
+      assert.equal((await json('one', `journal verify ./${note}`)).row.time, time)
+    }
+  })
+
+  it('is read and verified a month later from a host, with the recovery key alone', async () => {
+    await did('beta', 'init --name beta --cell beta --profile test')
+    await mesh().run('beta')
+    await mesh().join('alpha', 'beta', '--cell', 'alpha', '--rights', 'issue', 'found')
+    await mesh().admit('alpha', 'beta')
+    await did('beta', 'host allow alpha --space 100MiB')
+    const taken = await snapshot('alpha', 'meter')
+    // The first stretches are older than the key.
+    await did('alpha', 'memory keep')
+    assert.match((await ran('alpha', 'memory keep --with beta')).stderr, /E_MEMORY_KEY/)
+    await did('alpha', 'memory keep --with beta --key-file ./key')
+    for (let step = 0; step < 6; step++) {
+      state.calendarMs += 6 * 86_400_000
+      await delay(2000)
+      await did('alpha', `name set day-${step} ${taken.cid}`)
+      await did('alpha', 'task run seal-memory')
+    }
+    const { roots } = await json('alpha', 'memory seal')
+    assert.ok(roots.length < 6 && roots.every(({ heldAt }) => heldAt[0] === 'beta'), JSON.stringify(roots))
+    await mesh().end('alpha')
+    await rm(mesh().stage.path('alpha'), { recursive: true })
+    assert.equal((await json('beta', `memory ${roots[0].cid}`)).verified, 'checkpoint')
+    assert.equal((await json('beta', `memory show ${roots[0].cid} --key-file ./key`)).verified, 'all')
+    await mesh().join('rescue', 'beta', '--cell', 'rescue', '--rights', 'issue', 'found')
+    await says('rescue', 'memory recover --key-file ./key', /Verified \d+ parts of the journals of alpha.*not pinned/s)
+    await recalls('rescue', taken, 'alpha')
+    assert.partialDeepStrictEqual(await json('rescue', `memory ${taken.cid}`), { verified: 'all', time: taken.time })
+    assert.partialDeepStrictEqual(await json('beta', 'memory recover --key-file ./key'), { reason: null, problems: [] })
+    await recalls('beta', taken, 'alpha')
+  })
+})
