@@ -38,6 +38,7 @@ export function secretsOf({
 export function resealSecrets(draft: Draft, former: Ed25519PrivateKey, peerId: string): void {
   for (const map of [secrets, newestSecrets]) {
     const box = map.get(draft.tree, former.publicKey.toString())
+    draft.room += 1
     const result = box && map.set(draft, peerId, seal(unseal(box, former), peerId))
     if (result?.ok === false) throw new CodedError(result.code, 'the secret of the cell has no room for another key')
   }
