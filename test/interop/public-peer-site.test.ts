@@ -88,9 +88,11 @@ describe('a public site and Kubo', () => {
       async () => !/still to|\(not |announcement not/.test(await node.did('gateway', 'ls')),
       200_000,
     )
-    expect(await node.did('gateway', 'ls')).to.include('(announced to 20 peers)')
+    const row = (await node.did('gateway', 'ls')).split('\n').find((line) => line.includes(`${root.cid}`))
+    const peers = Number(/announced to (\d+)/.exec(row)[1])
     const lookups = await node.lookups()
-    console.log(`lookups: ${lookups}`)
+    console.log(`${lookups} lookups, ${peers} servers`)
+    expect(peers).to.equal(20)
     expect(lookups).to.be.at.most(200)
     for (let at = 0; at < 10_000; at += 100)
       expect(await kubos.at(-1 - (at % 19)).call(`routing/findprovs?num-providers=1&arg=${pages[at].cid}`)).to.include(
