@@ -34,6 +34,10 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   registers: async () => (await import('./cell/registers.ts')).benchRegisters,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content/content.ts')).benchContent,
+  fetch: async () => (await import('./content/content-daemons.ts')).daemonFigures,
+  tree: async () => (await import('./content/tree.ts')).benchTree,
+  bigtree: async () => (await import('./content/tree.ts')).benchBigTree,
+  smallpins: async () => (await import('./content/pins.ts')).benchSmallPins,
   files: async () => (await import('./content/many-files.ts')).benchManyFiles,
   pins: async () => (await import('./content/pins.ts')).benchPins,
   wear: async () => (await import('./content/wear.ts')).benchWear,
@@ -62,7 +66,7 @@ const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
 const longestMs = (name: string) =>
-  ['disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync', 'wear'].includes(name)
+  ['bigtree', 'disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync', 'wear'].includes(name)
     ? 3_600_000
     : 900_000
 

@@ -18,6 +18,13 @@ const beside = (task: string, peer: string, figure: string, ourPrefix = ''): Row
 const fed = (role: string): string[] =>
   ['CPU', 'peak RSS', 'traffic', 'connections'].map((what) => `fed: a ${role} among 10000 nodes, ${what}`)
 const MEMORY_PARTS = ['young heap', 'old heap', 'compiled code', 'wasm', 'buffers', 'the rest']
+const listTreeRows = (files: number): Row[] =>
+  Object.entries({ add: ['syncing Kubo', 'Kubo'], pin: ['syncing Kubo', 'Kubo'], get: ['Kubo'] }).flatMap(
+    ([step, peers]) =>
+      peers.map((peer) =>
+        beside(`${step} a tree of ${files / 1000} 000 files`, peer, `${step} ${files} files`, 'Kairos: '),
+      ),
+  )
 const NONE = /^$/
 const ONE = 'one client: writes of 256 B'
 const MANY = '64 clients: writes of 256 B'
@@ -121,15 +128,29 @@ export const SECTIONS: Record<string, Section> = {
   content: {
     rows: [
       beside('add a file of 256 MiB', 'Kubo', 'add a file of 256 MiB, the whole command', 'content: '),
-      ...['Kubo', 'iroh'].map((peer): Row => [
+      ...['Kubo', 'syncing Kubo', 'iroh'].map((peer): Row => [
         'fetch and pin 64 MiB on loopback',
         `two running nodes, Kairos: ${FETCH}`,
         peer,
         `two running nodes, ${peer}: ${FETCH}`,
       ]),
     ],
-    method: 'Adding includes the start of the command. Kairos has synced its blocks when they are counted.',
+    method:
+      'Adding includes the start of the command. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
     remarks: /^(Kubo|iroh|Two running)/,
+  },
+  tree: {
+    rows: listTreeRows(5000),
+    method:
+      'The files come from `node_modules`, have at most 4 MiB, and get a new last line in each round. One node adds them, and a second pins and gets them. Adding and getting include the start of the command. All CIDs and files are compared. Kairos syncs every block, and so does the syncing Kubo; by default Kubo syncs none.',
+  },
+  bigtree: {
+    rows: listTreeRows(50_000),
+    method: 'The method is that of `tree`. Some files are used again, with another last line.',
+  },
+  smallpins: {
+    rows: [beside('hold three copies of 100 pins', 'release', `${PINS}, three copies seen pinned`, 'pins: ')],
+    method: 'A cell of each release gets the load of `pins`.',
   },
   pins: {
     rows: [
@@ -157,9 +178,10 @@ export const SECTIONS: Record<string, Section> = {
   gateway: {
     rows: [
       ['serve a file of 256 MiB', 'gateway: 256 MiB as a file', 'Kubo', 'gateway: 256 MiB as a file, Kubo'],
-      ['pin 64 MiB from a gateway', '64 MiB pinned from a gateway', 'Kubo', '64 MiB pinned from a gateway, `ipfs*'],
+      ['pin 64 MiB from a gateway', '64 MiB pinned from a gateway', 'Kubo', '64 MiB pinned from a gateway, Kubo'],
     ],
-    method: 'The gateways run on loopback. Kubo pins with `ipfs dag import`.',
+    method:
+      'The gateways run on loopback. Both pin over HTTP from the same gateway of Kairos, by a command, and sync their blocks.',
   },
   wear: {
     rows: [

@@ -16,7 +16,8 @@ export async function daemonFigures(peers: ReadonlySet<Peer>): Promise<Report> {
       figures: [],
       remarks: [`Running nodes were not measured: a network with nothing but loopback is refused: ${refused}.`],
     }
-  const versions = { Kubo: peers.has('kubo') && kuboVersion(), iroh: peers.has('iroh') && irohVersion() }
+  const kubo = peers.has('kubo') && kuboVersion()
+  const versions = { Kubo: kubo, 'syncing Kubo': kubo, iroh: peers.has('iroh') && irohVersion() }
   const others = Object.entries(versions).flatMap(([name, version]) => (version ? [name] : []))
   const args = [ROUNDS, FILE_MIB, 'Kairos', ...others].map(String)
   const seconds = await onLoopbackOnly<Record<string, number[]>>(INSIDE, args)

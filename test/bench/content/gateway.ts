@@ -1,12 +1,17 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
-import { get } from 'node:http'
+import { createServer, get } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { ask, writeTree } from '../../helpers/content/gateway.ts'
 import { startKubo } from '../../helpers/content/kubo-daemon.ts'
+import { BIN } from '../../helpers/kairos.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { heldAgainst, inTurns, median, type Figure, type Peer } from '../figure.ts'
+import { enableSyncs } from './kubo.ts'
 
 const LARGE_MIB = 256
 const PINNED_MIB = 64
@@ -15,23 +20,24 @@ const SMALL_REQUESTS = 4000
 const CLIENTS = 8
 const ROUNDS = 3
 
-/** The gateway and a pin from outside. Kubo serves the same blocks, and imports the archive that the node fetches. */
+/** The gateway and a pin from outside. Kubo serves the same blocks, and pins from the same gateway. */
 export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Figure[]> {
   const stage = await Stage.open()
-  const kubo = peers.has('kubo') ? await startKubo(stage.path('kubo')) : undefined
+  const port = await freePort()
+  const router = await startRouter(port)
+  const kubo = peers.has('kubo')
+    ? await startKubo(stage.path('kubo'), { router: router.url, prepare: enableSyncs })
+    : undefined
   try {
-    const port = await freePort()
     const server = await start(stage, 'server', { KAIROS_GATEWAY_PORT: String(port) })
     await start(stage, 'mirror', { KAIROS_IPFS_GATEWAYS: `http://127.0.0.1:${port}` })
     const publish = async (name: string, files: object) => {
       const tree = await writeTree(stage.path(name), files)
-      const cid = (await stage.did('server', ['add', '-rQ', tree, '--pin', '--public', '--wait'])).trim()
-      if (kubo) await stage.did('server', ['get', '--car', cid, '-o', `${tree}.car`])
-      return { cid, load: async () => kubo?.ipfs('dag', 'import', `${tree}.car`) }
+      return (await stage.did('server', ['add', '-rQ', tree, '--pin', '--public', '--wait'])).trim()
     }
     const small = Array.from({ length: SMALL_FILES }, (_, at) => [`${at}.txt`, randomBytes(2048).toString('hex')])
     const site = await publish('site', { large: randomBytes(LARGE_MIB * 2 ** 20), ...Object.fromEntries(small) })
-    await site.load()
+    await kubo?.ipfs('pin', 'add', site)
     const compare = async (name: string, unit: string, times: number, measure: (port: number) => Promise<number>) => {
       const rounds = await inTurns(ROUNDS, {
         ours: () => measure(port),
@@ -39,7 +45,7 @@ export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Figure[]> 
       })
       return figures(name, unit, times, rounds)
     }
-    const large = `/ipfs/${site.cid}/large`
+    const large = `/ipfs/${site}/large`
     // The kernel then forgets the peak that adding has caused.
     await writeFile(`/proc/${server.child.pid}/clear_refs`, '5')
     const before = await peakMb(server.child.pid)
@@ -54,19 +60,33 @@ export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Figure[]> 
         unit: 'MB',
         target: '≤ 128',
       },
-      ...(await compare('gateway: files of 4 KiB', 'files/s', 0.5, (at) => smallFiles(at, site.cid))),
+      ...(await compare('gateway: files of 4 KiB', 'files/s', 0.5, (at) => smallFiles(at, site))),
     ]
     const pinned: Record<string, number[]> = { ours: [], ...(kubo && { kubo: [] }) }
     for (let round = 0; round < ROUNDS; round++) {
-      const { cid, load } = await publish(`pinned-${round}`, { file: randomBytes(PINNED_MIB * 2 ** 20) })
-      pinned['ours'].push(await rate(PINNED_MIB, () => stage.did('mirror', ['pin', 'add', cid, '--outside', '--wait'])))
-      pinned['kubo']?.push(await rate(PINNED_MIB, load))
+      const cid = await publish(`pinned-${round}`, { file: randomBytes(PINNED_MIB * 2 ** 20) })
+      pinned['ours'].push(
+        await rate(PINNED_MIB, () => stage.did('mirror', ['pin', 'add', cid, '--outside', '--wait'], { bin: BIN })),
+      )
+      pinned['kubo']?.push(await rate(PINNED_MIB, () => kubo!.ipfs('pin', 'add', cid)))
     }
-    return [...found, ...figures(`${PINNED_MIB} MiB pinned from a gateway`, 'MiB/s', 0.7, pinned, '`ipfs dag import`')]
+    return [...found, ...figures(`${PINNED_MIB} MiB pinned from a gateway`, 'MiB/s', 0.7, pinned)]
   } finally {
     await kubo?.stop()
+    router.close()
     await stage.close()
   }
+}
+
+/** Kubo finds gateways through a router. This one names the gateway on the given port for every CID. */
+async function startRouter(gatewayPort: number): Promise<{ url: string; close(): void }> {
+  const ID = peerIdFromPrivateKey(await generateKeyPair('Ed25519')).toString()
+  const Providers = [{ Schema: 'peer', ID, Addrs: [`/ip4/127.0.0.1/tcp/${gatewayPort}/http`] }]
+  const server = createServer((_, response) =>
+    response.setHeader('content-type', 'application/json').end(JSON.stringify({ Providers })),
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => void server.close() }
 }
 
 async function start(stage: Stage, name: string, env: NodeJS.ProcessEnv) {
@@ -76,8 +96,8 @@ async function start(stage: Stage, name: string, env: NodeJS.ProcessEnv) {
   return node
 }
 
-function figures(name: string, unit: string, times: number, rounds: Record<string, number[]>, peer = 'Kubo'): Figure[] {
-  const theirs = rounds['kubo'] && { name: `${name}, ${peer}`, value: median(rounds['kubo'], Number), unit }
+function figures(name: string, unit: string, times: number, rounds: Record<string, number[]>): Figure[] {
+  const theirs = rounds['kubo'] && { name: `${name}, Kubo`, value: median(rounds['kubo'], Number), unit }
   return [
     heldAgainst({ name, value: median(rounds['ours'], Number), unit }, theirs, '≥', times),
     ...(theirs ? [theirs] : []),

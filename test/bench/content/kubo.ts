@@ -1,5 +1,5 @@
 import { execFile, execFileSync, spawn } from 'node:child_process'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { eventually } from '../../helpers/processes.ts'
@@ -26,9 +26,10 @@ export class Kubo {
   }
 
   /** The profile `test` takes free ports on loopback, no bootstrap peers and no discovery. */
-  static async start(path: string): Promise<Kubo> {
+  static async start(path: string, { syncs = false } = {}): Promise<Kubo> {
     const env = { ...process.env, IPFS_PATH: path, IPFS_TELEMETRY: 'off' }
     await run('ipfs', ['init', '--empty-repo', '--profile=test'], { env })
+    if (syncs) await enableSyncs(path)
     spawn('ipfs', ['daemon'], { env, stdio: 'ignore' })
     return eventually('Kubo listens', async () => {
       // A command would take the lock of a repository whose daemon is only about to.
@@ -39,9 +40,18 @@ export class Kubo {
     })
   }
 
-  /** Cuts as ours do, and pins. @returns CID of the file or directory */
+  /** Cuts as ours do, and does not pin either. @returns CID of the file or directory */
   add(path: string): Promise<string> {
-    return this.#ipfs('add', '-r', '-Q', '--cid-version=1', '--raw-leaves', '--chunker=size-1048576', path)
+    return this.#ipfs(
+      'add',
+      '-r',
+      '-Q',
+      '--pin=false',
+      '--cid-version=1',
+      '--raw-leaves',
+      '--chunker=size-1048576',
+      path,
+    )
   }
 
   /** @returns CIDs of files that it has, and does not pin */
@@ -57,6 +67,10 @@ export class Kubo {
   /** Answers when it has all blocks. */
   async pin(cid: string): Promise<void> {
     await this.#call('pin/add', cid)
+  }
+
+  async get(cid: string, target: string): Promise<void> {
+    await this.#ipfs('get', '--progress=false', cid, '-o', target)
   }
 
   async address(): Promise<string> {
@@ -78,6 +92,13 @@ export class Kubo {
     const { stdout } = await run('ipfs', args, { env: this.#env, maxBuffer: 2 ** 26 })
     return stdout.trim()
   }
+}
+
+/** Makes a new repository sync each block, as ours does. By default Kubo syncs none. */
+export async function enableSyncs(path: string): Promise<void> {
+  const config = JSON.parse(await readFile(join(path, 'config'), 'utf8'))
+  config.Datastore.Spec.mounts.find(({ type }: { type: string }) => type === 'flatfs').sync = true
+  await writeFile(join(path, 'config'), JSON.stringify(config))
 }
 
 /** @param address - such as `/ip4/127.0.0.1/tcp/5001` */

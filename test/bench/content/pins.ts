@@ -1,7 +1,13 @@
+import { execFileSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { RealCell } from '../../helpers/cell/cell.ts'
+import { BIN } from '../../helpers/kairos.ts'
+import { Stage } from '../../helpers/processes.ts'
+import { baselineIn } from '../baseline.ts'
 import { gcFigures } from './content-gc.ts'
-import { median, type Bench, type Figure, type Report } from '../figure.ts'
+import { heldAgainst, inTurns, median, type Bench, type Figure, type Report } from '../figure.ts'
 import { clusterVersion } from './kubo-cluster.ts'
 import { measureInside } from './kubo-peers.ts'
 import { kuboVersion } from './kubo.ts'
@@ -16,6 +22,7 @@ const NAMES = ['a', 'b', 'c'] as const
 const FEW = 100
 const FEW_ROUNDS = 3
 const FEW_CLIENTS = 16
+const RELEASE = { commit: '0ff44b8', name: 'release 0.6.0' }
 
 /** Pins of three nodes, real processes and disks, beside those of IPFS Cluster; a million of them in one; gc beside reads. */
 export const benchPins: Bench = async (peers) => {
@@ -24,6 +31,44 @@ export const benchPins: Bench = async (peers) => {
   const figures = [...ours, ...theirs.figures, ...(await millionFigures()), ...(await gcFigures())]
   const remark = 'A copy counts when it is on the disk. The DHT is told of it after the burst.'
   return { figures, remarks: [remark, ...theirs.remarks] }
+}
+
+/** Compares rounds of 100 pins with those of a cell of the last release. */
+export const benchSmallPins: Bench = async () => {
+  const stage = await Stage.open()
+  const cells: RealCell[] = []
+  const rounds = Number(process.env['BENCH_ROUNDS'] ?? 9)
+  async function startCell(bin: string): Promise<() => Promise<PinRates>> {
+    const cell = await RealCell.open({ apart: true, bin })
+    cells.push(cell)
+    await cell.found('a')
+    for (const name of NAMES.slice(1)) await cell.join(name, 'a')
+    await cell.voters(NAMES.length)
+    return () => pinFew(cell)
+  }
+  try {
+    const cwd = await baselineIn(stage.path('sources'), RELEASE.commit)
+    if (cwd === undefined) throw new Error(`the history lacks ${RELEASE.name}`)
+    execFileSync(process.execPath, ['-e', "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"], {
+      cwd,
+    })
+    const sides = { now: await startCell(BIN), before: await startCell(join(cwd, 'node/bin.js')) }
+    await inTurns(Math.ceil(rounds / 2), sides)
+    const { now, before } = await inTurns(rounds, sides)
+    const theirs = fewFigures(RELEASE.name, before!)
+    return {
+      figures: [...fewFigures('pins', now!).map((ours, at) => heldAgainst(ours, theirs[at], '≥', 1.25)), ...theirs],
+      remarks: [`The rates are medians of ${rounds} rounds in turn, after ${Math.ceil(rounds / 2)} for warming up.`],
+    }
+  } finally {
+    for (const cell of cells) await cell.close()
+    await stage.close()
+  }
+}
+
+async function pinFew(cell: RealCell): Promise<PinRates> {
+  const cids = await addBlocks(cell, randomUUID(), FEW)
+  return watched(cell, FEW, () => addAll(cell, FEW_CLIENTS, cids))
 }
 
 function besideCluster(): Promise<Report> {
@@ -53,10 +98,7 @@ async function cellFigures(): Promise<Figure[]> {
     const ingest = await watched(cell, PINS, () => importAll(cell, imported))
     const asked = await watched(cell, PINS, () => addAll(cell, CLIENTS, added))
     const few: PinRates[] = []
-    for (let round = 0; round < FEW_ROUNDS; round++) {
-      const cids = await addBlocks(cell, `few ${round}`, FEW)
-      few.push(await watched(cell, FEW, () => addAll(cell, FEW_CLIENTS, cids)))
-    }
+    for (let round = 0; round < FEW_ROUNDS; round++) few.push(await pinFew(cell))
     return [
       { name: 'pins: imported, committed by three nodes', value: ingest.committed, unit: 'pins/s', target: '≥ 1000' },
       {

@@ -11,10 +11,11 @@ import { eventually } from '../processes.ts'
  *
  * @param options.dht - `server` or `client`, of the DHT that Kubo has for private networks
  * @param options.security - `TLS` or `Noise`, to turn the other one off
+ * @param options.prepare - changes the repository before the daemon starts
  */
 export async function startKubo(
   path,
-  { router = undefined, dht = undefined, security = undefined, bootstrap = [], env: more = {} } = {},
+  { router = undefined, dht = undefined, security = undefined, bootstrap = [], prepare = undefined, env: more = {} } = {},
 ) {
   const env = { ...process.env, IPFS_PATH: path, IPFS_TELEMETRY: 'off', ...more }
   const ipfs = async (...args) => (await promisify(execFile)('ipfs', args, { env, timeout: 60_000 })).stdout.trim()
@@ -37,6 +38,7 @@ export async function startKubo(
   config.Addresses.Gateway = `/ip4/127.0.0.1/tcp/${port}`
   config.Gateway.PublicGateways = { localhost: { Paths: ['/ipfs'], UseSubdomains: true, DeserializedResponses: true } }
   await writeFile(join(path, 'config'), JSON.stringify(config))
+  await prepare?.(path)
   const child = spawn('ipfs', ['daemon', ...((router ?? dht) === undefined ? ['--offline'] : [])], { env })
   const ended = once(child, 'exit')
   let said = ''

@@ -1,0 +1,75 @@
+import { execFile } from 'node:child_process'
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { ROOT } from '../../helpers/kairos.ts'
+import { answer } from '../loopback-only.ts'
+import { PAIRS, type Pair } from './pairs.ts'
+
+export interface TreeTimes {
+  bytes: number
+  /** The rounds of each side. */
+  seconds: Record<string, Record<keyof Pair, number>[]>
+}
+
+const LIBRARIES = join(ROOT, 'node_modules')
+/** A few native programs would otherwise make up most of the bytes. */
+const MAX_FILE_BYTES = 4 * 2 ** 20
+const run = promisify(execFile)
+
+const [root = '', rounds, files, ...names] = process.argv.slice(2)
+// What the cell leaves goes with this directory.
+process.env['TMPDIR'] = root
+await answer<TreeTimes>(async () => {
+  const pairs = new Map<string, Pair>()
+  for (const name of names) pairs.set(name, await PAIRS[name]!(root))
+  const times: TreeTimes = { bytes: 0, seconds: {} }
+  const [tree, copy] = [join(root, 'tree'), join(root, 'copy')]
+  for (let round = 0; round < Number(rounds); round++) {
+    times.bytes = writeTree(tree, Number(files), round)
+    let expected: string | undefined
+    for (const [name, pair] of pairs) {
+      const [add, cid] = await time(() => pair.add(tree))
+      if (cid !== (expected ??= cid)) throw new Error(`${name} made ${cid}, and ${names[0]} made ${expected}`)
+      const [pin] = await time(() => pair.pin(cid))
+      const [get] = await time(() => pair.get(cid, copy))
+      await run('diff', ['-rq', tree, copy])
+      await rm(copy, { recursive: true })
+      ;(times.seconds[name] ??= []).push({ add, pin, get })
+    }
+  }
+  return times
+})
+
+async function time<T>(work: () => Promise<T>): Promise<[seconds: number, result: T]> {
+  // No step pays for what an earlier one has left unwritten.
+  await run('sync', ['-f', root])
+  const began = performance.now()
+  const result = await work()
+  return [(performance.now() - began) / 1000, result]
+}
+
+/** Copies the libraries, more than once if they are too few. A last line makes each round and pass new content. */
+function writeTree(tree: string, count: number, round: number): number {
+  let [written, bytes] = [0, 0]
+  for (let pass = 0; written < count; pass++)
+    for (const path of listFiles('').take(count - written)) {
+      const file = join(tree, String(pass), path)
+      const content = Buffer.concat([readFileSync(join(LIBRARIES, path)), Buffer.from(`\n${round} ${pass}\n`)])
+      mkdirSync(dirname(file), { recursive: true })
+      writeFileSync(file, content)
+      written++
+      bytes += content.length
+    }
+  return bytes
+}
+
+function* listFiles(directory: string): Generator<string> {
+  for (const entry of readdirSync(join(LIBRARIES, directory), { withFileTypes: true })) {
+    const path = join(directory, entry.name)
+    if (entry.name.startsWith('.')) continue
+    if (entry.isDirectory()) yield* listFiles(path)
+    else if (entry.isFile() && statSync(join(LIBRARIES, path)).size <= MAX_FILE_BYTES) yield path
+  }
+}
