@@ -11,6 +11,9 @@ import { costOf } from './cost.ts'
 import { writeFrame } from './frame-stream.ts'
 import { WantQueue } from './want-queue.ts'
 
+/** The sizes of so many wanted blocks are looked up together, which takes one trip to the disk. */
+const SIZES_AT_ONCE = 64
+
 export interface BlockSource {
   /** Bytes of the block, undefined when it is not here. */
   sizeOf(cid: CID): Promise<number | undefined>
@@ -84,6 +87,8 @@ class Answering {
   readonly #served: Served
   readonly #queue: WantQueue
   readonly #service: WantService
+  /** The next wants, by the arrays that the queue holds. The size is undefined for a block that is not here. */
+  #sized = new Map<Uint8Array, { cid: CID; size: number | undefined }>()
 
   constructor(served: Served, queue: WantQueue, service: WantService) {
     this.#served = served
@@ -127,8 +132,8 @@ class Answering {
     const release = await this.#service.budget.reserve(peer, bytes, signal)
     try {
       const blocks: Block[] = []
-      const loaded = await Promise.all(found.map((cid) => this.#service.source.get(CID.decode(cid))))
-      found.forEach((cid, i) => {
+      const loaded = await Promise.all(found.map(([, cid]) => this.#service.source.get(cid)))
+      found.forEach(([cid], i) => {
         const block = loaded[i]
         if (block === undefined) absent.push(cid)
         else blocks.push({ cid, bytes: block })
@@ -141,11 +146,12 @@ class Answering {
   }
 
   /** Takes the wants for one frame. Local blocks go into `found`, up to BATCH_BYTES or one larger block. */
-  async #choose(absent: Uint8Array[]): Promise<{ found: Uint8Array[]; bytes: number }> {
-    const found: Uint8Array[] = []
+  async #choose(absent: Uint8Array[]): Promise<{ found: [Uint8Array, CID][]; bytes: number }> {
+    const found: [Uint8Array, CID][] = []
     let bytes = 0
     for (let cid = this.#queue.next(); cid !== undefined && bytes < BATCH_BYTES; cid = this.#queue.next()) {
-      const size = await this.#service.source.sizeOf(CID.decode(cid))
+      if (!this.#sized.has(cid)) await this.#lookUpSizes()
+      const { cid: parsed, size } = this.#sized.get(cid)!
       const isHere = size !== undefined && size <= MAX_BLOCK_BYTES
       if (isHere && found.length > 0 && bytes + size > BATCH_BYTES) break
       if (!this.#queue.take(cid)) continue
@@ -153,9 +159,17 @@ class Answering {
         absent.push(cid)
         continue
       }
-      found.push(cid)
+      found.push([cid, parsed])
       bytes += size
     }
     return { found, bytes }
+  }
+
+  async #lookUpSizes(): Promise<void> {
+    const sized = this.#queue.peek(SIZES_AT_ONCE).map(async (bytes) => {
+      const cid = CID.decode(bytes)
+      return [bytes, { cid, size: await this.#service.source.sizeOf(cid) }] as const
+    })
+    this.#sized = new Map(await Promise.all(sized))
   }
 }

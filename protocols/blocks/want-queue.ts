@@ -46,6 +46,11 @@ export class WantQueue {
     return this.#wants.values().next().value
   }
 
+  /** Returns the first wants, in their order. */
+  peek(count: number): Uint8Array[] {
+    return [...this.#wants.values()].slice(0, count)
+  }
+
   /** @returns false if the want was cancelled; otherwise it counts towards the limit until `answered` */
   take(cid: Uint8Array): boolean {
     const isWanted = this.#wants.delete(keyOf(cid))

@@ -13,6 +13,8 @@ export interface GetBlock {
   (cid: CID, signal: AbortSignal): Promise<Uint8Array>
   /** The caller keeps nothing of these bytes, not even a view: their memory may be freed at once. */
   release?: (bytes: Uint8Array) => void
+  /** Whether the call that returned these bytes has itself stored them durably. */
+  hasStored?: (bytes: Uint8Array) => boolean
 }
 
 /** A block to visit, with what its parent knows about it. */

@@ -13,6 +13,8 @@ const NOTHING = new Uint8Array()
 const PAGE = 512
 /** A smaller pinset is compared quickly after a crash, so its position is not written for entries that change no pin. */
 const MANY_PINS = 1000
+/** A removal from the backlog waits this long for another write. If it is lost, the pin is only looked at again. */
+const REMOVAL_WAIT_MS = 100
 
 const facts = defineCodec(
   'pinset index entry',
@@ -56,6 +58,7 @@ export class PinsetIndex {
   /** The unwritten changes of the backlog: whether each pin is in it. */
   #backlog = new Map<string, boolean>()
   #isFlushDue = false
+  #removals: NodeJS.Timeout | undefined
   #isStopping = false
   #rebuilds = 0
   #onRebuild = (): void => {}
@@ -129,6 +132,7 @@ export class PinsetIndex {
 
   /** Resolves when all updates are written. @throws {CodedError} of a write that failed */
   settled(): Promise<void> {
+    if (this.#removals !== undefined) this.#flushSoon()
     return this.#queue
   }
 
@@ -146,7 +150,8 @@ export class PinsetIndex {
   /** Adds a pin to the backlog, or removes it. */
   setBacklog(cid: string, isIn: boolean): void {
     this.#backlog.set(cid, isIn)
-    this.#flushSoon()
+    if (isIn) this.#flushSoon()
+    else this.#removals ??= setTimeout(() => this.#flushSoon(), REMOVAL_WAIT_MS).unref()
   }
 
   /** Whether every pin that needs work on this node is in the backlog. */
@@ -176,7 +181,7 @@ export class PinsetIndex {
   /** Waits for the earlier updates, and for every comparison: a newer state abandons the one that is running. */
   async #whole(): Promise<void> {
     for (let queue: unknown; queue !== this.#queue;) {
-      await (queue = this.#queue)
+      await (queue = this.settled())
       if (this.isReady) return
     }
     if (this.#isStopping) throw new CodedError('E_STOPPING', 'the node is stopping')
@@ -189,6 +194,8 @@ export class PinsetIndex {
   }
 
   #flushSoon(): void {
+    clearTimeout(this.#removals)
+    this.#removals = undefined
     if (this.#isFlushDue) return
     this.#isFlushDue = true
     this.#enqueue(() => {

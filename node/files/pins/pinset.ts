@@ -5,6 +5,7 @@ import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claims.ts'
 import type { Proposer } from './claims/claim-writer.ts'
+import { PinBatches } from './claims/pin-batches.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import type { Removals } from './claims/removals.ts'
 import { importIntoCell } from './import/agreed-import.ts'
@@ -45,9 +46,11 @@ export interface AgreedInit {
 export class AgreedPins {
   readonly #init: AgreedInit
   readonly #clock: WallClock
+  readonly #batches: PinBatches
 
   constructor(init: AgreedInit) {
     this.#init = init
+    this.#batches = new PinBatches(init.cell)
     this.#clock = init.clock ?? steadyClock()
   }
 
@@ -145,6 +148,7 @@ export class AgreedPins {
     return {
       cell,
       self: mesh.self,
+      batches: this.#batches,
       mayProlong: mayAccess(caller, 'pin.public', ALL_RESOURCES),
       async vet(changes) {
         requireOwnersRights(caller, changes)

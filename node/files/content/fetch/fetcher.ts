@@ -104,6 +104,7 @@ export class Fetcher {
       return bytes
     }
     get.release = this.#release
+    get.hasStored = (bytes) => operation.stored.delete(bytes)
     return get
   }
 
@@ -145,7 +146,7 @@ export class Fetcher {
       signal,
       holders: operation.holders,
       put: async (bytes) => {
-        await store.put(cid, bytes).catch(onRefused)
+        await store.put(cid, bytes).then(() => operation.stored.add(bytes), onRefused)
         this.#markUnshared(bytes)
       },
       search: (either) => this.#search(cid, operation, either, onRefused),
@@ -206,6 +207,7 @@ export class Fetcher {
 /** What one operation knows: who holds its blocks, how far it is, what holds it up. */
 class Operation {
   readonly holders: Holders
+  readonly stored = new WeakSet<Uint8Array>()
   readonly #options: FetchOptions
   #problem: FetchProblem | undefined
   #lastBlockMs: number | undefined

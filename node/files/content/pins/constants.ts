@@ -31,8 +31,10 @@ export const PAGE_ROWS = 1024
 export const MAX_BATCH_WRITES = 8192
 /** Steps of one batch, whose rows are read before the first of them. */
 export const MAX_BATCH_STEPS = 512
+/** A step that may wait shares the sync of the next step that arrives within this time. */
+export const STEP_WAIT_MS = 50
 /** Rows that are read at once; more would keep the readers of blocks waiting. */
-export const READS_AT_ONCE = 16
+export const READS_AT_ONCE = 128
 /** After this many blocks, gc pauses for as long as they took, so that readers have the disk half of the time. */
 export const GC_PAGE_BLOCKS = 64
 /** The page size while others are reading, because a larger page delays them for longer. */

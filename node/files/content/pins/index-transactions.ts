@@ -22,9 +22,10 @@ export interface HeldBlock {
 export const readsOf = (root: Uint8Array): Uint8Array[] => [rows.pinKey(root), rows.TOTALS_KEY]
 
 /** What `hold` reads. */
-export function holdReads(root: Uint8Array, cid: CID): Uint8Array[] {
-  const multihash = cid.multihash.bytes
-  return [...readsOf(root), rows.memberKey(root, multihash), rows.countKey(multihash)]
+export function holdReads(root: Uint8Array, blocks: readonly HeldBlock[]): Uint8Array[] {
+  const keys = readsOf(root)
+  for (const { cid } of blocks) keys.push(rows.memberKey(root, cid.multihash.bytes), rows.countKey(cid.multihash.bytes))
+  return keys
 }
 
 /** What `release` reads. */
@@ -47,37 +48,53 @@ export async function begin(tx: Transaction, root: CID, mode: PinMode, since: nu
 }
 
 /**
- * Counts a block for a pin, once, and notes the links that it leads to in the same step: so a row of
+ * Counts each block for a pin, once, and notes the links that it leads to in the same step: so a row of
  * the block says that its links are rows, too, and a walk never repeats it.
  *
  * @throws {CodedError} E_DAG_TOO_LARGE
  */
-export async function hold(tx: Transaction, root: Uint8Array, block: HeldBlock, maxLinks: number): Promise<PinRecord> {
+export async function hold(
+  tx: Transaction,
+  root: Uint8Array,
+  blocks: readonly HeldBlock[],
+  maxLinks: number,
+): Promise<PinRecord> {
   const before = await readPin(tx, root)
-  if (before === undefined) throw new CodedError('E_PIN_UNKNOWN', `${block.cid} is of a pin that is not there`)
+  if (before === undefined) throw new CodedError('E_PIN_UNKNOWN', `${blocks[0]?.cid} is of a pin that is not there`)
+  const record = { ...before }
+  const added = { blocks: 0, bytes: 0 }
+  for (const block of blocks) {
+    if (!(await holdOne(tx, root, block, record))) continue
+    added.blocks++
+    added.bytes += block.bytes
+  }
+  if (record.links > Math.max(before.links, maxLinks)) throw tooManyLinks(maxLinks)
+  if (added.blocks > 0) await changeHeld(tx, added.blocks, added.bytes)
+  await writePin(tx, root, before, record)
+  return record
+}
+
+/** Updates `record`. @returns whether no pin had held the block */
+async function holdOne(tx: Transaction, root: Uint8Array, block: HeldBlock, record: PinRecord): Promise<boolean> {
   const isPremature = block.pinnedAt !== undefined && block.links?.cids.length !== 0
   assertInvariant(!isPremature, 'it would report a pin as complete before it has the linked blocks')
-  const record = { ...before, totalBytes: block.totalBytes ?? before.totalBytes }
+  record.totalBytes = block.totalBytes ?? record.totalBytes
   const memberKey = rows.memberKey(root, block.cid.multihash.bytes)
   const member = await tx.get(memberKey)
   const codecs = member === undefined ? [] : rows.decodeVarints(member)
   if (block.links !== undefined && !codecs.includes(block.cid.code)) {
     record.links += block.links.cids.length
-    if (record.links > maxLinks) throw tooManyLinks(maxLinks)
     codecs.push(block.cid.code)
     const depth = rows.encodeVarints([block.links.depth])
     for (const cid of block.links.cids) tx.put(rows.wantedKey(root, cid), depth)
   }
   tx.del(rows.wantedKey(root, block.cid))
   tx.put(memberKey, rows.encodeVarints(codecs))
-  if (member === undefined) {
-    record.blocks++
-    record.bytes += block.bytes
-    await count(tx, block.cid.multihash.bytes, block.bytes)
-  }
   if (block.pinnedAt !== undefined) Object.assign(record, { state: 'pinned', since: block.pinnedAt })
-  await writePin(tx, root, before, record)
-  return record
+  if (member !== undefined) return false
+  record.blocks++
+  record.bytes += block.bytes
+  return count(tx, block.cid.multihash.bytes, block.bytes)
 }
 
 /** The last step of a pin, or of an attempt that failed. */
@@ -163,12 +180,13 @@ async function writePin(
   })
 }
 
-async function count(tx: Transaction, multihash: Uint8Array, bytes: number): Promise<void> {
+/** @returns whether this is the block's first pin */
+async function count(tx: Transaction, multihash: Uint8Array, bytes: number): Promise<boolean> {
   const key = rows.countKey(multihash)
   const before = await tx.get(key)
   const pins = before === undefined ? 0 : rows.decodeCount(before).pins
   tx.put(key, rows.encodeCount({ pins: pins + 1, bytes }))
-  if (pins === 0) await changeHeld(tx, 1, bytes)
+  return pins === 0
 }
 
 async function uncount(tx: Transaction, multihash: Uint8Array): Promise<number> {

@@ -1,6 +1,6 @@
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
-import { MAX_BATCH_STEPS, MAX_BATCH_WRITES, READS_AT_ONCE } from './constants.ts'
+import { MAX_BATCH_STEPS, MAX_BATCH_WRITES, READS_AT_ONCE, STEP_WAIT_MS } from './constants.ts'
 
 /** Sees what steps before it in the same batch have written. */
 export interface Transaction {
@@ -11,8 +11,11 @@ export interface Transaction {
 
 type Step<T> = (transaction: Transaction) => Promise<T>
 
+type Reads = readonly Uint8Array[] | (() => readonly Uint8Array[])
+
 interface Waiting {
-  reads: readonly Uint8Array[]
+  reads: Reads
+  mayWait: boolean
   /** Takes the step. @returns what to do when it is on disk */
   take(batch: Overlay): Promise<() => void>
   reject(error: unknown): void
@@ -27,6 +30,7 @@ export class Ledger {
   readonly #sublevel: Sublevel
   readonly #waiting: Waiting[] = []
   #running: Promise<void> | undefined
+  #timer: NodeJS.Timeout | undefined
 
   constructor(sublevel: Sublevel) {
     this.#sublevel = sublevel
@@ -35,12 +39,15 @@ export class Ledger {
   /**
    * Resolves when the step is on disk; one that throws writes nothing.
    *
-   * @param reads - keys that the step will read: those of all steps of a batch are read at once
+   * @param reads - keys that the step will read: those of all steps of a batch are read at once. A function is
+   *   called just before that.
+   * @param options.mayWait - the step keeps its place in the order, but begins no batch for STEP_WAIT_MS
    */
-  run<T>(step: Step<T>, reads: readonly Uint8Array[] = []): Promise<T> {
+  run<T>(step: Step<T>, reads: Reads = [], { mayWait = false } = {}): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.#waiting.push({
         reads,
+        mayWait,
         async take(batch) {
           const own = new Overlay((key) => batch.get(key))
           const result = await step(own)
@@ -49,29 +56,41 @@ export class Ledger {
         },
         reject,
       })
-      this.#running ??= this.#run()
+      if (mayWait) this.#timer ??= setTimeout(() => this.hurry(), STEP_WAIT_MS)
+      else this.#running ??= this.#run()
     })
+  }
+
+  /** Ends the wait of all steps that may wait. */
+  hurry(): void {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    for (const step of this.#waiting) step.mayWait = false
+    this.#running ??= this.#run()
   }
 
   /** Resolves when nothing waits. */
   async settled(): Promise<void> {
+    this.hurry()
     await this.#running
   }
 
   async #run(): Promise<void> {
     // A turn of the microtask queue, so that callers of one tick share a batch.
     await Promise.resolve()
-    while (this.#waiting.length > 0) await this.#writeNext()
+    while (this.#waiting.some(({ mayWait }) => !mayWait)) await this.#writeNext()
     this.#running = undefined
   }
 
   async #writeNext(): Promise<void> {
     const ready = this.#waiting.splice(0, MAX_BATCH_STEPS)
+    // A step that does not fit into this batch must not wait again.
+    for (const step of ready) step.mayWait = false
     const resolvers: (() => void)[] = []
     let taken = 0
     try {
       const before = new ReadAhead(this.#sublevel)
-      await before.read(ready.flatMap(({ reads }) => reads))
+      await before.read(ready.flatMap(({ reads }) => (typeof reads === 'function' ? reads() : reads)))
       const batch = new Overlay((key) => before.get(key))
       for (; taken < ready.length && batch.size < MAX_BATCH_WRITES; taken++) {
         const { take, reject } = ready[taken]!
@@ -101,7 +120,7 @@ class ReadAhead {
     const reader = async (): Promise<void> => {
       for (const [name, key] of wanted) this.#rows.set(name, await this.#sublevel.get(key))
     }
-    await Promise.all(Array.from({ length: READS_AT_ONCE }, reader))
+    await Promise.all(Array.from({ length: Math.min(keys.length, READS_AT_ONCE) }, reader))
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {

@@ -10,7 +10,7 @@ import { ExpectedRoots, SweepLeases, storedBlocks } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
 import { Leases } from './leases.ts'
 import { Ledger, type Transaction } from './ledger.ts'
-import { checkRoot } from './links.ts'
+import { checkRoot, isLeaf } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
 import { recheckPins } from './recheck.ts'
@@ -23,7 +23,7 @@ import { GcWhenFull } from './gc-when-full.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import type { HeldStat, Lease, LocalPin, LocalPins, PinStore, PinWalkOptions, VerifyOptions } from './types.ts'
 import { pagesOf, verifyBlocks } from './verify.ts'
-import { holdBlock, walk, type WalkInit, type WalkLimits } from './walk.ts'
+import { holdBlock, NOTHING_YET, walk, type WalkInit, type WalkLimits } from './walk.ts'
 
 export interface LocalPinsInit {
   /** The sublevel that only this index uses. */
@@ -291,17 +291,19 @@ class PinIndex implements LocalPins {
     const known = await this.get(cid)
     if (!isDirect && known?.mode === 'direct') await this.#dropBelow(cid)
     const begin = (tx: Transaction): Promise<PinRecord> => steps.begin(tx, cid, options.mode, this.#now())
-    const begun = this.#ledger.run(begin, steps.readsOf(cid.bytes))
+    const isNew = known === undefined && !isDirect
+    const begun = this.#ledger.run(begin, steps.readsOf(cid.bytes), { mayWait: isNew })
     // Its failure is reported below. Nothing awaits it while the root is being fetched.
     begun.catch(() => {})
     try {
-      // Before all other rows of a new pin; but its root is fetched while that row is on its way to the disk.
-      const record = known === undefined && !isDirect ? undefined : await begun
+      // A new pin's record precedes its other rows, and shares their sync if the root arrives quickly.
+      const record = isNew ? undefined : await begun
       const ended = record?.state === 'pinned' ? record : await this.#hold(cid, record, options)
       await begun
       this.#settled(cid, true)
       return rows.localPin(cid.bytes, ended)
     } catch (error) {
+      this.#ledger.hurry()
       await begun
       options.signal.throwIfAborted()
       const reason = { code: codeOf(error), message: messageOf(error) }
@@ -318,6 +320,10 @@ class PinIndex implements LocalPins {
     if (options.mode === 'direct') {
       await holdBlock(cid, { cid: rows.asV1(cid), depth: 0 }, init, true)
       await this.#dropBelow(cid)
+    } else if (begun === undefined && isLeaf(cid) && options.isBackground !== true) {
+      // A new pin of one block needs no walk.
+      init.report(NOTHING_YET, cid)
+      record = (await holdBlock(cid, { cid, depth: 0 }, init)).record
     } else {
       record = await walk(cid, begun, init)
     }

@@ -15,6 +15,7 @@ import {
   WIDE_BLOCK_BYTES,
 } from './constants.ts'
 import { Frontier, type Wanted } from './frontier.ts'
+import { LeafBatches } from './leaf-batches.ts'
 import type { Leases } from './leases.ts'
 import type { Ledger, Transaction } from './ledger.ts'
 import { checkWalkable, isLeaf, linksOf, statedBytes } from './links.ts'
@@ -49,10 +50,8 @@ export interface WalkInit {
 /** Blocks with many links are decoded one at a time, of all walks together. */
 const wide = new Semaphore(1)
 
-/** Holds one block, for mode direct, and for each block of a walk. */
+/** Holds one block, for mode direct, and for each block of a walk that may have links or is its root. */
 export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDirect = false): Promise<HeldLinks> {
-  const unread = isLeaf(wanted.cid) && wanted.depth > 0 ? await holdUnreadLeaf(root, wanted, init) : undefined
-  if (unread !== undefined) return unread
   const place = await init.room.take(init.blockBytes?.() ?? MAX_BLOCK_BYTES, init.signal)
   const lease = init.leases.hold()
   try {
@@ -74,19 +73,30 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
  * A leaf has no links, so it is not read if it is known to be durable: another pin counts it, or its writer has just stored
  * it and still holds it. Audits find later damage.
  */
-async function holdUnreadLeaf(root: CID, { cid, depth }: Wanted, init: WalkInit): Promise<HeldLinks | undefined> {
+async function holdLeaf({ cid, depth }: Wanted, init: WalkInit, leaves: LeafBatches): Promise<HeldLinks> {
   const freshBytes = init.leases.isHeld(cid) ? init.store.freshSizeOf?.(cid) : undefined
   const lease = init.leases.hold()
   try {
     await lease.add(cid)
     const count = await init.sublevel.get(countKey(cid.multihash.bytes))
-    const bytes = count === undefined ? freshBytes : decodeCount(count).bytes
-    if (bytes === undefined || !(await init.store.has(cid))) return undefined
-    const block = { cid, bytes, links: { cids: [], depth: depth + 1 } }
-    const step = (tx: Transaction): Promise<PinRecord> => hold(tx, root.bytes, block, init.limits.links)
-    return { record: await init.ledger.run(step, holdReads(root.bytes, cid)), cids: [], bytes: block.bytes }
+    const known = count === undefined ? freshBytes : decodeCount(count).bytes
+    const bytes = known !== undefined && (await init.store.has(cid)) ? known : await storeLeaf(cid, init)
+    return { record: await leaves.hold({ cid, bytes, links: { cids: [], depth: depth + 1 } }), cids: [], bytes }
   } finally {
     lease.release()
+  }
+}
+
+/** Frees the leaf's memory as soon as it is durable. @returns its size */
+async function storeLeaf(cid: CID, init: WalkInit): Promise<number> {
+  const place = await init.room.take(init.blockBytes?.() ?? MAX_BLOCK_BYTES, init.signal)
+  try {
+    const bytes = await storedBlock(cid, place, init)
+    const { byteLength } = bytes
+    init.get.release?.(bytes)
+    return byteLength
+  } finally {
+    place.release()
   }
 }
 
@@ -94,7 +104,7 @@ async function storedBlock(cid: CID, place: Place, init: WalkInit): Promise<Uint
   const bytes = await init.get(cid, init.signal)
   place.resize(bytes.byteLength)
   // This is needed even if `get` found the block here, because only `put` guarantees that it is durable.
-  await init.store.put(cid, bytes, { isJustRead: true })
+  if (init.get.hasStored?.(bytes) !== true) await init.store.put(cid, bytes, { isJustRead: true })
   return bytes
 }
 
@@ -120,8 +130,8 @@ async function writeBlock(
     ...(isRoot ? { totalBytes: isDirect ? bytes.byteLength : statedBytes(cid, bytes) } : {}),
     ...(isRoot && !isDirect && cids.length === 0 ? { pinnedAt: init.now() } : {}),
   }
-  const step = (tx: Transaction): Promise<PinRecord> => hold(tx, root.bytes, block, init.limits.links)
-  const record = await init.ledger.run(step, holdReads(root.bytes, cid))
+  const step = (tx: Transaction): Promise<PinRecord> => hold(tx, root.bytes, [block], init.limits.links)
+  const record = await init.ledger.run(step, holdReads(root.bytes, [block]))
   return { record, cids, bytes: bytes.byteLength }
 }
 
@@ -139,6 +149,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
   const init: WalkInit = { ...outer, signal: failed.signal, blockBytes: () => ahead.averageBytes }
   const frontier = new Frontier(init.sublevel, root.bytes, begun === undefined)
   if (begun === undefined) frontier.add([asV1(root)], 0)
+  const leaves = new LeafBatches(init.ledger, root.bytes)
   const running = new Set<Wanted>()
   let latest = begun
   let ended = 0
@@ -146,10 +157,10 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
   const fail = (error: unknown): undefined => void failed.abort(error)
   const run = async (wanted: Wanted): Promise<void> => {
     try {
-      const held = await visit(root, wanted, init)
+      const held = await visit(root, wanted, init, leaves)
       if (held !== undefined) {
         frontier.add(held.cids, wanted.depth + 1)
-        latest = held.record
+        if (held.record.blocks >= (latest?.blocks ?? 0)) latest = held.record
         ahead.saw(held.bytes)
         if (init.isBackground === true) await delay(BACKGROUND_PIN_REST_MS)
       }
@@ -182,7 +193,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
   return latest
 }
 
-const NOTHING_YET = { blocks: 0, bytes: 0, totalBytes: null }
+export const NOTHING_YET = { blocks: 0, bytes: 0, totalBytes: null }
 
 /** How many blocks to have under way: many small ones, few large ones. */
 class ReadAhead {
@@ -199,10 +210,12 @@ class ReadAhead {
 }
 
 /** @returns undefined when the block was held already */
-async function visit(root: CID, wanted: Wanted, init: WalkInit): Promise<HeldLinks | undefined> {
+async function visit(root: CID, wanted: Wanted, init: WalkInit, leaves: LeafBatches): Promise<HeldLinks | undefined> {
   const { cid, depth } = wanted
   if (depth > init.limits.depth) throw tooDeep(init.limits.depth)
   checkWalkable(cid)
+  // A leaf that this pin holds already is neither read nor counted again.
+  if (isLeaf(cid) && depth > 0) return holdLeaf(wanted, init, leaves)
   const member = await init.sublevel.get(memberKey(root.bytes, cid.multihash.bytes))
   if (member === undefined || !decodeVarints(member).includes(cid.code)) return holdBlock(root, wanted, init)
   await init.ledger.run(async (tx) => tx.del(wantedKey(root.bytes, cid)))

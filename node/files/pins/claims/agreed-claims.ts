@@ -27,7 +27,8 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   const by = claimantFor(cid, request)
   const known = () => new ClaimEdit(cell.tree).get(cid)
   // A request that can shorten a pin must not be planned on a state that lacks somebody's claim.
-  if (typeof request.expires === 'number' || request.mode === 'direct' || known() !== undefined) await cell.read()
+  const mayShorten = typeof request.expires === 'number' || request.mode === 'direct' || known() !== undefined
+  if (mayShorten) await cell.read()
   // A person who pins an earlier version of a model takes the pin over from the registry.
   const { metadata = {} } = known() ?? {}
   if (request.metadata === undefined && KEPT_FOR in metadata)
@@ -38,7 +39,9 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
     const takenOver = isNodePin(known()) && { metadata: wanted.metadata }
     await proposer.vet?.([[cid, known(), wanted]])
     await guardPublicClaims(proposer, [[cid, known(), wanted]])
-    await cell.submit({ type: 'pin-set', pins: [{ cid, owner: self, ...request, ...takenOver }] })
+    const pin = { cid, owner: self, ...request, ...takenOver }
+    if (mayShorten || proposer.batches === undefined) await cell.submit({ type: 'pin-set', pins: [pin] })
+    else await proposer.batches.submit(pin)
     // Another claim may have been agreed on just before this one.
     if (isPlain(cell.tree, cid) && claimOf(known(), by) !== undefined) return
   }

@@ -20,6 +20,7 @@ import { claimsReduce, claimsSet } from '../commands.ts'
 import { hasOwnerMark, withOwnerMark } from '../marks/marks.ts'
 import type { PinCell } from '../ports.ts'
 import type { ChangeValidator } from './owners.ts'
+import type { PinBatches } from './pin-batches.ts'
 import { guardPublicClaims, type PublicLeave } from './public-claims.ts'
 
 /** One of several concurrent changes of a pin wins each round. */
@@ -31,6 +32,7 @@ export interface Proposer extends PublicLeave {
   self: string
   /** Absent where a feature changes its own claims. */
   vet?: ChangeValidator
+  batches?: PinBatches
 }
 
 /**

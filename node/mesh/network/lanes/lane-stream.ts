@@ -8,6 +8,9 @@ import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
 import { readFrames, sendFrame, type FramedStream, type FrameOptions } from '../../../../protocols/shared/frames.ts'
 import { malformed, type Lane, type LaneInit } from './lane.ts'
 
+/** TLS hands over 16 KiB at a time, and listeners only want to know that the peer is not silent. */
+const NOTIFY_EVERY_MS = 10
+
 export type LaneEvents = Pick<LaneInit, 'onDrain' | 'onEnd' | 'onClose'> & { onData(): void }
 
 /** How one end gets a lane. Each function returns undefined if it may have none now. The signal aborts with the stream. */
@@ -22,11 +25,17 @@ export class LaneStream extends AbstractStream implements FramedStream {
   readonly #closed = new AbortController()
   #lane: Lane | undefined
   #carriedBytes = 0
+  #notifiedAt = -Infinity
   #isOffered = false
   /** Whether this end sends on the lane. */
   #hasMoved = false
   readonly #events: LaneEvents = {
-    onData: () => void this.safeDispatchEvent('message'),
+    onData: () => {
+      const now = performance.now()
+      if (now - this.#notifiedAt < NOTIFY_EVERY_MS) return
+      this.#notifiedAt = now
+      this.safeDispatchEvent('message')
+    },
     onDrain: () => this.onMuxerDrain(),
     onEnd: () => this.onRemoteCloseWrite(),
     // A lane that fails before the move has cost nothing.

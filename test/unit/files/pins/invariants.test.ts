@@ -13,7 +13,7 @@ describe('pins: invariants', () => {
     const [ledger, cid] = [new Ledger(new MemorySublevel()), CID.parse(cidOf(0))]
     await ledger.run((tx) => begin(tx, cid, 'recursive', 0))
     const complete = (cids?: CID[]) =>
-      ledger.run((tx) => hold(tx, cid.bytes, { cid, bytes: 1, pinnedAt: 1, links: cids && { cids, depth: 1 } }, 9))
+      ledger.run((tx) => hold(tx, cid.bytes, [{ cid, bytes: 1, pinnedAt: 1, links: cids && { cids, depth: 1 } }], 9))
     for (const cids of [undefined, [CID.parse(cidOf(1))]]) await assert.rejects(complete(cids), { code: 'E_INVARIANT' })
     assert.partialDeepStrictEqual(await complete([]), { state: 'pinned', blocks: 1, links: 0 })
   })

@@ -149,9 +149,9 @@ describe('gc', () => {
     const pinned = pins.pin(c.cid, { mode: 'recursive', get: net.over(store), signal: NEVER })
     // Every turn that the pin could take while the block is closed.
     for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
-    expect(await pins.get(c.cid)).to.include({ state: 'pinning', blocks: 0 })
     // Nobody else waits.
     expect(await pins.pin(a.cid, { mode: 'recursive', get: net.over(store), signal: NEVER })).to.include({ blocks: 1 })
+    expect(await pins.get(c.cid)).to.include({ state: 'pinning', blocks: 0 })
     store.gate.resolve()
     await swept
     expect(await pinned).to.include({ state: 'pinned' })

@@ -39,6 +39,19 @@ describe('a local pin', () => {
     expect(read).to.have.members(namesOf([root, shared, b, c]))
   })
 
+  it('of one block takes one write, and is recorded even while its block does not come', async () => {
+    const { pins, store, sublevel } = await openIndex()
+    const { batches } = sublevel
+    await pins.pin(a.cid, { mode: 'recursive', get: async () => a.bytes, signal: NEVER })
+    expect(sublevel.batches - batches).to.equal(1)
+    const late = Promise.withResolvers<Uint8Array>()
+    const pinned = pins.pin(b.cid, { mode: 'recursive', get: () => late.promise, signal: NEVER })
+    while ((await pins.get(b.cid))?.state !== 'pinning') await new Promise(setImmediate)
+    late.resolve(b.bytes)
+    await pinned
+    await checkHeld(pins, store, CID.parse)
+  })
+
   it('holds every block of its DAG, each once, and is pinned then', async () => {
     const { pins, store, sublevel } = await openIndex()
     const twice = node('twice', [shared, other, c])
