@@ -1,4 +1,4 @@
-import { createWriteStream } from 'node:fs'
+import { createWriteStream, mkdirSync, writeFileSync } from 'node:fs'
 import { chmod, lutimes, mkdir, symlink } from 'node:fs/promises'
 import { sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -6,6 +6,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createWhole } from '../../base/cli/output.ts'
 import { encodeName } from './file-names.ts'
 import { readTar } from './tar/read.ts'
+import { shareEventLoop, SMALL_FILE_BYTES } from './turns.ts'
 import type { FileAttributes } from './types.ts'
 
 /** Content may come from anybody, so the setuid and setgid bits are not restored. */
@@ -17,11 +18,16 @@ type RelativePath = string
 /**
  * Unpacks an archive whose entries all lie under its first one, which becomes `target`.
  *
+ * @param options.mayBlock - a command may block for small files, which is several times faster
  * @throws {CodedError} E_EXISTS; E_TAR for an entry that lies elsewhere
  */
-export async function extractTar(archive: AsyncIterable<Uint8Array>, target: string): Promise<void> {
+export async function extractTar(
+  archive: AsyncIterable<Uint8Array>,
+  target: string,
+  { mayBlock = false } = {},
+): Promise<void> {
   const directories: [RelativePath, FileAttributes][] = []
-  await createWhole(target, (place) => unpack(archive, place, directories))
+  await createWhole(target, (place) => unpack(archive, place, directories, mayBlock))
   // A read-only directory can be neither filled, moved nor cleaned up, so directories come last, the deepest first.
   for (const [below, attributes] of directories.toReversed()) await restore(encodeName(target + below), attributes)
 }
@@ -30,11 +36,14 @@ async function unpack(
   archive: AsyncIterable<Uint8Array>,
   place: string,
   directories: [RelativePath, FileAttributes][],
+  mayBlock: boolean,
 ): Promise<void> {
+  const yieldTurn = shareEventLoop()
   let root: string | undefined
   const made = new Set<RelativePath>()
   const links: [path: Buffer, link: string, attributes: FileAttributes][] = []
-  for await (const { path, type, content = [], link, size: _size, ...attributes } of readTar(archive)) {
+  for await (const { path, type, content = [], link, size, ...attributes } of readTar(archive)) {
+    await yieldTurn()
     root ??= path
     if (path !== root && !path.startsWith(`${root}/`))
       throw new CodedError('E_TAR', `the entry ${path} is not under ${root}`)
@@ -49,11 +58,15 @@ async function unpack(
     if (link !== undefined) links.push([file, link, attributes])
     else if (type === 'directory') {
       // A private directory is private from the start.
-      await mkdir(file, { mode: ((attributes.mode ?? 0o777) & 0o777) | 0o700 })
+      await (mayBlock ? mkdirSync : mkdir)(file, { mode: ((attributes.mode ?? 0o777) & 0o777) | 0o700 })
       made.add(below)
       if (Object.keys(attributes).length > 0) directories.push([below, attributes])
     } else {
-      await pipeline(content, createWriteStream(file, { flags: 'wx' }))
+      if (mayBlock && size <= SMALL_FILE_BYTES) {
+        const chunks: Uint8Array[] = []
+        for await (const chunk of content) chunks.push(chunk)
+        writeFileSync(file, chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks), { flag: 'wx' })
+      } else await pipeline(content, createWriteStream(file, { flags: 'wx' }))
       await restore(file, attributes)
     }
   }

@@ -13,7 +13,8 @@ function isUtf8(bytes: Buffer): boolean {
 
 export function decodeName(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (isUtf8(buffer)) return buffer.toString()
+  const text = buffer.toString()
+  if (!text.includes('\uFFFD') || isUtf8(buffer)) return text
   let name = ''
   for (let at = 0; at < buffer.length;) {
     const length = [1, 2, 3, 4].find((count) => isUtf8(buffer.subarray(at, at + count)))

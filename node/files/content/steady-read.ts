@@ -1,8 +1,9 @@
-import { fstatSync, type Stats } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs'
 import { open, type FileHandle } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../base/host/heap.ts'
+import { SMALL_FILE_BYTES } from './turns.ts'
 
 const CHUNK_BYTES = 1_048_576
 
@@ -19,6 +20,8 @@ export async function* readSteadily(
 ): AsyncGenerator<Uint8Array> {
   const { size } = listed
   if (size === 0) return
+  const whole = size <= SMALL_FILE_BYTES ? readUntouched(path, listed) : undefined
+  if (whole !== undefined) return yield whole
   const file = await open(path)
   try {
     let [read, sum] = [0, 0]
@@ -36,6 +39,23 @@ export async function* readSteadily(
     if (read < size) throw changed(path)
   } finally {
     await file.close()
+  }
+}
+
+/** Blocks to read a small file. @returns undefined if the file has changed or anything fails; the careful read then decides */
+function readUntouched(path: string, listed: Stats): Uint8Array | undefined {
+  let file: number | undefined
+  try {
+    // A pipe may have taken the file's place.
+    file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+    const bytes = Buffer.allocUnsafe(listed.size)
+    countBuffers(bytes.length)
+    const isWhole = readSync(file, bytes, 0, bytes.length, 0) === bytes.length
+    return isWhole && !isTouched(listed, fstatSync(file)) ? bytes : undefined
+  } catch {
+    return undefined
+  } finally {
+    if (file !== undefined) closeSync(file)
   }
 }
 

@@ -103,8 +103,14 @@ function leafEntry(cid: CID, node: Leaf, place: Place, options: TreeOptions): Wa
       throw new CodedError('E_PATH_UNSAFE', `the target of the link ${place.path || cid} is empty or has a NUL byte`)
     return { path: place.path, cid: cid.toString(), type: 'symlink', size: 0, link: node.target }
   }
-  const content = { [Symbol.asyncIterator]: () => readFile(cid, options) }
+  // A file of one block has been read already.
+  const isWhole = node.type === 'raw' || node.links.length === 0
+  const content = { [Symbol.asyncIterator]: () => (isWhole ? yieldData(node.data) : readFile(cid, options)) }
   return { path: place.path, cid: cid.toString(), type: 'file', size: node.size, content }
+}
+
+async function* yieldData(data: Uint8Array): AsyncGenerator<Uint8Array> {
+  if (data.byteLength > 0) yield data
 }
 
 async function findEntry(cid: CID, node: UnixFsNode, name: string, options: TreeOptions): Promise<CID | undefined> {

@@ -26,7 +26,7 @@ export const register: Register = (program, io) => {
       if (car !== undefined) await writeOutput(io, target, archive())
       else if (isStdout(target) || (await isPipeOrDevice(target)))
         await writeOutput(io, target, progress.count(fileOrTar(client, path)))
-      else await extractTar(archive(), target)
+      else await extractTar(archive(), target, { mayBlock: true })
       progress.clear()
       if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${printable(target)}`)
     })
