@@ -15,7 +15,14 @@ import { eventually } from '../processes.ts'
  */
 export async function startKubo(
   path,
-  { router = undefined, dht = undefined, security = undefined, bootstrap = [], prepare = undefined, env: more = {} } = {},
+  {
+    router = undefined,
+    dht = undefined,
+    security = undefined,
+    bootstrap = [],
+    prepare = undefined,
+    env: more = {},
+  } = {},
 ) {
   const env = { ...process.env, IPFS_PATH: path, IPFS_TELEMETRY: 'off', ...more }
   const ipfs = async (...args) => (await promisify(execFile)('ipfs', args, { env, timeout: 60_000 })).stdout.trim()
