@@ -60,9 +60,9 @@ export class AgreedPins {
     const cid = await this.cidOf(path, signal)
     const period = beginPeriod(this.#clock)
     const request = pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
-    const { follows, publishes = false, marksPublic } = options
+    const { follows, publishes = false, marksPublic, keepRecursive = false } = options
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
-    await addClaim({ ...this.#proposer(signal), mayWiden: publishes, markKey }, cid, request, follows)
+    await addClaim({ ...this.#proposer(signal), mayWiden: publishes, markKey, keepRecursive }, cid, request, follows)
     await period.note(cid, request.expires)
     return this.#document(this.#known(cid))
   }

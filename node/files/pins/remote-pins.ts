@@ -3,7 +3,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { askCell, type AskRules, isOfCell, type PeerNode } from '../../mesh/membership/index.ts'
-import { claimantFor, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
+import { claimantFor, refuseWeakening, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { claimedPinOf, pinRequestOf } from './documents.ts'
 import type {
@@ -68,7 +68,7 @@ export class LightClientPins implements PinOperations {
     const { now = machineTime } = this.#init
     const request = pinRequestOf(options, now())
     await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
-    const add = (asked: PinOptions) => this.#askFor('add', [path, asked], signal)
+    const add = (asked: PinOptions) => this.#askToAdd(path, asked, signal)
     const { expiresInSeconds, ...others } = options
     if (expiresInSeconds !== 'never') return add(options)
     try {
@@ -82,6 +82,21 @@ export class LightClientPins implements PinOperations {
         hint: 'the full node that was asked is too old to lift an expiry: upgrade it, and try again',
       })
     }
+  }
+
+  /** A full node of an earlier release does not know `keepRecursive`, so this node then checks the pin itself. */
+  async #askToAdd(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+    const { keepRecursive, ...released } = options
+    if (keepRecursive && options.mode === 'direct') {
+      try {
+        return await this.#askFor('add', [path, options], signal)
+      } catch (error) {
+        if (codeOf(error) !== 'E_PARAMETER') throw error
+      }
+      const pin = await this.findInCell(path, signal)
+      if (pin !== undefined) refuseWeakening(pin.cid, claimedPinOf(pin), { mode: 'direct' })
+    }
+    return this.#askFor('add', [path, released], signal)
   }
 
   async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {

@@ -6,6 +6,7 @@ import { verifyRow } from '../content/index.ts'
 import { markRights } from './marks/mark-rights.ts'
 import {
   hostOptions,
+  keepRecursive,
   markOptions,
   metadata,
   mode,
@@ -98,7 +99,14 @@ export const addPin = defineRoute({
   ],
   summary: 'Agrees on a pin. With `wait` a stream of its status, whenever that changes, until the copies are held.',
   params: z
-    .strictObject({ path, ...ownPinOptions, ...markOptions, ...hostOptions, wait: pinWait.exactOptional() })
+    .strictObject({
+      path,
+      ...ownPinOptions,
+      ...markOptions,
+      ...hostOptions,
+      keepRecursive,
+      wait: pinWait.exactOptional(),
+    })
     .refine(...replicationOrder),
   answers: { document: pinDocument, rows: pinStatusDocument },
 })

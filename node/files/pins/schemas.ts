@@ -53,6 +53,7 @@ export const pinOptions = {
   origins: origins.exactOptional(),
   priority: priority.exactOptional(),
 }
+export const keepRecursive = z.boolean().exactOptional().describe('Refuse to make a recursive pin direct')
 /** Options that only a light node has. They concern only its own pins. */
 export const ownPinOptions = {
   ...pinOptions,
@@ -94,6 +95,7 @@ const pinOptionsSchema = z.strictObject(ownPinOptions)
 export type PinOptions = z.output<typeof pinOptionsSchema> & {
   /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
   follows?: string
+  keepRecursive?: boolean
   /** The command has checked that all of the content may be public, so it may widen a public claim. */
   publishes?: boolean
   /** The command sets the claim's public mark next. */

@@ -8,7 +8,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../../base/http/shapes.ts'
-import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
+import { keepRecursive, pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
@@ -19,7 +19,7 @@ const MAX_ROWS = 100
 const MEMBER_RIGHTS = ['name.read', 'glyph.write']
 const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => MEMBER_RIGHTS.includes(action) }
 
-const options = z.strictObject(pinOptions).refine(...replicationOrder)
+const options = z.strictObject({ ...pinOptions, keepRecursive }).refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
 const filter = z.strictObject(pinFilter)
 const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.length).exactOptional() })

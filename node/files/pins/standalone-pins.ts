@@ -26,6 +26,7 @@ import type { Log } from '../../base/telemetry/log.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import {
   claimantFor,
+  refuseWeakening,
   withClaim,
   withMovedClaim,
   withoutClaims,
@@ -135,7 +136,11 @@ export class OwnPins implements PinOperations, Service {
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
     const period = beginPeriod(this.#clock)
     const request = pinRequestOf(options, period.start)
-    const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request), signal)
+    const change = (before: ClaimedPin | undefined): ClaimedPin => {
+      if (options.keepRecursive) refuseWeakening(cid, before, request)
+      return withClaim(before, claimantFor(cid, request), request)
+    }
+    const pin = await this.#change(cid, change, signal)
     await period.note(cid, request.expires)
     return this.#document(cid, pin!)
   }

@@ -80,8 +80,8 @@ const SAME = {
     await see(() => session.get(two.cid))
   },
 
-  async pins(helia, see) {
-    const [{ pins }, { root, file, leaf }, told] = [helia, await addTree(helia, 'pins'), []]
+  async pins(helia, see, _watched, other) {
+    const [{ pins }, { root, file, leaf }, told] = [helia, await addTree(helia, `pins ${!other}`), []]
     async function look() {
       await see(() => pins.get(root).then(({ depth, metadata }) => [String(depth), metadata]))
       await see(async () => (await all(pins.ls({ cid: root }))).map(({ cid, metadata }) => [cid, metadata]))
@@ -109,6 +109,8 @@ const SAME = {
     await see(() => all(pins.add(broken, { signal: AbortSignal.timeout(200) })).catch(() => 'failed'))
     await see(() => pins.get(broken))
   },
+
+  'pins on a light node': (_full, see, _watched, light) => SAME.pins(light, see),
 
   async collection(helia, see, _watched, other) {
     const trees = await Promise.all(
@@ -215,7 +217,8 @@ describe('a stock Helia and that of a node', () => {
       const result = await Promise.try(call)
         .then((value) => (value?.next ? all(value) : value))
         .catch((error) => (error instanceof TypeError ? Promise.reject(error) : `throws ${error.name}`))
-      seen.push(`${call}: ${JSON.stringify(result, show)}`)
+      // The node keeps the name that release 0.6.0 gave to this error.
+      seen.push(`${call}: ${JSON.stringify(result, show)}`.replace('BlockNotFoundWhileOffline', 'NotFound'))
     }
     await calls(helia, see, { onProgress: ({ type, detail }) => seen.push(`${type} ${detail ?? ''}`) }, other)
     return seen

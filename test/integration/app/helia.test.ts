@@ -45,6 +45,7 @@ describe('the Helia of an embedded node', function () {
     const glyph = CID.parse(await kairos('full', 'glyph', 'ls', '--name', 'seven', '-q'))
     const remote = dagCbor(await light.node.helia())
     expect(await codeOf(() => remote.get(glyph, { offline: true }))).to.equal('E_CONTENT_NOT_FOUND')
+    expect(await remote.get(glyph, { offline: true }).catch(({ name }) => name)).to.equal('NotFoundError')
     expect(await remote.get(glyph)).to.include({ name: 'Four seven eight' })
     const show = () => kairos('full', 'epoch', 'show', '1').catch(() => undefined)
     const [epoch] = /bafy\w+/.exec(await eventually('there is an epoch', show))!
@@ -124,6 +125,23 @@ describe('the Helia of an embedded node', function () {
     }
   })
 
+  it('keeps a pin recursive that another node pins directly at the same time', async () => {
+    const both = [helia, await light.node.helia()]
+    for (const [at, [one, other]] of [both, both.toReversed()].entries()) {
+      const [cid] = await Promise.all(both.map((own) => dagCbor(own).add({ race: at })))
+      const direct = Array.fromAsync(other.pins.add(cid, { depth: 0 })).then(
+        () => 'first',
+        ({ name }) => name,
+      )
+      await Array.fromAsync(one.pins.add(cid))
+      expect(await direct).to.be.oneOf(['first', 'AlreadyPinnedError'])
+      expect((await helia.pins.get(cid)).depth).to.equal(Infinity)
+      const late = () =>
+        light.node.operations.pins.add(`${cid}`, { mode: 'direct', keepRecursive: true }, new AbortController().signal)
+      expect(await codeOf(late)).to.equal('E_PIN_EXISTS')
+    }
+  })
+
   it('neither removes nor changes a pin that only a name claims', async () => {
     const cid = await dagCbor(helia).add({ followed: true })
     await kairos('full', 'name', 'set', 'site', `${cid}`)
@@ -139,6 +157,19 @@ describe('the Helia of an embedded node', function () {
       expect(await dagCbor(await light.node.helia()).get(cid, options)).to.equal(`${provider}`)
       expect(events).to.include('blocks:get:blockstore:put')
     }
+  })
+
+  it('collects on a light node what the cell has unpinned, and spares its pins while the cell is away', async () => {
+    const own = await light.node.helia()
+    const leaves = await Promise.all(['kept', 'ended'].map((name) => dagCbor(own).add(name)))
+    const roots = await Promise.all(leaves.map((leaf) => dagCbor(own).add({ leaf })))
+    for (const root of roots) await Array.fromAsync(own.pins.add(root))
+    await Array.fromAsync(helia.pins.rm(roots[1]))
+    expect(await Promise.all(leaves.map((leaf) => own.pins.isPinned(leaf)))).to.eql([true, false])
+    await own.gc()
+    await full.stop()
+    await own.gc()
+    expect(await Promise.all(leaves.map((leaf) => own.blockstore.has(leaf)))).to.eql([true, false])
   })
 
   it('stops with its node', async () => {

@@ -139,7 +139,8 @@ export class NodeBlocks implements Blocks {
 function refuseOffline(cid: CID): never {
   const hint = 'leave out `offline` to fetch it from the mesh'
   const error = new CodedError('E_CONTENT_NOT_FOUND', `this node does not store ${cid}`, { hint })
-  throw nameError('BlockNotFoundWhileOfflineError', error)
+  // Release 0.6.0 gave this name, and Helia's libraries accept it beside their own.
+  throw nameError('NotFoundError', error)
 }
 
 /** Providers are only asked first. The mesh is searched too, so one that is no member does no harm. */

@@ -14,6 +14,7 @@ import { LevelDatastore } from '../../../base/storage/datastore.ts'
 import { collectGarbage, type Content } from '../../../files/content/index.ts'
 import { NodeBlocks } from './blocks.ts'
 import { shareLibp2p, type ApplicationLibp2p } from './libp2p.ts'
+import { PinnedElsewhere } from './pinned-elsewhere.ts'
 import { createPins } from './pins.ts'
 import { report } from './progress.ts'
 import { startPubsub } from './pubsub.ts'
@@ -36,6 +37,7 @@ export async function startHelia(node: NodeContext, life: Lifecycle): Promise<No
   const { createHeliaLight } = await import('../../../files/content/helia-light.ts')
   const [blockstore, routing] = [new NodeBlocks(node.content), createRouting(node)]
   const [stopping, sweeps] = [new AbortController(), new Semaphore(1)]
+  const elsewhere = new PinnedElsewhere(node.store('helia-pins'))
   const helia = createHeliaLight({
     datastore: new LevelDatastore(node.store('helia'), { sync: true }),
     codecs: [dagCbor, dagJson, json],
@@ -67,12 +69,12 @@ export async function startHelia(node: NodeContext, life: Lifecycle): Promise<No
     info: { name: 'kairos', version: version().version },
     status: 'started',
     blockstore,
-    pins: createPins(node),
+    pins: createPins(node, elsewhere),
     libp2p: shareLibp2p(node, pubsub, routing),
     async gc(options = {}) {
       options.signal?.throwIfAborted()
       blockstore.release()
-      await sweeps.run(() => sweep(node, helia, options))
+      await sweeps.run(() => sweep(node, helia, elsewhere, options))
     },
     async start() {
       if (stopping.signal.aborted) unsupported('start again', 'call `startNode`')
@@ -88,20 +90,33 @@ export async function startHelia(node: NodeContext, life: Lifecycle): Promise<No
   } satisfies Partial<NodeHelia>) as NodeHelia
 }
 
-async function sweep({ api, content, log }: NodeContext, { pins }: Helia, options: GCOptions): Promise<void> {
+async function sweep(
+  { api, content, log }: NodeContext,
+  { pins }: Helia,
+  elsewhere: PinnedElsewhere,
+  options: GCOptions,
+): Promise<void> {
   const { signal = NEVER } = options
   // The collector only counts what it deletes.
   const unpinned: CID[] = []
   for await (const { cid } of options.onProgress ? content.listBlocks(signal) : [])
     if (!(await content.local.isPinned(cid))) unpinned.push(cid)
+  // A pin that is added during the listing must not count as ended.
+  const ended = new Set<string>()
+  for await (const [, root] of elsewhere.list()) ended.add(`${root}`)
   const lease = content.local.hold()
   try {
     // Collection must also work while the pins cannot be read. What it then frees of them has a copy in the cell.
-    for await (const cid of listSpareCopies(pins, content, signal)) await lease.add(cid)
+    for await (const pin of pins.ls({ signal })) {
+      ended.delete(`${pin.cid.toV1()}`)
+      for await (const cid of listSpareCopies(pin, content, signal)) await lease.add(cid)
+    }
   } catch (error) {
-    log.forComponent('kairos:helia').warn('the spare copies of pins are collected too', { error })
+    ended.clear()
+    log.forComponent('kairos:helia').warn('the spare copies of pins that others made are collected too', { error })
   }
   try {
+    for await (const cid of elsewhere.prune((root) => ended.has(`${root}`))) await lease.add(cid)
     const { rows } = await api.call(collectGarbage, {}, { caller: OWNER, signal })
     for await (const _progress of rows);
   } finally {
@@ -110,9 +125,12 @@ async function sweep({ api, content, log }: NodeContext, { pins }: Helia, option
   for (const cid of unpinned) if (!(await content.has(cid))) report(options, 'helia:gc:deleted', cid)
 }
 
-/** Lists the stored blocks of the pins that only other nodes hold. They are garbage to the node, but not to Helia. */
-async function* listSpareCopies(pins: Helia['pins'], content: Content, signal: AbortSignal): AsyncGenerator<CID> {
-  for await (const { cid, depth } of pins.ls({ signal }))
-    if ((await content.has(cid)) && (await content.local.get(cid)) === undefined)
-      yield* depth === 0 ? [cid] : content.local.storedBelow(cid, signal)
+/** Lists the stored blocks of a pin that only other nodes hold. They are garbage to the node, but not to Helia. */
+async function* listSpareCopies(
+  { cid, depth }: { cid: CID; depth: number },
+  content: Content,
+  signal: AbortSignal,
+): AsyncGenerator<CID> {
+  if ((await content.has(cid)) && (await content.local.get(cid)) === undefined)
+    yield* depth === 0 ? [cid] : content.local.storedBelow(cid, signal)
 }

@@ -16,6 +16,7 @@ import {
 } from '../../../files/content/index.ts'
 import { addPin, removePin, type PinDocument } from '../../../files/pins/index.ts'
 import { requirePinnable } from '../../../files/pins/pinnable.ts'
+import type { PinnedElsewhere } from './pinned-elsewhere.ts'
 import { report } from './progress.ts'
 import { nameError, NEVER, unsupported } from './refusal.ts'
 
@@ -29,13 +30,13 @@ const UNREAD = new Uint8Array()
 const UNPIN_MS = 30_000
 
 /** Helia's pins as the node's pinset. Changes go through the routes, so that the journal records them. */
-export function createPins(node: NodeContext): Pins {
+export function createPins(node: NodeContext, elsewhere: PinnedElsewhere): Pins {
   const { api, operations, content, membership } = node
   const [{ pins }, { local }, { role }] = [operations, content, membership.self]
   const turns = new KeyedLock()
 
   return {
-    add: (cid, options = {}) => add(node, turns, cid, options),
+    add: (cid, options = {}) => add(node, { turns, elsewhere }, cid, options),
     async *rm(cid, { walker, signal = NEVER } = {}) {
       refuseWalker(walker)
       signal.throwIfAborted()
@@ -45,6 +46,7 @@ export function createPins(node: NodeContext): Pins {
       const get: GetBlock = async (block) => (!isLeaf(block) && (await content.stored(block))) || UNREAD
       // The pin is gone, so a damaged block must not fail the call.
       const blocks = await listBlocks(cid, mode, get, signal).catch(() => [cid])
+      if (await elsewhere.has(cid)) await elsewhere.remove(cid, blocks)
       if (pin.remaining === undefined) await waitUntilUnpinned(local, cid.toV1(), signal)
       yield* blocks
     },
@@ -64,7 +66,10 @@ export function createPins(node: NodeContext): Pins {
     },
     async isPinned(cid, { signal = NEVER } = {}) {
       signal.throwIfAborted()
-      return (await local.isPinned(cid)) || (await find(node, cid, signal)) !== undefined
+      if ((await local.isPinned(cid)) || (await find(node, cid, signal)) !== undefined) return true
+      for await (const [, root] of elsewhere.list(cid))
+        if ((await find(node, root, signal))?.mode === 'recursive') return true
+      return false
     },
     async setMetadata(cid, metadata = {}, { signal = NEVER } = {}) {
       signal.throwIfAborted()
@@ -78,7 +83,12 @@ export function createPins(node: NodeContext): Pins {
   }
 }
 
-async function* add(node: NodeContext, turns: KeyedLock, cid: CID, options: AddOptions): ReturnType<Pins['add']> {
+async function* add(
+  node: NodeContext,
+  { turns, elsewhere }: { turns: KeyedLock; elsewhere: PinnedElsewhere },
+  cid: CID,
+  options: AddOptions,
+): ReturnType<Pins['add']> {
   const { depth = Infinity, metadata, walker, signal = NEVER } = options
   const [path, mode] = [cid.toV1().toString(), toMode(Math.round(depth))]
   refuseWalker(walker)
@@ -89,10 +99,20 @@ async function* add(node: NodeContext, turns: KeyedLock, cid: CID, options: AddO
     .run(path, signal, async () => {
       const fetched = await fetchBlocks(node, { root: cid, mode, lease }, signal)
       await refuseLoss(node, cid, { mode, metadata }, signal)
-      const params = { path, mode, wait: {}, ...(metadata && { metadata }) }
+      const params = {
+        path,
+        mode,
+        wait: {},
+        ...(mode === 'direct' && { keepRecursive: true }),
+        ...(metadata && { metadata }),
+      }
       const answer = await node.api.call(addPin, params, { caller: OWNER, signal })
       if ('rows' in answer) for await (const _status of answer.rows);
+      if ((await node.content.local.get(cid.toV1())) === undefined) await elsewhere.add(cid, fetched)
       return fetched
+    })
+    .catch((error: Error) => {
+      throw codeOf(error) === 'E_PIN_EXISTS' ? nameError('AlreadyPinnedError', error) : error
     })
     .finally(() => lease.release())
   report(options, 'blocks:get:blockstore:get', cid)
@@ -135,8 +155,7 @@ async function refuseLoss(
   const pin = await ((mayRead && node.operations.pins.findInCell?.(cid.toString(), signal)) || find(node, cid, signal))
   const claim = pin && findClaim(pin, ['owner'])
   const refuse = (how: string): never => {
-    const error = new CodedError('E_PIN_EXISTS', `${cid} is already pinned ${how}`, { hint: 'remove that pin first' })
-    throw nameError('AlreadyPinnedError', error)
+    throw new CodedError('E_PIN_EXISTS', `${cid} is already pinned ${how}`, { hint: 'remove that pin first' })
   }
   if (mode === 'direct' && claim?.mode === 'recursive') refuse('with all that it links to')
   if (claim?.mode === mode && claim.expires !== null && metadata === undefined) refuse(`until ${claim.expires}`)

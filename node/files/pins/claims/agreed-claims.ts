@@ -7,6 +7,7 @@ import {
   claimantFor,
   claimOf,
   isImplied,
+  refuseWeakening,
   withClaim,
   withMovedClaim,
   withoutClaims,
@@ -34,7 +35,7 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   if (request.metadata === undefined && KEPT_FOR in metadata)
     request = { ...request, metadata: withoutKey(metadata, KEPT_FOR) }
   const wanted = withClaim(known(), by, request)
-  if (isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
+  if (!proposer.keepRecursive && isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
     // A person who pins the node's epochs takes the pin over, and the metadata must say so.
     const takenOver = isNodePin(known()) && { metadata: wanted.metadata }
     await proposer.vet?.([[cid, known(), wanted]])
@@ -45,7 +46,10 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
     // Another claim may have been agreed on just before this one.
     if (isPlain(cell.tree, cid) && claimOf(known(), by) !== undefined) return
   }
-  await editClaims(proposer, (edit) => edit.put(cid, withClaim(edit.get(cid), by, request)))
+  await editClaims(proposer, (edit) => {
+    if (proposer.keepRecursive) refuseWeakening(cid, edit.get(cid), request)
+    edit.put(cid, withClaim(edit.get(cid), by, request))
+  })
 }
 
 function follow(edit: ClaimEdit, name: string, cid: string, request: PinRequest): void {

@@ -33,6 +33,8 @@ export interface Proposer extends PublicLeave {
   /** Absent where a feature changes its own claims. */
   vet?: ChangeValidator
   batches?: PinBatches
+  /** A recursive claim must stay so, even one that is made at the same time. Only a compare-and-swap ensures that. */
+  keepRecursive?: boolean
 }
 
 /**
@@ -81,7 +83,7 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   await proposer.vet?.(changes)
   await guardPublicClaims(proposer, changes)
   const follows = edit.followChanges()
-  if (follows.length === 0 && changed.every(([cid, pin]) => suitsPinSet(edit, cid, pin)))
+  if (!proposer.keepRecursive && follows.length === 0 && changed.every(([cid, pin]) => suitsPinSet(edit, cid, pin)))
     return proposeAsReleased(proposer, edit)
   const hasStored = changed.some(([cid]) => {
     const pin = pinOf(tree, cid)

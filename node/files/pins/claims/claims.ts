@@ -5,6 +5,7 @@ import {
   type PinSpec,
   type Terms,
 } from '../../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isNodePin, withoutNodeMark } from '../marks/marks.ts'
 import type { PinRemoval } from '../schemas.ts'
 
@@ -93,6 +94,14 @@ export function withClaim(before: ClaimedPin | undefined, by: string, request: P
   const expires = request.expires === undefined ? own?.expires : (request.expires ?? undefined)
   const terms = termsOf({ mode: request.mode ?? own?.mode ?? 'recursive', ...askedOf(request, own), expires })
   return withTerms(described(before, request, by), by, terms)
+}
+
+/** @throws {CodedError} E_PIN_EXISTS if the request would make a recursive claim direct */
+export function refuseWeakening(cid: string, before: ClaimedPin | undefined, request: PinRequest): void {
+  if (request.mode !== 'direct' || claimOf(before, claimantFor(cid, request))?.mode !== 'recursive') return
+  throw new CodedError('E_PIN_EXISTS', `${cid} is already pinned with all that it links to`, {
+    hint: 'remove that pin first',
+  })
 }
 
 /** Makes a claim, or extends it to these terms. It never shortens one. */

@@ -386,3 +386,31 @@ describe('a version that the registry of models keeps', () => {
     expect(pinOf(cell.tree, V1).metadata).to.deep.equal({ type: 'model' })
   })
 })
+
+describe('a direct pin with `keepRecursive`', () => {
+  const DIRECT = { mode: 'direct', keepRecursive: true }
+
+  it('yields to a recursive pin that the cell agrees on just before it', async () => {
+    const cell = new Cell()
+    const submit = cell.submit.bind(cell)
+    cell.submit = async (command) => {
+      cell.submit = submit
+      await cell.pins.add(V1, {}, NEVER)
+      return submit(command)
+    }
+    expect(await cell.pins.add(V1, DIRECT, NEVER).catch(codeOf)).to.equal('E_PIN_EXISTS')
+    expect(pinOf(cell.tree, V1).mode).to.equal('recursive')
+  })
+
+  it('works with full nodes of earlier releases', async () => {
+    const released = (pins, op, args, signal) =>
+      args[1]?.keepRecursive
+        ? Promise.reject(new CodedError('E_PARAMETER', 'no'))
+        : serveLightClient(pins, op, args, signal)
+    for (const pinset of [new Cell(true).pins, lightClientOf(new Cell(), released)]) {
+      expect(await pinset.add(V1, DIRECT, NEVER)).to.include({ mode: 'direct' })
+      await pinset.add(V1, { mode: 'recursive' }, NEVER)
+      expect(await pinset.add(V1, DIRECT, NEVER).catch(codeOf)).to.equal('E_PIN_EXISTS')
+    }
+  })
+})
