@@ -7,6 +7,7 @@ import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { ROLES } from '../../base/host/roles.ts'
 import { cacheAddressBook, type AddressBook } from './patches/address-book.ts'
 import type { AddressRanges } from './addresses/address-range.ts'
+import { streamGate } from './connections/stream-gate.ts'
 import { DhtDatastore } from './dht/dht-datastore.ts'
 import { dhtService } from './dht/dht.ts'
 import { encrypterOf } from './transport/encrypter.ts'
@@ -14,7 +15,7 @@ import { gossipService } from './gossip/gossip.ts'
 import type { LanePort } from './lanes/port.ts'
 import { UploadLimit } from './transport/upload-limit.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
-import { gateDht, gateGossip, streamGate } from './patches/limit-gates.ts'
+import { gateDht, gateGossip } from './patches/limit-gates.ts'
 import { reusePeerIds } from './patches/libp2p.ts'
 import { PeerTraffic } from './peers/peer-traffic.ts'
 import type { OwnAddresses } from './reach/own-addresses.ts'
@@ -69,7 +70,6 @@ export async function assembleLibp2p(
     transports: [...base.transports, await relayTransport()],
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
-      limits: streamGate(membership),
       traffic: () => lanes.traffic,
       lanes: () => lanes,
       ...baseServices(),
@@ -86,6 +86,7 @@ export async function assembleLibp2p(
     },
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
+  libp2p.use(streamGate(membership))
   gateGossip(libp2p.services.pubsub, membership)
   gateDht(libp2p.services.dht, membership)
   parts.own.attach(libp2p)

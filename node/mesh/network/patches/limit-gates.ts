@@ -2,42 +2,15 @@
 // limit-rules.ts here to the limited members that are connected to it.
 // Tests: test/integration/mesh/network/patches.test.ts, test/integration/mesh/limited-members.test.ts
 import type { GossipSub } from '@libp2p/gossipsub'
-import type { PeerId, StreamMiddleware } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { decode as decodeDigest } from 'multiformats/hashes/digest'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { holds, NOBODY, requireRight, type Limit } from '../../../base/host/member-limit.ts'
-import { DHT_RULES, namesIn, streamRule, topicRule } from '../limit-rules.ts'
+import { DHT_RULES, namesIn, topicRule } from '../limit-rules.ts'
 import type { NetworkMembers } from '../types.ts'
 
-type Members = Pick<NetworkMembers, 'meshId' | 'self' | 'member' | 'limitOf'>
-
-/** libp2p takes middleware only by protocol, which would leave a new protocol open. */
-interface Registrar {
-  getMiddleware(protocol: string): StreamMiddleware[]
-}
-
-/** A service of libp2p that checks every stream, in both directions, before anything is read or written. */
-export function streamGate(members: Members): (components: { registrar: Registrar }) => object {
-  const gate: StreamMiddleware = (stream, connection, next) => {
-    const [own, theirs] = [members.self.allow, members.limitOf(connection.remotePeer)]
-    if (own !== undefined || theirs !== undefined) {
-      const { from = NOBODY, to = NOBODY, resource } = streamRule(stream.protocol, members.meshId) ?? {}
-      const isOutbound = stream.direction === 'outbound'
-      // The peer would only reset the stream, so this node names the missing right itself.
-      if (isOutbound) requireRight(own, from, resource)
-      if (!holds(theirs, isOutbound ? to : from, resource))
-        throw new CodedError('E_FORBIDDEN', `the limits of ${connection.remotePeer} do not allow ${stream.protocol}`)
-    }
-    next(stream, connection)
-  }
-  return ({ registrar }) => {
-    const others = registrar.getMiddleware.bind(registrar)
-    registrar.getMiddleware = (protocol) => [gate, ...others(protocol)]
-    return {}
-  }
-}
+type Members = Pick<NetworkMembers, 'meshId' | 'member' | 'limitOf'>
 
 /** The internals of kad-dht, which its types do not expose. */
 interface DhtInternals {

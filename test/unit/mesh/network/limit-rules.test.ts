@@ -6,7 +6,8 @@ import { expect } from 'chai'
 import { FEATURES } from '../../../../node/features.ts'
 import { declaredLimits, declaredTable } from '../../../../node/base/host/catalog.ts'
 import { parseLimit } from '../../../../node/mesh/membership/limits.ts'
-import { gateGossip, streamGate } from '../../../../node/mesh/network/patches/limit-gates.ts'
+import { streamGate } from '../../../../node/mesh/network/connections/stream-gate.ts'
+import { gateGossip } from '../../../../node/mesh/network/patches/limit-gates.ts'
 import { loadNameReaders, streamRule, topicRule } from '../../../../node/mesh/network/limit-rules.ts'
 import { loadRoutes } from '../../../../node/app/start/api-document.ts'
 import { certificateCodec, issueCertificate, MAX_ALLOW_BYTES } from '../../../../protocols/admission/index.ts'
@@ -48,10 +49,9 @@ describe('the rules for limited members', () => {
 
   it('refuse a protocol without a rule in both directions, and only to limited members', () => {
     const pass = (allow: string[] | undefined, direction: string): boolean => {
-      const registrar = { getMiddleware: (): any[] => [] }
-      streamGate({ meshId: MESH, self: {}, limitOf: () => allow } as never)({ registrar })
+      const gate = streamGate({ meshId: MESH, self: {}, limitOf: () => allow } as never)
       let isPassed = false
-      registrar.getMiddleware()[0]({ protocol: '/kairos/new/1.0.0', direction }, {}, () => (isPassed = true))
+      gate({ protocol: '/kairos/new/1.0.0', direction }, {}, () => (isPassed = true))
       return isPassed
     }
     for (const direction of ['inbound', 'outbound']) {
