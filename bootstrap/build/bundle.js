@@ -7,7 +7,7 @@ import { lazyBuiltins } from './builtins.js'
 import { bundleCommands } from './bundle-commands.js'
 import { bundleScript } from './bundle-script.js'
 import { withDirectImports } from './direct-imports.js'
-import { heliaLight } from './helia-light.js'
+import { HELIA_FOR_LIBRARY, heliaLight } from './helia-light.js'
 
 /** They change with whatever npm installs, and with how the bundle is built. */
 const TOOLS = [
@@ -97,15 +97,7 @@ async function bundlePackage() {
     writeFileSync(file, withDirectImports(readFileSync(file, 'utf8'), file))
   }
   const helia = join(COMPILED, 'files/content/helia-light.js')
-  const inPlace = { entryPoints: [helia], outfile: helia, allowOverwrite: true }
-  await build({
-    ...inPlace,
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    packages: 'external',
-    plugins: [heliaLight],
-  })
+  await build({ ...HELIA_FOR_LIBRARY, entryPoints: [helia], outfile: helia, allowOverwrite: true })
   await buildBoth(build, program('dist/node/main.js', PACKAGED))
 }
 
@@ -168,6 +160,8 @@ const sources = (outdir, times, runnerFiles, rewrite) => ({
       // A script cannot import by itself.
       return { loader, contents: text.replace(UNBUNDLED_IMPORT, 'importUnbundled') }
     })
+    // This test double of libp2p would bring another copy of cborg.
+    build.onLoad({ filter: /utils.dist.src.mock-muxer\.js$/ }, () => ({ contents: 'export let mockMuxer' }))
     // Zod's messages in other languages, which every command would load.
     build.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, ({ resolveDir }) => ({
       path: join(resolveDir, '../locales/en.js'),

@@ -10,9 +10,21 @@ export const heliaLight = {
       contents: `export { createHeliaLight } from ${JSON.stringify(entry)}`,
       resolveDir: dirname(entry),
     }))
-    // esbuild drops these unused imports without reading the packages, of which one has a native module.
+    // esbuild would otherwise read these packages, or leave their imports in the library.
     build.onResolve({ filter: /^(@helia\/(bitswap|http|libp2p)|@ipld\/dag-(cbor|json))$/ }, ({ path, importer }) =>
-      importer === entry ? { path, external: true, sideEffects: false } : undefined,
+      importer === entry ? { path, namespace: 'unused' } : undefined,
     )
+    build.onLoad({ filter: /./, namespace: 'unused' }, () => ({
+      contents: 'export let withBitswap, withHTTP, withLibp2p',
+    }))
   },
+}
+
+/** These options bundle Helia's own code for the library, which shares all other packages with its application. */
+export const HELIA_FOR_LIBRARY = {
+  bundle: true,
+  format: 'esm',
+  platform: 'node',
+  packages: 'external',
+  plugins: [heliaLight],
 }

@@ -110,6 +110,8 @@ const inBrowser = {
     build.onResolve({ filter: /^\.\/[\w-]+\.ts$/ }, ({ path, resolveDir }) =>
       basename(resolveDir) === 'cell-state' ? { path: join(resolveDir, path), sideEffects: false } : undefined,
     )
+    // This test double of libp2p would bring another copy of cborg.
+    build.onLoad({ filter: /utils.dist.src.mock-muxer\.js$/ }, () => ({ contents: 'export let mockMuxer' }))
     // Nobody gives gossipsub a register for its metrics.
     build.onLoad({ filter: /gossipsub.dist.src.metrics\.js$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replace(

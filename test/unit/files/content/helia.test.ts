@@ -2,6 +2,8 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
+import { build } from 'esbuild'
+import { HELIA_FOR_LIBRARY } from '../../../../bootstrap/build/helia-light.js'
 
 /** Resolves what a fresh process loads besides files of ours, as package names. */
 async function packagesLoadedBy(module: string): Promise<string[]> {
@@ -18,6 +20,13 @@ async function packagesLoadedBy(module: string): Promise<string[]> {
 }
 
 describe('the content service', () => {
+  it('gets a Helia in the library that imports none of the packages that an installation leaves out', async () => {
+    const entryPoints = ['node/files/content/helia-light.ts']
+    const [{ text }] = (await build({ ...HELIA_FOR_LIBRARY, entryPoints, write: false })).outputFiles
+    expect(text).to.include('function createHeliaLight(')
+    expect(text.match(/(from|import) ?"(helia|@helia\/(http|libp2p)|node:module)"/g)).to.equal(null)
+  })
+
   it('loads bitswap, but no WebRTC, HTTP gateways, second libp2p, and UnixFS and CAR only when used (memory of an idle node)', async () => {
     const loaded = await packagesLoadedBy(new URL('../../../../node/files/content/content.ts', import.meta.url).href)
     expect(loaded).to.include.members(['helia', '@helia/bitswap'])
