@@ -1,10 +1,6 @@
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 
-/**
- * Opens a stream on the best connection that there is, a relayed one included, and dials only
- * without one. `libp2p.dialProtocol` skips a relayed connection and dials a direct one, which
- * fails for a peer that nobody can dial (libp2p 3.3, `findExistingConnection`).
- */
+/** Opens a stream on the best connection that there is, a relayed one included, and dials only without one. */
 export async function openStream(
   libp2p: Libp2p,
   peer: PeerId,
