@@ -58,7 +58,10 @@ export const SECTIONS: Record<string, Section> = {
   },
   soak: {
     rows: [
-      ['private memory under a mixed load: median; slope', ['private memory, median', 'private memory, slope']],
+      [
+        'private memory under a mixed load: median; at the end; slope',
+        ['private memory, median', 'private memory at the end', 'private memory, slope'],
+      ],
       [`its parts: ${MEMORY_PARTS.join('; ')}`, MEMORY_PARTS.map((part) => `${part}, median`)],
       ['their slopes', MEMORY_PARTS.map((part) => `${part}, slope`)],
       ['disk: at the end; slope; bytes written', ['disk at the end', 'disk, slope', 'written']],

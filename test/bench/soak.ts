@@ -68,7 +68,7 @@ export async function benchSoak(): Promise<Report> {
     return {
       figures: [...figuresOf(names, samples), ...answered, synced],
       remarks: [
-        `Three nodes with a steady signal and the allocator settings of a service ran for ${DURATION_MS / 1000} s. Each figure is that of the worst node. Medians and least-squares slopes cover the second half of the run. Private memory is \`RssAnon\`, and written bytes are \`write_bytes\`. The rest of memory holds LevelDB, the program’s text and the allocator’s free space.`,
+        `Three nodes with a steady signal and the allocator settings of a service ran for ${DURATION_MS / 1000} s. Each figure is that of the worst node. Medians and least-squares slopes cover the second half of the run. Private memory is \`RssAnon\`, and written bytes are \`write_bytes\`. Wasm and buffers count by their lengths. The rest holds LevelDB, other threads, the program’s text and the allocator’s free space.`,
       ],
     }
   } finally {
@@ -163,8 +163,9 @@ function figuresOf(names: string[], samples: Sample[][]): Figure[] {
   const written = (series: Sample[]) => series.at(-1)!.writtenMb - series[0]!.writtenMb
   return [
     worst('private memory, median', 'MB', middle('privateMb'), '≤ 150'),
+    worst('private memory at the end', 'MB', last('privateMb'), '≤ 150'),
     worst('private memory, peak', 'MB', (series) => Math.max(...series.map(({ privateMb }) => privateMb))),
-    worst('private memory, slope', 'MB/h', slope('privateMb')),
+    worst('private memory, slope', 'MB/h', slope('privateMb'), '≤ 3'),
     ...(Object.entries(PARTS) as [Part, string][]).flatMap(([field, part]) => [
       worst(`${part}, median`, 'MB', middle(field)),
       worst(`${part}, slope`, 'MB/h', slope(field)),

@@ -40,7 +40,7 @@ describe('the page of results', () => {
   })
 
   it('puts a new group in its place, and notes its other day', () => {
-    const soak = reportOf('MB', { 'private memory, median': 150, 'private memory, slope': -2 })
+    const soak = reportOf('MB', { 'private memory at the end': 150, 'private memory, slope': -2 })
     expect(updatedPage(old, { soak }, 'Tuesday')).to.match(
       /Monday\n\n## node.*## soak.*150 MB; -2 MB.*This group: Tuesday\n\n## kv/s,
     )
