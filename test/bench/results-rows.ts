@@ -99,6 +99,7 @@ export const SECTIONS: Record<string, Section> = {
         'write again after the leader of a quiet cell is killed; frozen, median',
         ['leader killed *, p50 *', 'leader frozen *, p50 *'],
       ],
+      ['the same, at worst', ['leader killed *, worst *', 'leader frozen *, worst *']],
     ],
     method:
       'Both have their default settings and one key, and run at the same time in separate network namespaces. Packets count with their IP and TCP headers.',
