@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { openDatabase, setVersion, type Database } from '../../../base/storage/database.ts'
 import { directorySize } from '../../../base/storage/directory-size.ts'
+import { roomFor } from '../../../base/storage/disk-room.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
 import type { Range } from './pack-format.ts'
 import { decodeRow, encodeRow, type Row } from './row.ts'
@@ -169,6 +170,7 @@ export class BlockIndex {
     const step = Math.ceil((256 * COMPACTED_AT_ONCE_BYTES) / size)
     // Nearly all keys are SHA-256 hashes.
     for (let byte = step; byte < 256; byte += step) {
+      if (roomFor('databases', this.#path) < 0) return
       await database.compact(packed, Buffer.of(0x12, 32, byte - step), Buffer.of(0x12, 32, byte))
       signal.throwIfAborted()
     }

@@ -48,7 +48,7 @@ export interface BlockStoreInit {
 }
 
 export interface StoreOptions {
-  /** A small block is synced only with the next ordinary put. The caller must put it again after a crash. */
+  /** A small block is synced only with the next ordinary small one. The caller must put it again after a crash. */
   isDeferred?: boolean
   /** The caller has just read or stored the block, so a stored one need not be compared with these bytes. */
   isJustRead?: boolean
@@ -137,6 +137,7 @@ export class BlockStorage {
   }
 
   async checkIfNew(check: () => Promise<void>): Promise<void> {
+    if (this.#opened().isOneMissing) this.#init.onDirectoryGone?.()
     if (!(await this.#opened().index.isUnchecked())) return
     await check()
     await this.#opened().index.setUnchecked(false)
@@ -169,13 +170,13 @@ export class BlockStorage {
 
   /** Reports a block as `get` does if its file has gone, without reading a file that is there. */
   async checkPresence(cid: CID, row: Row): Promise<void> {
-    if (row.packed && !this.#isPackGone(row)) return
+    if (row.packed && !this.#isCutOff(row)) return
     if (!row.packed && (await this.#files.sizeOf(cid.multihash).catch(ignoreDiskError)) === row.bytes) return
     await this.get(cid).catch(() => undefined)
   }
 
-  #isPackGone({ place }: Row): boolean {
-    return place !== undefined && this.#opened().files.measure(place.pack) === undefined
+  #isCutOff({ place, bytes }: Row): boolean {
+    return place !== undefined && (this.#opened().files.measure(place.pack) ?? 0) < place.offset + bytes
   }
 
   async sizeOf(cid: CID): Promise<number | undefined> {
@@ -234,10 +235,10 @@ export class BlockStorage {
     return files.length > 0
   }
 
-  reclaim({ isThorough, signal: outer }: ReclaimOptions): Promise<void> {
+  reclaim({ isThorough, signal: outer }: ReclaimOptions, onFreed: () => void): Promise<void> {
     return this.#queue.run(RECLAIMING, outer, (signal) =>
       this.#write([], async () => {
-        await reclaimPacks(this.#opened(), this.#write.bind(this), { isThorough, signal })
+        await reclaimPacks(this.#opened(), this.#write.bind(this), { isThorough, signal }, onFreed)
         await this.#opened().index.compact(isThorough, signal)
       }),
     )
@@ -406,7 +407,7 @@ export class BlockStorage {
     const { multihash } = cid
     const row = await this.#row(multihash)
     if (row === undefined) return undefined
-    if (this.#isPackGone(row) && !this.isUnreadable(cid)) this.#init.onDirectoryGone?.()
+    if (this.#isCutOff(row) && !this.isUnreadable(cid)) this.#init.onDirectoryGone?.()
     const bytes = await this.#sound(cid, 'hash')
     if (bytes != null) return bytes
     if (bytes === undefined) {

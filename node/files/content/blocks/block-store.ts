@@ -3,6 +3,7 @@ import type { Blockstore, InputPair, Pair } from 'interface-blockstore'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
@@ -158,11 +159,20 @@ export class BlockStore implements Blockstore {
     requireCheckable(cid)
     this.writes += 1
     let deletions = 0
+    let hasReclaimed = false
     const put = (): Promise<void> => {
       deletions = this.#deletions
       return this.#shelf.put(cid, bytes, options)
     }
-    const makeRoom = options?.makeRoom === false ? undefined : (): Promise<boolean> => this.#makeRoom(deletions)
+    const makeRoom = async (refusal: unknown): Promise<boolean> => {
+      if (options?.makeRoom === false) return false
+      if (codeOf(refusal) === 'E_DISK_FULL' && !hasReclaimed) {
+        // The disk may be full of blocks that are deleted already.
+        hasReclaimed = true
+        await this.reclaim({ isThorough: false })
+      }
+      return this.#makeRoom(deletions)
+    }
     try {
       await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)
     } catch (error) {
@@ -218,9 +228,11 @@ export class BlockStore implements Blockstore {
 
   /** Returns the space of deleted small blocks to the disk. Only a thorough call reports a disk that prevents it. */
   async reclaim(options: ReclaimOptions): Promise<void> {
-    await this.#shelf.reclaim(options).catch((error: unknown) => {
-      if (options.isThorough || !isDiskError(error)) throw error
-    })
+    await this.#shelf
+      .reclaim(options, () => (this.#deletions += 1))
+      .catch((error: unknown) => {
+        if (options.isThorough || !isDiskError(error)) throw error
+      })
   }
 
   async *deleteMany(source: Iterable<CID> | AsyncIterable<CID>, options?: AbortOptions): AsyncGenerator<CID> {

@@ -1,6 +1,6 @@
-import { existsSync, readSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { open, readdir, rm, type FileHandle } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { InlineReads } from '../../../base/storage/inline-reads.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
@@ -9,6 +9,7 @@ import { INDEX_DIRECTORY } from './block-index.ts'
 import type { Range } from './pack-format.ts'
 import type { Place } from './row.ts'
 
+/** Reads in the thread pool share open files, which saves each of them two trips. */
 const MAX_READERS = 64
 /** Packs are not kept open for longer, so that a read notices a file that has gone. */
 const READERS_MS = 1000
@@ -24,6 +25,8 @@ export class PackFiles {
   readonly #store: string
   readonly #readers = new Map<number, Promise<FileHandle>>()
   readonly #inline = new InlineReads(undefined, INLINE_MS)
+  /** The pack that was last read on the event loop. */
+  #last: { pack: number; descriptor: number } | undefined
   #timer: NodeJS.Timeout | undefined
 
   constructor(store: string) {
@@ -59,10 +62,10 @@ export class PackFiles {
     const bytes = Buffer.allocUnsafeSlow(length)
     try {
       for (let at = 0; at < length;) {
-        const handle = await this.#openReader(pack)
+        this.#timer ??= setTimeout(() => void this.closeReaders(), READERS_MS).unref()
         const count = await this.#inline.run(
-          () => readSync(handle.fd, bytes, at, length - at, offset + at),
-          async () => (await handle.read(bytes, at, length - at, offset + at)).bytesRead,
+          () => readSync(this.#openNow(pack), bytes, at, length - at, offset + at),
+          async () => (await (await this.#openReader(pack)).read(bytes, at, length - at, offset + at)).bytesRead,
         )
         if (count === 0) return null
         at += count
@@ -109,26 +112,41 @@ export class PackFiles {
 
   async closeReaders(): Promise<void> {
     this.#timer = void clearTimeout(this.#timer)
+    this.#closeLast()
     await Promise.all([...this.#readers.keys()].map((pack) => this.#closeReader(pack)))
+  }
+
+  #openNow(pack: number): number {
+    if (this.#last?.pack !== pack) this.#closeLast()
+    return (this.#last ??= { pack, descriptor: openSync(this.#locate(pack), 'r') }).descriptor
+  }
+
+  #closeLast(): void {
+    try {
+      if (this.#last !== undefined) closeSync(this.#last.descriptor)
+    } catch {
+      // Nothing was written, and the descriptor is released anyway.
+    }
+    this.#last = undefined
   }
 
   #openReader(pack: number): Promise<FileHandle> {
     const reader = this.#readers.get(pack) ?? open(this.#locate(pack), 'r')
     this.#readers.set(pack, reader)
     if (this.#readers.size > MAX_READERS) void this.#closeReader(this.#readers.keys().next().value!)
-    this.#timer ??= setTimeout(() => void this.closeReaders(), READERS_MS).unref()
     return reader
   }
 
   /** Whoever awaits the handle already starts its read first, and `close` waits for that read. */
   async #closeReader(pack: number): Promise<void> {
+    this.#closeLast()
     const reader = this.#readers.get(pack)
     this.#readers.delete(pack)
     await reader?.then((handle) => handle.close()).catch(() => undefined)
   }
 
   #locate(pack: number): string {
-    return join(this.directory, `${String(pack).padStart(10, '0')}.pack`)
+    return `${this.directory}${sep}${String(pack).padStart(10, '0')}.pack`
   }
 }
 

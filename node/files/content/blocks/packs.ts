@@ -47,12 +47,14 @@ export class Packs {
   readonly files: PackFiles
   readonly entries = new Map<number, PackEntry>()
   readonly index: BlockIndex
+  /** A pack with blocks was not found at the start. */
+  isOneMissing = false
   readonly #turn = new Semaphore(1)
   readonly #jobs: Job[] = []
   readonly #pending = new Map<string, Change>()
   readonly #changedPacks = new Set<number>()
   #pendingTotals = NOTHING
-  /** `barred`: there are packs, but a trial keeps the index from referring to them. */
+  /** `barred`: there are packs, but a trial keeps the index from referring to them until a later start. */
   #state: 'unused' | 'used' | 'barred' = 'unused'
   #open: OpenPack | undefined
   #lastPack = 0
@@ -71,7 +73,9 @@ export class Packs {
     if (this.entries.size === 0 && !existsSync(this.files.directory)) return
     try {
       await this.#begin()
-      const packs = new Set([...this.entries.keys(), ...(await this.files.list().catch(() => []))])
+      const listed = new Set(await this.files.list().catch(() => []))
+      this.isOneMissing = this.entries.entries().some(([pack, { live }]) => live > 0 && !listed.has(pack))
+      const packs = new Set([...this.entries.keys(), ...listed])
       for (const pack of [...packs].sort((a, b) => a - b)) await this.#replay((this.#lastPack = pack))
     } catch (error) {
       if (codeOf(error) !== 'E_UPDATE_TRIAL') throw this.#explain(error)

@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { spaceAt } from '../../../base/storage/disk-room.ts'
+import { roomFor, spaceAt } from '../../../base/storage/disk-room.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import type { PackEntry } from './block-index.ts'
 import { findGaps, findRecords, type PackRecord } from './pack-format.ts'
@@ -9,6 +9,8 @@ import { isSamePlace } from './row.ts'
 
 /** A pack is rewritten when this share of it is deleted. A lower share would wear the disk for little room. */
 const [USUAL_SHARE, THOROUGH_SHARE] = [1 / 4, 1 / 16]
+/** With less room for content, the lower share always applies. */
+const TIGHT_BYTES = 33_554_432
 /** The open pack is usually not sealed for less. */
 const LEAST_BYTES = 1_048_576
 const MOVED_AT_ONCE = 256
@@ -16,29 +18,37 @@ const MOVED_AT_ONCE = 256
 export interface ReclaimOptions {
   /** No byte of a deleted block may stay in a file. Otherwise only what is worth the writes is done. */
   isThorough: boolean
-  signal: AbortSignal
+  signal?: AbortSignal | undefined
 }
 
 /** Runs a task while nobody else changes these blocks. */
 type Lock = (cids: CID[], task: () => Promise<void>) => Promise<void>
 
 /** Returns the space of deleted blocks. The emptiest packs come first, because they make room for moving the others. */
-export async function reclaimPacks(packs: Packs, lock: Lock, { isThorough, signal }: ReclaimOptions): Promise<void> {
-  const isSparse = ({ live, dead }: PackEntry): boolean =>
-    dead >= (live + dead) * (isThorough ? THOROUGH_SHARE : USUAL_SHARE)
+export async function reclaimPacks(
+  packs: Packs,
+  lock: Lock,
+  { isThorough, signal }: ReclaimOptions,
+  onFreed: () => void,
+): Promise<void> {
+  if (!packs.areUsed) return
+  const share = isThorough || roomFor('content', packs.files.directory) < TIGHT_BYTES ? THOROUGH_SHARE : USUAL_SHARE
+  const isSparse = ({ live, dead }: PackEntry): boolean => dead >= (live + dead) * share
   const isDue = (entry: PackEntry): boolean => {
     const hasRemains = entry.dead > entry.erased
     if (isThorough) return hasRemains || isSparse(entry)
-    return hasRemains && isSparse(entry) && (entry.indexed === undefined || entry.dead >= LEAST_BYTES)
+    if (!isSparse(entry) || (entry.indexed !== undefined && entry.dead < LEAST_BYTES)) return false
+    return hasRemains || (entry.unread.length === 0 && canMove(packs, entry))
   }
   const due = [...packs.entries].filter(([, entry]) => isDue(entry)).sort(([, a], [, b]) => a.live - b.live)
   const failures: unknown[] = []
   for (const [pack, entry] of due) {
-    signal.throwIfAborted()
+    signal?.throwIfAborted()
     await reclaimPack(packs, lock, pack, isSparse(entry)).catch((error: unknown) => {
       if (codeOf(error) === 'E_STORAGE_SYNC') throw error
       failures.push(error)
     })
+    if (!packs.entries.has(pack)) onFreed()
   }
   if (failures.length > 0) throw storageError(failures[0], packs.files.directory, 'content.path')
 }
@@ -47,7 +57,7 @@ async function reclaimPack(packs: Packs, lock: Lock, pack: number, isSparse: boo
   if (await packs.removeIfEmpty(pack)) return
   const { file, isWhole } = await packs.files.readAll(pack)
   const records = await findRecords(pack, file, [0, file.length])
-  if (isSparse && spaceAt(packs.files.directory).free > 2 * packs.entries.get(pack)!.live) {
+  if (isSparse && canMove(packs, packs.entries.get(pack)!)) {
     await move(packs, lock, await selectLive(packs, records))
     if (await packs.removeIfEmpty(pack)) return
   }
@@ -63,6 +73,10 @@ async function reclaimPack(packs: Packs, lock: Lock, pack: number, isSparse: boo
   await packs.settle(pack)
   if (remains.length > 0) await packs.files.settle(pack, remains)
   if (isProven) await packs.settle(pack, { erased: entry.dead })
+}
+
+function canMove({ files }: Packs, { live }: PackEntry): boolean {
+  return spaceAt(files.directory).free > 2 * live
 }
 
 async function selectLive(packs: Packs, records: readonly PackRecord[]): Promise<PackRecord[]> {

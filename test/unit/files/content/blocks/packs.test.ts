@@ -221,6 +221,16 @@ describe('small blocks', () => {
       await expectExactly([...blocks, ...later])
     })
 
+    it('are searched for when a start misses their pack', async () => {
+      await add(1)
+      await store.close()
+      await rm(join(path, 'packs'), { recursive: true })
+      const onDirectoryGone = mock.fn()
+      store = await openBlockStore(path, { onDirectoryGone })
+      await asksForCheck()
+      expect([onDirectoryGone.mock.callCount(), await countReadable(await add(1))]).to.deep.equal([1, 1])
+    })
+
     it('go on after a write that filled the disk, and erase what it left', async () => {
       const [blocks, refused] = [await add(3), await randomBlocks(1, SMALL)]
       ;(await spyOnFiles('write')).mockImplementationOnce(async (bytes: Buffer) => {

@@ -147,6 +147,17 @@ describe('BlockStore after what can happen to it', () => {
       }
     }
 
+    it('takes the room of deleted blocks that are scattered over its packs', async () => {
+      await startPacks(path)
+      const store = await openStore(path, { makeRoom: async () => false })
+      const blocks = await randomBlocks(190, 100_000)
+      await putAll(store, blocks)
+      await store.deleteAll(blocks.filter((_, at) => at % 5 === 0).map(({ cid }) => cid))
+      const more = await randomBlocks(35, 100_000)
+      for (const block of more) await putAll(store, [block])
+      await expectHeld(store, [...blocks.filter((_, at) => at % 5 > 0), ...more])
+    })
+
     for (const [kind, size] of [
       ['small', SMALL * 20],
       ['packed', SMALL * 100],
