@@ -18,7 +18,7 @@ import { BACKUP_COMMAND } from './text.ts'
 const REMIND_MS = 7 * 86_400_000
 const UNMOVED_JOURNALS = [
   'the old machine’s release could not hand over the journals of former nodes',
-  'copy its directory `memory` to `memory.backup-1` in this node’s directory with `cp -a`, and restart this node',
+  'keep its disk, which alone has the journals that it left itself; for the others, copy its directory `memory` to `memory.backup-1` in this node’s directory with `cp -a`, and restart this node',
 ] as const
 
 interface Note extends Partial<Belongings> {

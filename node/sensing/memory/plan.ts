@@ -16,10 +16,12 @@ export function* divide<T extends Pick<Listed, 'times'>>(all: readonly T[]): Gen
     while (ofMonth.length > 0) yield ofMonth.splice(0, STRETCHES_OF_ROOT)
 }
 
-/** @returns the time from which on the stretches are young enough and fit, or 0 if all do */
-export function findFloor(roots: readonly OpenRoot[], cutoff: number, spaceBytes: number): number {
+/** @returns the time from which on the stretches are young enough and fit, or 0 if all do; those after `latest` do not count */
+export function findFloor(roots: readonly OpenRoot[], [cutoff, latest]: [number, number], spaceBytes: number): number {
   let left = spaceBytes
-  const unwanted = listDistinct(roots).findLast(({ bytes, times }) => (left -= bytes) < 0 || times[1] < cutoff)
+  const unwanted = listDistinct(roots)
+    .filter(({ times }) => times[1] <= latest)
+    .findLast(({ bytes, times }) => (left -= bytes) < 0 || times[1] < cutoff)
   return unwanted === undefined ? 0 : unwanted.times[1] + 1
 }
 

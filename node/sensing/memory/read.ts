@@ -8,7 +8,8 @@ import { verify } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { parseIdentities, type Identity } from '../../files/folders/index.ts'
-import { keyOfOrigin, refuseStretch, valuesOf } from '../journal/index.ts'
+import { namesOf } from '../../mesh/cell/index.ts'
+import { findWriter, keyOfOrigin, refuseStretch, valuesOf } from '../journal/index.ts'
 import { openRoot, openStretch, phasesCodec, SNAPSHOT_DOMAIN, type Get, type SnapshotBlock } from './format.ts'
 import { createGet, listCellKeys, listRoots, readBlock } from './roots.ts'
 import type { MemoryContent, readMemory } from './routes.ts'
@@ -25,7 +26,7 @@ export async function readContent(
 ): Promise<MemoryContent> {
   const [link, get] = [parseCid(cid), createGet(node, [], signal)]
   const block = await readBlock(link, get)
-  if (block.kind === 'snapshot') return { cid, ...readSnapshot(block, cid) }
+  if (block.kind === 'snapshot') return { cid, signers: nameSigners(node, [block]), ...readSnapshot(block, cid) }
   const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
   const listers = block.kind === 'root' ? [block] : (await listRoots(node, signal)).flatMap((root) => root.block ?? [])
   for (const root of listers)
@@ -43,10 +44,26 @@ export async function readContent(
   const verified =
     (['nothing', 'checkpoint'] as const).find((level) => stretches.some((one) => one.verified === level)) ?? 'all'
   const [{ origin, name, state }] = stretches as [Row]
-  return { cid, kind: block.kind, verified, ...(block.kind === 'stretch' && { origin, name, ...state }), stretches }
+  return {
+    cid,
+    signers: nameSigners(node, stretches),
+    kind: block.kind,
+    verified,
+    ...(block.kind === 'stretch' && { origin, name, ...state }),
+    stretches,
+  }
 }
 
-function readSnapshot({ signature, ...body }: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid'> {
+/** Anybody can sign a block with a new key and any name, so the names that count come from the mesh. */
+function nameSigners(node: NodeContext, signed: { origin: string }[]): MemoryContent['signers'] {
+  const { self } = node.membership
+  const find = (peerId: string): string => (peerId === self.peerId ? self.name : namesOf(node)(peerId))
+  return Object.fromEntries(
+    signed.map(findWriter).map((peerId) => [peerId, find(peerId) === peerId ? null : find(peerId)]),
+  )
+}
+
+function readSnapshot({ signature, ...body }: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid' | 'signers'> {
   const { kind, origin, name, index, phase, note } = body
   const key = keyOfOrigin(origin, 'plain')
   if (key === undefined || !verify(key.publicKey, SNAPSHOT_DOMAIN, encode(body), signature))

@@ -12,9 +12,21 @@ import { journal } from '../journal/index.ts'
 import { memorySet } from './commands.ts'
 import { blockCodec, locate, openRoot, type Get, type Listed } from './format.ts'
 import { listDistinct } from './plan.ts'
-import { createGet, isOpen, listRoots, openListed, pinRoot, readBlock, readSettings, withBlocks } from './roots.ts'
+import {
+  createGet,
+  isOpen,
+  listRoots,
+  openListed,
+  pinRoot,
+  readBlock,
+  readJournalKeepMs,
+  readSettings,
+  withBlocks,
+} from './roots.ts'
 import type { recoverMemory } from './routes.ts'
 
+/** Any full node can offer roots that nobody has, and each costs a search. */
+const MAX_MISSES = 4
 const hostedRow = z.object({ root: z.string().regex(/^bafyrei[a-z2-7]{52}$/) })
 
 /** Finds the roots of memory that this node stores for tenants. It reads each block once, and needs no quorum. */
@@ -83,12 +95,16 @@ export async function recover(
   for (const { pin, block } of own) if (block !== undefined) offers.set(pin.cid, pin.allocations)
   const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
   const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
+  const misses = new Map<string, number>()
   for (const [cid, holders] of offers)
     await withBlocks(node, async (_, lease) => {
       const fetch = createGet(node, holders, signal)
       const get: Get = (link) => lease.add(link).then(() => fetch(link))
       const note = (id: string) => (error: unknown) => void lost.set(id, `${id}: ${messageOf(error)}`)
+      const missed = misses.get(holders.join()) ?? 0
+      if (missed >= MAX_MISSES) return note(cid)('its holders have failed too often')
       const block = await readBlock(CID.parse(cid), get).catch(note(cid))
+      if (block === undefined) misses.set(holders.join(), missed + 1)
       const keys = block?.kind === 'root' && openRoot(block, given)
       if (!keys) return
       const stretches: Listed[] = []
@@ -110,5 +126,8 @@ export async function recover(
   const [all, problems] = [[...found.values()], [...lost.values()].slice(0, 100)]
   if (all.some(({ times }) => times[1] < (readSettings(node)?.floor ?? 0)))
     problems.push('this cell will give up the oldest of it again, unless `kairos memory keep` raises --for or --space')
+  const keepMs = readJournalKeepMs(node)
+  if (reason !== null && keepMs > 0 && all.some(({ times }) => times[1] < node.clock.cutoff(keepMs)))
+    problems.push('this node has not kept what is older than its journal.keep_s')
   return { stretches: all.length, nodes: [...new Set(all.map(({ name }) => name))], problems, silent, reason }
 }

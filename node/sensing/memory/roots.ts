@@ -28,6 +28,8 @@ export const isOpen = (root: PinnedRoot): root is OpenRoot => root.keys !== unde
 export const formatMonth = (time: number): string => new Date(time).toISOString().slice(0, -17).replace('+', '')
 export const readSettings = ({ cellState }: NodeContext): Settings | undefined =>
   cellState && agreedMemory.get(cellState.tree, 'settings')
+export const readJournalKeepMs = ({ config }: NodeContext): number =>
+  1000 * (Reflect.get(config, 'journal') as { keep_s: number }).keep_s
 
 const deriveKey = (secret: Uint8Array): Identity => identityOf(derive(secret, new Uint8Array(), 'kairos: memory'))
 

@@ -18,6 +18,9 @@ const memoryContent = state
   .partial()
   .extend({
     cid: z.string(),
+    signers: z
+      .record(z.string(), z.string().nullable())
+      .describe('By peer id, the name under which this node knows each signer, or null'),
     kind: z.enum(['snapshot', 'stretch', 'root']),
     verified,
     stretches: z.array(

@@ -17,6 +17,7 @@ import {
   listRoots,
   pinRoot,
   prepareKeys,
+  readJournalKeepMs,
   readSettings,
   withBlocks,
   type OpenRoot,
@@ -38,6 +39,7 @@ export class Sealer {
   readonly #node: NodeContext
   readonly #turn = new KeyedLock()
   #isTidy = false
+  #hasSealedAll = true
 
   constructor(node: NodeContext) {
     this.#node = node
@@ -60,7 +62,7 @@ export class Sealer {
   /** Each node has its own hour, so that the nodes of a cell seldom seal the same entries. */
   async tick(signal: AbortSignal): Promise<void> {
     const { membership, clock } = this.#node
-    const periodMs = Math.min(DAY_MS, this.#journalKeepMs / 2 || DAY_MS)
+    const periodMs = Math.min(DAY_MS, readJournalKeepMs(this.#node) / 2 || DAY_MS)
     const offsetMs = hash('sha256', membership.self.peerId, 'buffer').readUInt32BE()
     const isDue = Math.floor((clock.now() + offsetMs) / periodMs) !== Math.floor((this.sealedAt + offsetMs) / periodMs)
     if (isDue || !this.#isTidy) await this.run({ seals: isDue, tidies: true }, signal)
@@ -71,18 +73,17 @@ export class Sealer {
       if (readSettings(this.#node) === undefined) return
       this.#isTidy = false
       try {
-        if (seals) await this.#seal(signal)
-        if (tidies) this.#isTidy = await this.#tidy(signal)
-        this.problem = undefined
+        // Tidying may make the room that the sealing has lacked.
+        const failures = seals ? await this.#seal(signal).catch((error: unknown) => [error]) : []
+        if (seals) this.#hasSealedAll = failures.length === 0
+        if (tidies && codeOf(failures[0]) !== 'E_NO_QUORUM') this.#isTidy = await this.#tidy(signal)
+        if (failures.length > 0) throw failures[0]
+        if (seals || this.#hasSealedAll) this.problem = undefined
       } catch (error) {
         if (!signal.aborted) this.problem = messageOf(error)
         throw error
       }
     })
-  }
-
-  get #journalKeepMs(): number {
-    return 1000 * (Reflect.get(this.#node.config, 'journal') as { keep_s: number }).keep_s
   }
 
   #findCutoff(keepMs: number): number {
@@ -101,14 +102,22 @@ export class Sealer {
     return sound
   }
 
-  /** The newest entries come first, because the space may not hold all. */
-  async #seal(signal: AbortSignal): Promise<void> {
+  /** The newest entries come first, because the space may not hold all. @returns why some parts could not be read */
+  async #seal(signal: AbortSignal): Promise<unknown[]> {
     const [node, now] = [this.#node, this.#node.clock.now()]
     const { key, recipients } = await prepareKeys(node)
     const { isOn, floor, keepMs, spaceBytes } = readSettings(node)!
-    const since = Math.max(floor, this.#findCutoff(keepMs ?? this.#journalKeepMs))
+    const since = Math.max(floor, this.#findCutoff(keepMs ?? readJournalKeepMs(this.#node)))
     const sealed = new Coverage(listParts(node, await this.#listSound(signal), signal))
-    const parts = (isOn ? await node.use(journal).listParts() : []).filter(({ times }) => times[1] >= since)
+    // Entries of the future would never expire, and would push out all others.
+    const parts = (isOn ? await node.use(journal).listParts() : []).filter(
+      ({ times }) => times[1] >= since && times[1] <= now + DAY_MS,
+    )
+    const failures: unknown[] = []
+    const readUnsealed = async (part: Part) => {
+      const from = await sealed.findLacking(await beginAt(part, since))
+      return from < part.to ? part.load(from) : undefined
+    }
     let left = spaceBytes
     const spent = new Map<string, number>()
     for (const some of divide(parts.sort((a, b) => b.times[1] - a.times[1])))
@@ -119,11 +128,10 @@ export class Sealer {
           const writer = findWriter(part)
           const had = memberOf(node.cellState!.tree, writer) === undefined ? (spent.get(writer) ?? 0) : 0
           if (left < 0 || had > SITE_ROUND_BYTES) continue
-          const from = await sealed.findLacking(await beginAt(part, since))
-          const stretch = from < part.to ? await part.load(from) : undefined
+          const stretch = await readUnsealed(part).catch((error: unknown) => void failures.push(error))
           if (!stretch?.data.entries.some(({ length }) => length > 0)) continue
           stretches.unshift(await writeStretch(stretch, recipients, put))
-          sealed.add({ ...part, from })
+          sealed.add({ ...part, from: stretch.first })
           left -= stretches[0]!.bytes
           spent.set(writer, had + stretches[0]!.bytes)
         }
@@ -131,6 +139,7 @@ export class Sealer {
       })
     await node.store('memory').put('sealed', Buffer.from(String(now)))
     this.sealedAt = now
+    return failures
   }
 
   /** @returns whether nothing is left to do */
@@ -138,8 +147,11 @@ export class Sealer {
     const [node, cell, now] = [this.#node, this.#node.cellState!, this.#node.clock.now()]
     const { locator } = await prepareKeys(node)
     const [settings, roots] = [readSettings(node)!, await this.#listSound(signal)]
-    const cutoff = this.#findCutoff(settings.keepMs ?? (cell.isLeader ? this.#journalKeepMs : 0))
-    const floor = Math.max(settings.floor, Math.min(Math.floor(now), findFloor(roots, cutoff, settings.spaceBytes)))
+    const cutoff = this.#findCutoff(settings.keepMs ?? (cell.isLeader ? readJournalKeepMs(this.#node) : 0))
+    const floor = Math.max(
+      settings.floor,
+      Math.min(Math.floor(now), findFloor(roots, [cutoff, now + DAY_MS], settings.spaceBytes)),
+    )
     if (floor > settings.floor && !(await this.#agree({ ...settings, floor }))) return false
     const locked = (await listRoots(node, signal)).filter((root) => !isOpen(root))
     const { merges, replaced } = planRoots(roots, { floor, locator, now }, locked)

@@ -7,7 +7,7 @@ type Line = [label: string, text: string | false | undefined]
 const VERIFIED = {
   all: 'yes, the node of the journal has signed all of it',
   checkpoint:
-    'only the checkpoint; the phases are unproved without a full node of that cell, or `memory show CID --key-file FILE`',
+    'only the checkpoint; the phases and times are unproved without a full node of that cell, or `memory show CID --key-file FILE`',
   nothing: 'no, some of it has no signature',
 }
 
@@ -44,7 +44,15 @@ export function formatState(state: MemoryDocument): string {
 }
 
 export function formatContent(content: MemoryContent): string {
-  const head = formatLines([['kind', content.kind], ...listState(content), ['verified', VERIFIED[content.verified]]])
+  const signers = Object.entries(content.signers).map(
+    ([peerId, name]) => name ?? `${peerId} (no member that this node knows)`,
+  )
+  const head = formatLines([
+    ['kind', content.kind],
+    ...listState(content),
+    ['signer', signers.join(', ')],
+    ['verified', VERIFIED[content.verified]],
+  ])
   const rows = content.stretches.map(({ cid, origin, name, from, to, phases, state, verified }) =>
     [cid, name, origin.split('/')[2] ?? '', from, to, String(phases), state ? formatPower(state) : '-', verified].map(
       (text) => printable(text),

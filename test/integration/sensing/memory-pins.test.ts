@@ -50,6 +50,7 @@ describe('the pins of memory', () => {
     assert.deepEqual((await listAndCount()).slice(0, 2), before.slice(0, 2))
     await says('one', 'pin ls --metadata kind=memory --json', new RegExp(root.cid))
     await says('one', 'doctor', /pinned memory.* from 20/)
+    assert.match(await did('one', `memory ${taken.cid}`), /signer: +one\n/)
     const shared = await json('one', 'memory snapshot --note open --share-note')
     assert.equal((await json('one', `memory ${shared.cid}`)).note, 'open')
 

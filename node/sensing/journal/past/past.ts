@@ -34,6 +34,9 @@ export interface TakenSnapshot {
 
 export const pinnedMemory = optionalService<PinnedMemory>('memory')
 
+/** A damaged stretch must not hide the others, and a silent peer must not be asked for each of them. */
+const MAX_FAILURES = 4
+
 interface PastInit {
   node: NodeContext
   database: Database
@@ -91,12 +94,16 @@ export class Past {
       const copied = new Coverage(journals)
       await this.archive.drop(async (part) => (await copied.findLacking(part)) === part.to)
       const held = new Coverage([...journals, ...this.archive.parts])
+      const failures: unknown[] = []
       for (const part of parts.filter(({ times }) => times[1] >= keptFrom())) {
         signal.throwIfAborted()
+        if (failures.length === MAX_FAILURES) break
         const from = await held.findLacking(part)
-        const stretch = from < part.to ? await part.load(from) : undefined
+        const stretch =
+          from < part.to ? await part.load(from).catch((error: unknown) => void failures.push(error)) : undefined
         if (stretch?.data.entries.some(({ length }) => length > 0)) held.add(await this.archive.add(stretch))
       }
+      if (failures.length > 0) throw failures[0]
     })
   }
 
@@ -116,7 +123,11 @@ export class Past {
     if ((await readMeta(database, `imported-${mark}`)) !== undefined) return
     const other = await openDatabase(directory, { onFatal: () => undefined })
     const hasOwner = await this.#importFrom(other, isBackup).finally(() => other.close())
-    if (isBackup && hasOwner) return rm(directory, { recursive: true })
+    if (!hasOwner)
+      throw new Error(
+        'another cell or an earlier release wrote it; a node with its key reads it as its directory `memory`',
+      )
+    if (isBackup) return rm(directory, { recursive: true })
     await writeFileDurable(file, mark)
     await writeMeta(database, `imported-${mark}`, '')
   }
