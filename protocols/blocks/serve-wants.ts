@@ -149,6 +149,8 @@ class Answering {
   async #choose(absent: Uint8Array[]): Promise<{ found: [Uint8Array, CID][]; bytes: number }> {
     const found: [Uint8Array, CID][] = []
     let bytes = 0
+    // A block may have arrived while the last frame was waiting.
+    for (const [cid, { size }] of this.#sized) if (size === undefined) this.#sized.delete(cid)
     for (let cid = this.#queue.next(); cid !== undefined && bytes < BATCH_BYTES; cid = this.#queue.next()) {
       if (!this.#sized.has(cid)) await this.#lookUpSizes()
       const { cid: parsed, size } = this.#sized.get(cid)!

@@ -182,7 +182,12 @@ export const SECTIONS: Record<string, Section> = {
   gateway: {
     rows: [
       ['serve a file of 256 MiB', 'gateway: 256 MiB as a file', 'Kubo', 'gateway: 256 MiB as a file, Kubo'],
-      ['pin 64 MiB from a gateway', '64 MiB pinned from a gateway', 'Kubo', '64 MiB pinned from a gateway, Kubo'],
+      [
+        'pin 64 MiB from a gateway',
+        '64 MiB pinned from a gateway',
+        'syncing Kubo',
+        '64 MiB pinned from a gateway, Kubo',
+      ],
     ],
     method:
       'The gateways run on loopback. Both pin over HTTP from the same gateway of Kairos, by a command, and sync their blocks.',

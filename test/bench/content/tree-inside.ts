@@ -29,9 +29,11 @@ await answer<TreeTimes>(async () => {
   for (let round = 0; round < Number(rounds); round++) {
     times.bytes = writeTree(tree, Number(files), round)
     let expected: string | undefined
-    for (const [name, pair] of pairs) {
+    // Kairos goes last in the first round, so that its background work cannot slow a peer in a run of one round.
+    for (const name of round % 2 === 0 ? names.toReversed() : names) {
+      const pair = pairs.get(name)!
       const [add, cid] = await time(() => pair.add(tree))
-      if (cid !== (expected ??= cid)) throw new Error(`${name} made ${cid}, and ${names[0]} made ${expected}`)
+      if (cid !== (expected ??= cid)) throw new Error(`${name} made ${cid}, and another side made ${expected}`)
       const [pin] = await time(() => pair.pin(cid))
       const [get] = await time(() => pair.get(cid, copy))
       await run('diff', ['-rq', tree, copy])

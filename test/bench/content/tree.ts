@@ -14,7 +14,7 @@ export const benchBigTree: Bench = (peers) => measureTree(peers, 50_000, 1)
 async function measureTree(peers: ReadonlySet<Peer>, usualFiles: number, rounds: number): Promise<Report> {
   const files = Number(process.env['BENCH_FILES'] ?? usualFiles)
   const version = peers.has('kubo') ? kuboVersion() : undefined
-  const others = version === undefined ? [] : ['syncing Kubo', 'Kubo']
+  const others = version === undefined ? [] : ['Kubo', 'syncing Kubo']
   const args = [rounds, files, 'Kairos', ...others].map(String)
   const { bytes, seconds } = await onLoopbackOnly<TreeTimes>(INSIDE, args, LONGEST_MS)
   const figures = (['add', 'pin', 'get'] as const).flatMap((step) => {

@@ -5,8 +5,8 @@ import type { PinCell } from '../ports.ts'
 
 /** A batch waits at most this long for the one before it, so that a distant leader adds no round trip. */
 const GATHER_MS = 25
-/** These failures do not depend on the pins, so no pin would fare better alone. */
-const CELL_FAILURE = /^E_(NO_QUORUM|OUTCOME_UNKNOWN|CELL_BUSY|STOPPING)$/
+/** These refusals prove that nothing was applied, and may be due to another pin or to the size of the batch. */
+const REFUSAL = /^E_(PIN_.*|STATE_.*|INVALID_INPUT|FRAME_.*)$/
 
 interface Batch {
   pins: PinSpec[]
@@ -37,7 +37,7 @@ export class PinBatches {
       noteChange()
     } catch (error) {
       if (codeOf(error) === 'E_OUTCOME_UNKNOWN') noteChange()
-      if (pins.length === 1 || CELL_FAILURE.test(codeOf(error))) throw error
+      if (pins.length === 1 || !REFUSAL.test(codeOf(error))) throw error
       // The cell takes all of a command or nothing, and each caller needs its own outcome.
       await this.#cell.submit({ type: 'pin-set', pins: [pin] })
     }
