@@ -28,6 +28,8 @@ export interface Running {
   movedAt: number
   /** Whether the task has stalled and given its slot to the next one. */
   isPatient: boolean
+  /** Whether it was stalled at the last look. */
+  isStalled: boolean
   progress: PinWalkProgress | undefined
   /** what holds up a block since the last one came */
   problem: FetchProblem | undefined
@@ -67,7 +69,7 @@ function progressOf({ progress, startedAt }: Running, now: number): Tracked['pro
 
 function reasonOfRunning(
   root: string,
-  { aim, progress, problem, isPatient, movedAt }: Running,
+  { aim, progress, problem, isStalled, movedAt }: Running,
   now: number,
 ): PinReason | null {
   const lastBlockSecondsAgo = Math.round((now - movedAt) / 1000)
@@ -75,8 +77,8 @@ function reasonOfRunning(
   // Before all else the root is fetched.
   const missing = progress === undefined && aim === 'pin' ? root : progress?.missing
   if (missing === undefined) return null
-  const message = isPatient
+  const message = isStalled
     ? `waiting for block ${missing}; the last one came ${lastBlockSecondsAgo} s ago`
     : `fetching block ${missing}`
-  return { code: isPatient ? 'stalled' : 'fetching', message, missing, lastBlockSecondsAgo }
+  return { code: isStalled ? 'stalled' : 'fetching', message, missing, lastBlockSecondsAgo }
 }

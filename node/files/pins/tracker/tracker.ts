@@ -204,6 +204,7 @@ export class Tracker {
       startedAt: now,
       movedAt: now,
       isPatient: false,
+      isStalled: false,
       progress: undefined,
       problem: undefined,
     }
@@ -287,7 +288,8 @@ export class Tracker {
     const patient: Task[] = []
     for (const task of this.#running) {
       const running = task.running!
-      if (running.aim === 'pin' && now - running.movedAt >= this.#limits.stallMs) running.isPatient = true
+      running.isStalled = running.aim === 'pin' && now - running.movedAt >= this.#limits.stallMs
+      running.isPatient ||= running.isStalled
       if (running.isPatient) patient.push(task)
     }
     patient.sort((one, other) => one.running!.movedAt - other.running!.movedAt)

@@ -171,6 +171,17 @@ describe('pins: tracker', () => {
     expect(tracker.statusOf(cids[2]!)).to.equal(undefined)
   })
 
+  it('calls a pin stalled only until its blocks come again', () => {
+    const { tracker, calls, time } = begin({ stallMs: 1_000 })
+    tracker.want(wanted(0))
+    time.now += 1_000
+    tracker.look()
+    expect(tracker.statusOf(cids[0]!)?.reason?.code).to.equal('stalled')
+    calls[0]!.options.onProgress?.({ blocks: 1, bytes: 10, totalBytes: 90, missing: cids[1]! })
+    tracker.look()
+    expect(tracker.statusOf(cids[0]!)?.reason?.code).to.equal('fetching')
+  })
+
   it('what only a person can mend is not tried again, but by recover', async () => {
     const { tracker, calls, time } = begin()
     tracker.want(wanted(0))
