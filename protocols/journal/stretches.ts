@@ -25,8 +25,10 @@ export const stretchData = z.object({
 })
 export type StretchData = z.output<typeof stretchData>
 
+const about = z.strictObject({ peerId: z.string().max(128), name: range.name.optional(), times })
+
 const request = z.discriminatedUnion('op', [
-  z.strictObject({ op: z.literal('list'), about: z.strictObject({ peerId: z.string().max(128), times }).nullable() }),
+  z.strictObject({ op: z.literal('list'), about: about.nullable() }),
   z.strictObject({ op: z.literal('read'), label: stretchLabel }),
   z.strictObject({ op: z.literal('take') }),
 ])

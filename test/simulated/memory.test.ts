@@ -33,6 +33,27 @@ describe('memory', function () {
     }
   })
 
+  it('of nodes that are gone is found by name from a light node', async () => {
+    await mesh().found('one')
+    await mesh().join('old', 'one', '--role', 'light')
+    const taken = await snapshot('old', 'meter')
+    await says('one', 'witness ls', /^old .*whole/m)
+    await says('one', 'journal ls --peer old', /meter/)
+    await mesh().end('old')
+    await did('one', 'member rm old')
+    await mesh().join('site', 'one', '--role', 'light')
+    await recalls('site', taken, 'old')
+    assert.match((await ran('site', `memory ${taken.time} --peer nobody`)).stderr, /E_MEMBER_UNKNOWN/)
+    assert.match((await ran('site', `memory ${taken.cid.slice(0, 40)}`)).stderr, /E_CID_INVALID/)
+    state.calendarMs += 3_600_000
+    await says('one', 'memory 1s --peer old', /memory \S+ --peer old` shows its last state/)
+    await did('next', `join ${(await did('one', 'invite --role light -q')).trim()} --name old --profile test`)
+    await mesh().run('next')
+    await recalls('next', taken)
+    await recalls('site', taken, 'old')
+    await did('next', `journal prove ${taken.time} -o ./proof`)
+  })
+
   it('is read and verified a month later from a host, with the recovery key alone', async () => {
     await did('beta', 'init --name beta --cell beta --profile test')
     await mesh().run('beta')

@@ -83,9 +83,9 @@ export function isEnclosed(found: readonly Placed[], time: number, isLive = fals
  * @param found - what `findAround` has found in one or more journals
  * @throws {CodedError} E_JOURNAL_EMPTY if they do not show that the node ran then
  */
-export function recall(found: readonly Placed[], time: number): MemoryDocument {
+export function recall(found: readonly Placed[], time: number, peer?: string): MemoryDocument {
   const { last, phase, next } = arrange(found, time)
-  if (last !== undefined && last.entry.t < time) requireRunning(time, last.entry, next?.entry)
+  if (last !== undefined && last.entry.t < time) requireRunning(time, last.entry, next?.entry, peer)
   // An old phase of another journal says nothing about this time.
   if (phase?.entry.kind === 'phase' && (phase.origin === last!.origin || time - phase.entry.t <= LONGEST_SILENCE_MS)) {
     const { origin, index, entry } = phase
@@ -107,7 +107,7 @@ async function entryAt(store: ReadableJournal, index: number): Promise<Entry | u
 }
 
 /** @param last - the last entry before `time`; `next` is the one after it */
-function requireRunning(time: number, last: Entry, next: Entry | undefined): void {
+function requireRunning(time: number, last: Entry, next: Entry | undefined, peer: string | undefined): void {
   const hasCrashed = isGap(next)
   if (!isStop(last) && !hasCrashed && time - last.t <= LONGEST_SILENCE_MS) return
   const what = isStop(last)
@@ -117,7 +117,7 @@ function requireRunning(time: number, last: Entry, next: Entry | undefined): voi
       : `the node was off, asleep or out of reach at ${iso(time)}: its last entry before that is from ${iso(last.t)}`
   const again = next === undefined ? '' : `, and it ran again at ${iso(next.t)}`
   throw new CodedError('E_JOURNAL_EMPTY', `${what}${again}`, {
-    hint: `\`kairos memory ${iso(last.t)}\` shows its last state`,
+    hint: `\`kairos memory ${iso(last.t)}${peer === undefined ? '' : ` --peer ${peer}`}\` shows its last state`,
   })
 }
 

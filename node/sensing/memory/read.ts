@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { parseCheckpoint, wordOf } from '../../../consensus/tlog/index.ts'
-import { parseCid } from '../../../protocols/shared/content-path.ts'
+import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
@@ -24,6 +24,7 @@ export async function readContent(
   { cid, at, key }: ParamsOf<typeof readMemory>,
   signal: AbortSignal,
 ): Promise<MemoryContent> {
+  if (!isCid(cid)) throw new CodedError('E_CID_INVALID', `"${cid}" is not a CID`, { hint: 'copy all of it' })
   const [link, get] = [parseCid(cid), createGet(node, [], signal)]
   const block = await readBlock(link, get)
   if (block.kind === 'snapshot') return { cid, signers: nameSigners(node, [block]), ...readSnapshot(block, cid) }

@@ -1,4 +1,4 @@
-import { humanDuration, humanSize, list, printable, table } from '../../base/cli/text.ts'
+import { counted, humanDuration, humanSize, list, printable, table } from '../../base/cli/text.ts'
 import type { MemoryDocument } from '../journal/index.ts'
 import type { KeptMemory, MemoryContent } from './routes.ts'
 
@@ -26,7 +26,7 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
   return [
     ['time', time],
     ['node', mesh && formatPower(state)],
-    ['mesh', mesh && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${reporting} nodes`)],
+    ['mesh', mesh && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${counted(reporting ?? 0, 'node')}`)],
     ['epoch', height?.toString()],
     ['entry', index !== undefined && `${index} of the journal`],
     ['journal', origin],

@@ -108,7 +108,9 @@ export class Exchange {
     const peers = network.libp2p.getPeers().filter((peer) => rank(peer) >= 0)
     const asked = peers.sort((a, b) => rank(a) - rank(b)).slice(0, MAX_ASKED)
     const lists = await Promise.all(asked.map((peer) => this.#list(peer, about, signal).catch(() => undefined)))
-    return lists.flatMap((parts = []) => parts.filter((part) => findWriter(part) === about.peerId).slice(-MAX_ASKED))
+    const isMeant = (part: Part, peer: PeerId): boolean =>
+      findWriter(part) === about.peerId || (part.name === about.name && this.#isFellow(peer))
+    return lists.flatMap((parts = [], at) => parts.filter((part) => isMeant(part, asked[at]!)).slice(-MAX_ASKED))
   }
 
   #isFellow(peer: PeerId): boolean {
@@ -187,6 +189,11 @@ export class Exchange {
     if (about === null || !isInside) return
     const pinned = await this.#past.listPinned(signal)
     yield* pinned.filter((part) => findWriter(part) === about.peerId && overlaps(part.times, about.times))
+    if (!about.name || self.role !== 'full') return
+    const known = [...(await this.#past.listJournals()), ...this.#past.archive.parts, ...pinned]
+    const present = [about.peerId, self.peerId, ...this.#node.network.libp2p.getPeers().map(String)]
+    for (const peerId of new Set(known.filter(({ name }) => name === about.name).map(findWriter)))
+      if (!present.includes(peerId)) yield* this.#offer(peer, { peerId, times: about.times }, signal)
   }
 
   /** The work goes on after the wait. @returns whether it is done */

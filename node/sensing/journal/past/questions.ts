@@ -17,7 +17,8 @@ const MAX_READ_PARTS = 32
 
 /** All that is known here of one node. */
 interface Subject {
-  peerId: string
+  /** What other nodes are asked for. The name lets the full nodes add earlier nodes of this cell. */
+  about: { peerId: string; name?: string }
   /** The journal to which the indexes of other commands refer. */
   current: ReadableJournal | undefined
   /** Why there is no such journal. */
@@ -48,8 +49,12 @@ export class Questions {
     const current = await this.#held.entriesOf(peer).catch(() => undefined)
     const found: Placed[] = current ? await findAround(current, time) : []
     const isLive = current !== undefined && this.#isConnected(await this.#held.peerIdOf(peer))
-    if (isEnclosed(found, time, isLive)) return recall(found, time)
-    const [subject, failures] = [await this.#find(peer, signal), [] as unknown[]]
+    if (isEnclosed(found, time, isLive)) return recall(found, time, peer)
+    const subject = await this.#find(peer, signal).catch((refusal: unknown): Subject => {
+      if (peer === undefined || codeOf(refusal) !== 'E_MEMBER_UNKNOWN') throw refusal
+      return { about: { peerId: peer, name: peer }, current: undefined, refusal, journals: [], parts: [] }
+    })
+    const failures: unknown[] = []
     const times: [number, number] = [Math.max(0, time - LONGEST_SILENCE_MS), time]
     const look = async (all: Readable[]): Promise<void> => {
       for (const { origin, load } of all)
@@ -60,11 +65,10 @@ export class Questions {
     const before = subject.parts.findLast((part) => part.times[1] < times[0])
     const after = subject.parts.find((part) => part.times[0] > time)
     await look([...(await listReadable(subject, times)), ...[before ?? [], after ?? []].flat()])
-    if (!isEnclosed(found, time))
-      await look(await this.#running.exchange.search({ peerId: subject.peerId, times }, signal))
+    if (!isEnclosed(found, time)) await look(await this.#running.exchange.search({ ...subject.about, times }, signal))
     if (found.length === 0 && subject.current === undefined) throw failures[0] ?? subject.refusal
     try {
-      return recall(found, time)
+      return recall(found, time, peer)
     } catch (error) {
       throw failures[0] ?? error
     }
@@ -72,9 +76,9 @@ export class Questions {
 
   /** Proves the entry of this node that has this index and time, in whichever journal it is. */
   async prove(index: number, time: number, signal: AbortSignal): Promise<string> {
-    const [{ peerId, journals, parts }, times] = [await this.#find(undefined, signal), [time, time] as [number, number]]
+    const [{ about, journals, parts }, times] = [await this.#find(undefined, signal), [time, time] as [number, number]]
     for (const journal of journals) parts.unshift(...(await cutJournal(journal, { times })))
-    for (const list of [() => parts, () => this.#running.exchange.search({ peerId, times }, signal)])
+    for (const list of [() => parts, () => this.#running.exchange.search({ ...about, times }, signal)])
       for (const part of (await list()).filter(
         (one) => one.from <= index && index < one.to && overlaps(one.times, times),
       )) {
@@ -153,7 +157,8 @@ export class Questions {
     const isMeant = (one: { origin: string }): boolean => writers.has(findWriter(one))
     let refusal: unknown
     const current = await this.#held.entriesOf(peerId).catch((error: unknown) => void (refusal = error))
-    return { peerId, current, refusal, journals: journals.filter(isMeant), parts: parts.filter(isMeant) }
+    const about = { peerId, ...(cell === membership.self.cell && { name: text ?? membership.self.name }) }
+    return { about, current, refusal, journals: journals.filter(isMeant), parts: parts.filter(isMeant) }
   }
 }
 
