@@ -34,6 +34,7 @@ import { createBlockExchange, type BlockExchange } from './helia.ts'
 import { coded, inOurCodes } from './error-mapping.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { createLocalPins, type Lease, type LocalPins } from './pins/index.ts'
+import { limitDamageReports } from './limit-reports.ts'
 import { readFile } from './read.ts'
 import { createRepo } from './repo.ts'
 import { createRouter, routedProviders } from './fetch/routing.ts'
@@ -65,6 +66,8 @@ class ContentService implements Content {
   constructor(init: ContentInit) {
     this.#init = init
     const maxBlockBytes = Math.min(init.limits.maxBlockBytes ?? MAX_BLOCK_BYTES, MAX_BLOCK_BYTES)
+    const logError = (text: string): void => init.log.forComponent('kairos:content').error('%s', text)
+    const reportDamage = limitDamageReports(logError)
     this.#store = new BlockStore({
       path: init.blocksPath,
       quotaBytes: init.limits.quotaBytes,
@@ -76,12 +79,13 @@ class ContentService implements Content {
         this.#exchange?.announce(cid)
       },
       onDamaged: (cid, { message }) => {
-        init.log.forComponent('kairos:content').error('%s', message)
+        reportDamage(message)
         this.health.damage.noteDamaged(cid, message)
         this.local.damaged(cid)
       },
       onReplaced: (cid) => this.health.damage.noteDamaged(cid, `the stored block ${cid} was damaged and is replaced`),
       onDirectoryGone: () => this.health.searchMissing(),
+      onIndexLost: (packs) => logError(`the block store has lost its index, and rebuilds it from its packs (${packs})`),
       onIndexDamaged: (error) =>
         init.log
           .forComponent('kairos:content')

@@ -62,7 +62,10 @@ function gcProgress({ examined, freedBytes, totalBlocks }: GcRow, started: numbe
   return `${part}, ${Math.round(rate(examined, started))}/s, ${humanSize(freedBytes)} freed`
 }
 
-function gcText({ examined, removed, freedBytes, spared, sparedBytes }: GcRow): string {
+function gcText({ examined, removed, freedBytes, spared, sparedBytes, hasRemains }: GcRow): string {
   const inUse = spared === 0 ? '' : `; ${spared} of no pin yet, ${humanSize(sparedBytes)}, are in use`
-  return `${removed} of ${examined} blocks removed, ${humanSize(freedBytes)} freed${inUse}`
+  const remains = hasRemains
+    ? '; the disk has too little room to erase the small ones, so free some space and repeat the command'
+    : ''
+  return `${removed} of ${examined} blocks removed, ${humanSize(freedBytes)} freed${inUse}${remains}`
 }

@@ -101,6 +101,7 @@ export const gcRow = z
       'Unpinned blocks that are in use: by an `add` or a pin in progress, or by epochs that are not pinned yet',
     ),
     sparedBytes: bytes,
+    hasRemains: z.boolean().exactOptional().describe('The disk had too little room to erase all removed blocks'),
     totalBlocks: count.exactOptional().describe('Total number of blocks to examine, as far as it is known'),
   })
   .meta({ id: 'GcRow' })

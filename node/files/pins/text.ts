@@ -195,7 +195,7 @@ const REASONS: Readonly<Record<PinReason['code'], string>> = {
 function reasonText({ code, message, missing, lastBlockSecondsAgo }: PinReason): string {
   return [
     `${REASONS[code] ?? code}${message === '' ? '' : ` (${message})`}`,
-    ...(missing === undefined ? [] : [`waits for the block ${missing}`]),
+    ...(missing === undefined || message.includes(missing) ? [] : [`waits for the block ${missing}`]),
     ...(lastBlockSecondsAgo === undefined ? [] : [`the last block came ${humanDuration(lastBlockSecondsAgo)} ago`]),
   ].join('; ')
 }

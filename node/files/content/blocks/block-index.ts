@@ -160,23 +160,25 @@ export class BlockIndex {
       yield [Number(Buffer.from(key).toString()), JSON.parse(Buffer.from(value).toString())]
   }
 
-  /** Removes deleted blocks from the files of the database, if the disk has room for that. */
-  async compact(isThorough: boolean, signal: AbortSignal): Promise<void> {
+  /** Removes deleted blocks from the files of the database. @returns false if the disk has no room for that */
+  async compact(isThorough: boolean, signal: AbortSignal): Promise<boolean> {
     const { staleBytes = 0 } = this.#totals
-    if (staleBytes < (isThorough ? 1 : COMPACTED_FROM.bytes) || !(await this.#init.canReopen())) return
+    if (staleBytes < (isThorough ? 1 : COMPACTED_FROM.bytes)) return true
+    if (!(await this.#init.canReopen())) return false
     const size = await directorySize(this.#path)
-    if (!isThorough && staleBytes < size * COMPACTED_FROM.share) return
+    if (!isThorough && staleBytes < size * COMPACTED_FROM.share) return true
     const { database, packed } = await this.#writable()
     const step = Math.ceil((256 * COMPACTED_AT_ONCE_BYTES) / size)
     // Nearly all keys are SHA-256 hashes.
     for (let byte = step; byte < 256; byte += step) {
-      if (roomFor('databases', this.#path) < 0) return
+      if (roomFor('databases', this.#path) < 0) return false
       await database.compact(packed, Buffer.of(0x12, 32, byte - step), Buffer.of(0x12, 32, byte))
       signal.throwIfAborted()
     }
     await database.compactAll()
     this.#totals = { ...this.#totals, staleBytes: this.#totals.staleBytes! - staleBytes }
     await this.commit([])
+    return true
   }
 
   /** In the order of the multihashes' bytes. */

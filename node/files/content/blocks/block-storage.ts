@@ -45,6 +45,8 @@ export interface BlockStoreInit {
   onDirectoryGone?: () => void
   /** Called when `open` finds the index damaged and rebuilds it. */
   onIndexDamaged?: (error: unknown) => void
+  /** Called before `open` reads all packs into a new index. */
+  onIndexLost?: (packs: number) => void
 }
 
 export interface StoreOptions {
@@ -113,6 +115,8 @@ export class BlockStorage {
       this.#isAdopted = left === 'closed'
       this.#state = left === undefined || left === 'adopting' ? 'adopting' : 'open'
       await index.setState(this.#state)
+      const unindexed = left === undefined ? await packs.files.list().catch(() => []) : []
+      if (unindexed.length > 0) this.#init.onIndexLost?.(unindexed.length)
       await packs.open()
     } catch (error) {
       await index.close()
@@ -235,11 +239,11 @@ export class BlockStorage {
     return files.length > 0
   }
 
-  reclaim({ isThorough, signal: outer }: ReclaimOptions, onFreed: () => void): Promise<void> {
+  reclaim({ isThorough, signal: outer }: ReclaimOptions, onFreed: () => void): Promise<boolean> {
     return this.#queue.run(RECLAIMING, outer, (signal) =>
       this.#write([], async () => {
         await reclaimPacks(this.#opened(), this.#write.bind(this), { isThorough, signal }, onFreed)
-        await this.#opened().index.compact(isThorough, signal)
+        return this.#opened().index.compact(isThorough, signal)
       }),
     )
   }
@@ -249,12 +253,12 @@ export class BlockStorage {
     return this.#packs
   }
 
-  #write(cids: readonly Pick<CID, 'multihash'>[], task: () => Promise<void>): Promise<void> {
+  #write<T>(cids: readonly Pick<CID, 'multihash'>[], task: () => Promise<T>): Promise<T> {
     const keys = cids.map(({ multihash }) => textOf(multihash))
     return this.#queue.run(keys, undefined, async () => {
       if (this.#failed !== undefined) throw this.#failed
       try {
-        await task()
+        return await task()
       } catch (error) {
         if (error instanceof CodedError && error.code === 'E_STORAGE_SYNC') this.#fail(error)
         throw error

@@ -226,12 +226,17 @@ export class BlockStore implements Blockstore {
     this.#deletions += 1
   }
 
-  /** Returns the space of deleted small blocks to the disk. Only a thorough call reports a disk that prevents it. */
-  async reclaim(options: ReclaimOptions): Promise<void> {
-    await this.#shelf
+  /**
+   * Returns the space of deleted small blocks to the disk. Only a thorough call throws the errors of the disk.
+   *
+   * @returns false if the disk has prevented some of it
+   */
+  async reclaim(options: ReclaimOptions): Promise<boolean> {
+    return this.#shelf
       .reclaim(options, () => (this.#deletions += 1))
       .catch((error: unknown) => {
         if (options.isThorough || !isDiskError(error)) throw error
+        return false
       })
   }
 

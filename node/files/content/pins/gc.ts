@@ -51,8 +51,8 @@ export async function* collectGarbage(init: GcInit, isThorough: boolean): AsyncG
     reads = store.reads
     page = await store.list({ after: page.at(-1)!.cid.multihash.bytes, limit })
   }
-  await store.reclaim?.({ isThorough, signal: init.signal })
-  yield { ...row, done: true }
+  const hasRemains = (await store.reclaim?.({ isThorough, signal: init.signal })) === false
+  yield { ...row, done: true, ...(hasRemains && { hasRemains }) }
 }
 
 function bytesOf(blocks: readonly Listed[]): number {

@@ -20,8 +20,8 @@ export interface PinStore {
   usedBytes?(): Promise<number>
   /** Each CID must appear once. Missing blocks are ignored. */
   deleteAll(cids: readonly CID[]): Promise<void>
-  /** Returns the space of deleted blocks to the disk. */
-  reclaim?(options: { isThorough: boolean; signal: AbortSignal }): Promise<void>
+  /** Returns the space of deleted blocks to the disk. @returns false if the disk has prevented some of it */
+  reclaim?(options: { isThorough: boolean; signal: AbortSignal }): Promise<boolean>
   /** A page in a stable order (by multihash, for speed alone), after the block with this multihash. */
   list(page: { after?: Uint8Array; limit: number }): Promise<{ cid: CID; bytes: number }[]>
 }

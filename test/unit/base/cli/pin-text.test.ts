@@ -55,6 +55,12 @@ describe('pins in text', () => {
     )
   })
 
+  it('name a missing block once', () => {
+    const reason = { code: 'stalled' as const, message: 'nobody has bafyblock', missing: 'bafyblock' }
+    const text = statusText({ ...statusDocument(), copies: [{ ...STUCK, reason }] }, NOW)
+    expect(text.match(/bafyblock/g)).to.have.length(1)
+  })
+
   it('have words for every reason, and show one of a later release as it is', () => {
     const codes: PinReason['code'][] = [
       'waiting',

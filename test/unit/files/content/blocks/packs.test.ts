@@ -9,6 +9,7 @@ import { CID } from 'multiformats/cid'
 import { beginTrial, endTrial } from '../../../../../node/base/host/trial.ts'
 import { openDatabase } from '../../../../../node/base/storage/database.ts'
 import { directorySize } from '../../../../../node/base/storage/directory-size.ts'
+import { DiskRoom } from '../../../../../node/base/storage/disk-room.ts'
 import { collect, type BlockStore } from '../../../../../node/files/content/blocks/index.ts'
 import { PackFiles } from '../../../../../node/files/content/blocks/pack-files.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
@@ -110,6 +111,13 @@ describe('small blocks', () => {
     await expectExactly(kept)
   })
 
+  it('are reported as not erased while the index has no room for that', async () => {
+    await start()
+    await store.deleteAll((await add(2)).map(({ cid }) => cid))
+    mock.method(DiskRoom.prototype, 'isEnoughToReopen', async () => false, { times: 1 })
+    for (const isErased of [false, true]) expect(await store.reclaim({ isThorough: true, signal })).to.equal(isErased)
+  })
+
   describe('in packs', () => {
     beforeEach(() => startPacks(path).then(start).then(asksForCheck))
 
@@ -147,6 +155,17 @@ describe('small blocks', () => {
         expect(listed.join()).to.equal(cids.join())
       }
       await expectExactly(blocks)
+    })
+
+    it('are announced when a start rebuilds their index, and only then', async () => {
+      await add(2)
+      const told: number[] = []
+      for (const between of [loseIndex, undefined]) {
+        await store.close()
+        await between?.()
+        store = await openBlockStore(path, { onIndexLost: (packs) => told.push(packs) })
+      }
+      expect(told).to.deep.equal([1])
     })
 
     it('are erased in place if few are deleted, and give their space back if more are', async () => {
