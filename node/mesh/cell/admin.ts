@@ -91,7 +91,11 @@ export class CellAdmin implements Omit<
       throw new CodedError('E_INVALID_INPUT', `${this.#nameOf(member.peerId) || to} is a learner, so it cannot lead`, {
         hint: 'name a voter; `kairos members` lists them',
       })
-    if (member?.id === before || cell.configuration.voters.length === 1) throw nobodyElse()
+    if (cell.configuration.voters.length === 1) throw nobodyElse()
+    if (member?.id === before)
+      throw new CodedError('E_INVALID_INPUT', `${this.#nameOf(member.peerId) || to} is the leader already`, {
+        hint: 'name another voter; `kairos members` lists them',
+      })
     await until(() => cell.status.leader !== before || cell.transfer(member?.id), 'no other voter answers')
     await until(() => cell.status.leader !== 0 && cell.status.leader !== before, 'nobody took the leadership over')
     return { leader: this.#leaderOf(cell) }

@@ -82,6 +82,7 @@ describe('the cell on the command line, with real nodes', () => {
     await eventually('it is durable', async () => (await cellOf('one'))!.snapshotIndex >= applied)
     const leader = (await membersOf('one')).find(({ isLeader }) => isLeader)!.name
     const next = FULL.find((name) => name !== leader)!
+    expect((await stage.kairos(leader, ['cell', 'transfer', leader])).stderr).to.include('is the leader already')
     expect(await stage.did(leader, ['cell', 'transfer', next])).to.equal(`${next} leads\n`)
     for (const name of FULL) {
       await eventually(`${name} sees ${next} lead`, async () => {
