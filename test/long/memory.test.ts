@@ -66,6 +66,7 @@ describe('memory on real disks', function () {
     assert.match((await ran('new', 'memory keep')).stderr, /E_MEMBER_OUTDATED.*old/)
     await says('new', `memory ${taken.time} --peer old`, /epoch/)
     assert.match(await mesh().stage.did('old', ['journal', 'ls', '--from', '1h']), /phase/)
+    await says('new', 'member replace old --dry-run', /earlier journals.*keep its disk/)
     await mesh().end('old')
     mesh().programs.delete('old')
     await mesh().run('old')

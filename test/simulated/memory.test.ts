@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { rm } from 'node:fs/promises'
+import { mkdir, rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { useMemories } from '../helpers/sensing/memories.ts'
 import { state } from '../simulation/system/kernel.ts'
@@ -7,7 +7,7 @@ import { state } from '../simulation/system/kernel.ts'
 describe('memory', function () {
   // Mocha would count the leaps of the calendar. Every wait has a limit of its own.
   this.timeout(0)
-  const { mesh, ran, did, json, says, snapshot, recalls } = useMemories()
+  const { mesh, ran, did, json, says, snapshot, recalls, addVoter } = useMemories()
 
   it('stays readable on a node and its witness through two restores of one backup', async () => {
     await mesh().found('one')
@@ -52,6 +52,22 @@ describe('memory', function () {
     await recalls('next', taken)
     await recalls('site', taken, 'old')
     await did('next', `journal prove ${taken.time} -o ./proof`)
+    await says('next', 'journal ls --from 1d --limit 1000', /\* .*meter/)
+    assert.equal((await did('site', 'journal ls --from 1d --limit 1000 --peer old')).match(/"note":"meter"/g).length, 1)
+    await did('next', 'coherence history --from 1d')
+  })
+
+  it('is announced on a cell’s first day, and named by doctor where it cannot be read', async () => {
+    await did('one', 'init --name one --profile test')
+    const aside = mesh().stage.path('one', 'memory.old-1')
+    await mkdir(aside, { mode: 0o700 })
+    await mesh().run('one')
+    await says('one', 'memory ls', /sealing: +begins after 2/)
+    await says('one', 'doctor', /memory\.old-1 was not read in full/)
+    await rm(aside, { recursive: true })
+    assert.doesNotMatch((await ran('one', 'doctor')).stdout, /memory\.old-1/)
+    await addVoter('two', 'one')
+    await says('two', 'memory ls', /sealing: +not begun; a new cell/)
   })
 
   it('is read and verified a month later from a host, with the recovery key alone', async () => {
@@ -83,5 +99,7 @@ describe('memory', function () {
     assert.partialDeepStrictEqual(await json('rescue', `memory ${taken.cid}`), { verified: 'all', time: taken.time })
     assert.partialDeepStrictEqual(await json('beta', 'memory recover --key-file ./key'), { reason: null, problems: [] })
     await recalls('beta', taken, 'alpha')
+    await did('beta', 'memory keep --for 5d')
+    await says('beta', 'memory recover --key-file ./key', /will give up the oldest \d+ again/)
   })
 })

@@ -157,7 +157,10 @@ export type LeaveOptions = z.output<typeof leaveOptions>
 export const leaveRow = z
   .union([
     z.object({ copiesLeft: count }),
-    z.object({ left: z.string().describe('The cell; present in the last row') }),
+    z.object({
+      left: z.string().describe('The cell; present in the last row'),
+      keepsJournals: z.boolean().exactOptional().describe('No member could take the earlier journals of this node'),
+    }),
   ])
   .meta({ id: 'LeaveRow' })
 export type LeaveRow = z.output<typeof leaveRow>

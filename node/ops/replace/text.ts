@@ -29,6 +29,7 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
     '  any folder of another cell that has no other owner, which this node cannot list',
     '  its signals with their secrets, which you must add again',
     '  the readings that it has not handed in, and the changes of folders that it has not sent',
+    '  the memory in its journals that no other node has copied',
     ...(pinCount === 0 ? ['Running members have all its pins.'] : []),
     ...rights.map((right) => `With the revocation, the successor gets the right ${right}, which this node lacks.`),
   ]
@@ -42,7 +43,11 @@ export function describeRisk(name: string): string {
 /** A node of 0.6.0 answers without `signals` and `risk`. */
 export function describeSignals({ name, signals, losses, isAgreed }: ReplaceDocument): string[] {
   if (losses !== null || signals?.length === 0) return []
-  if (!signals) return [`the signals of ${name} are lost if it runs 0.6.0; it has not listed them`]
+  if (!signals)
+    return [
+      `the signals of ${name} are lost if it runs 0.6.0; it has not listed them`,
+      `if ${name} runs 0.6.0, its earlier journals and its copies of former nodes’ journals do not move either; upgrade it first, or keep its disk`,
+    ]
   if (!isAgreed)
     return [
       `these signals are lost unless you run \`kairos member replace ${shellWord(name)} --agree\` on ${name} before you start the new node: ${someOf(signals)}`,

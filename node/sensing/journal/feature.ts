@@ -12,8 +12,10 @@ export interface Journals {
   adopt(parts: Part[]): Promise<void>
   /** Copies what another full node has and this one lacks. @returns false if its release passes nothing on */
   takeFrom(peer: PeerId): Promise<boolean>
-  /** Has another full node copy what only this one has. */
-  handOver(signal: AbortSignal): Promise<void>
+  /** Has another full node copy what only this one has. @returns false if none can */
+  handOver(signal: AbortSignal): Promise<boolean>
+  /** Returns when this node turns sealing on, in Unix ms. Only the founder of a new cell does so. */
+  findSealingStart(): number | undefined
   prepareBackup(seals: boolean, signal: AbortSignal): Promise<void>
 }
 

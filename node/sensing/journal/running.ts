@@ -334,6 +334,7 @@ export class RunningJournal {
         ? good('journal', `${store.size} entries`)
         : bad('journal', `${waiting} entries wait for the disk`, slow),
       ...(this.#isTooLarge ? [TOO_LARGE] : []),
+      ...this.past.checks(),
       ...this.#outside.checks(),
       ...(this.#visits?.checks() ?? []),
       ...(this.#copies?.isFull === true ? [FULL] : []),

@@ -26,6 +26,7 @@ import { pinnedMemory } from './past/past.ts'
 const EPOCHS_TO_CARRY = 3
 const CARRY_TIMEOUT_MS = 8000
 const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
 const LIMIT_PACE = { everyMs: 600_000, delayMs: 10_000 }
 
 async function* knownWitnesses({ network }: NodeContext, most: number): AsyncGenerator<object> {
@@ -103,6 +104,7 @@ function provide(node: NodeContext, running: RunningJournal): Journals {
     adopt: (parts) => running.past.adopt(parts),
     takeFrom: (peer) => running.exchange.takeFrom(peer),
     handOver: (signal) => running.exchange.handOver(signal),
+    findSealingStart: () => findSealingStart(node, running),
     async prepareBackup(seals, signal) {
       await running.past.ready
       if (seals) await node.ifRunning(pinnedMemory)?.trySeal(signal)
@@ -112,19 +114,19 @@ function provide(node: NodeContext, running: RunningJournal): Journals {
 }
 
 /** A cell that was founded together with this journal is new, so it keeps its memory from its second day on. */
+function findSealingStart({ cellState, membership }: NodeContext, { createdAt }: RunningJournal): number | undefined {
+  if (cellState === undefined || generationOf(cellState.tree) !== undefined) return undefined
+  const own = memberOf(cellState.tree, membership.self.peerId)
+  return own?.id === FOUNDER_RAFT_ID && own.since > createdAt - HOUR_MS ? own.since + DAY_MS : undefined
+}
+
 function createUpkeep(node: NodeContext, running: RunningJournal): (signal: AbortSignal) => Promise<void> {
   const startedAt = performance.now()
   return async (signal) => {
     await running.limitSize(signal)
-    const tree = node.cellState?.tree
-    if (tree === undefined || performance.now() - startedAt < HOUR_MS || generationOf(tree) !== undefined) return
-    const [own, { createdAt }] = [memberOf(tree, node.membership.self.peerId), running]
-    if (
-      own?.id !== FOUNDER_RAFT_ID ||
-      !(own.since > createdAt - HOUR_MS) ||
-      own.since > node.clock.cutoff(24 * HOUR_MS)
-    )
-      return
+    if (performance.now() - startedAt < HOUR_MS) return
+    const start = findSealingStart(node, running)
+    if (start === undefined || start - DAY_MS > node.clock.cutoff(DAY_MS)) return
     // Without a quorum, or beside an earlier release, the next run tries again.
     await node
       .load(pinnedMemory)

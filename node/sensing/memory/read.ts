@@ -27,7 +27,8 @@ export async function readContent(
   if (!isCid(cid)) throw new CodedError('E_CID_INVALID', `"${cid}" is not a CID`, { hint: 'copy all of it' })
   const [link, get] = [parseCid(cid), createGet(node, [], signal)]
   const block = await readBlock(link, get)
-  if (block.kind === 'snapshot') return { cid, signers: nameSigners(node, [block]), ...readSnapshot(block, cid) }
+  if (block.kind === 'snapshot')
+    return { cid, signers: nameSigners(node, [block]), ...readSnapshot(block, cid), name: nameSigner(node, block) }
   const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
   const listers = block.kind === 'root' ? [block] : (await listRoots(node, signal)).flatMap((root) => root.block ?? [])
   for (const root of listers)
@@ -64,8 +65,12 @@ function nameSigners(node: NodeContext, signed: { origin: string }[]): MemoryCon
   )
 }
 
+function nameSigner(node: NodeContext, signed: { origin: string }): string {
+  return nameSigners(node, [signed])[findWriter(signed)] ?? findWriter(signed)
+}
+
 function readSnapshot({ signature, ...body }: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid' | 'signers'> {
-  const { kind, origin, name, index, phase, note } = body
+  const { kind, origin, index, phase, note } = body
   const key = keyOfOrigin(origin, 'plain')
   if (key === undefined || !verify(key.publicKey, SNAPSHOT_DOMAIN, encode(body), signature))
     throw new CodedError('E_JOURNAL_TAMPERED', `the snapshot ${cid} does not match the signature of its node`, {
@@ -75,7 +80,6 @@ function readSnapshot({ signature, ...body }: SnapshotBlock, cid: string): Omit<
     kind,
     verified: 'all',
     origin,
-    name,
     index,
     time: iso(phase.t),
     ...valuesOf(phase),

@@ -11,7 +11,7 @@ import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
 import { journal } from '../journal/index.ts'
 import { memorySet } from './commands.ts'
 import { blockCodec, locate, openRoot, type Get, type Listed } from './format.ts'
-import { listDistinct } from './plan.ts'
+import { findFloor, listDistinct } from './plan.ts'
 import {
   createGet,
   isOpen,
@@ -124,10 +124,24 @@ export async function recover(
       hint: `check the key${silent.length === 0 ? '' : `; these cells are away, or need an upgrade to 0.7.0: ${silent.join(', ')}`}`,
     })
   const [all, problems] = [[...found.values()], [...lost.values()].slice(0, 100)]
-  if (all.some(({ times }) => times[1] < (readSettings(node)?.floor ?? 0)))
-    problems.push('this cell will give up the oldest of it again, unless `kairos memory keep` raises --for or --space')
-  const keepMs = readJournalKeepMs(node)
-  if (reason !== null && keepMs > 0 && all.some(({ times }) => times[1] < node.clock.cutoff(keepMs)))
-    problems.push('this node has not kept what is older than its journal.keep_s')
-  return { stretches: all.length, nodes: [...new Set(all.map(({ name }) => name))], problems, silent, reason }
+  const floor = await predictFloor(node, reason === null, signal)
+  const kept = all.filter(({ times }) => times[1] >= floor)
+  if (kept.length < all.length)
+    problems.push(
+      reason === null
+        ? `this cell will give up the oldest ${all.length - kept.length} again, unless \`kairos memory keep\` raises --for or --space`
+        : 'this node has not kept what is older than its journal.keep_s',
+    )
+  const stored = reason === null ? all : kept
+  return { stretches: stored.length, nodes: [...new Set(stored.map(({ name }) => name))], problems, silent, reason }
+}
+
+/** Returns the time before which stretches do not stay. The agreed floor rises only at the next tidying. */
+async function predictFloor(node: NodeContext, isPinned: boolean, signal: AbortSignal): Promise<number> {
+  const settings = isPinned ? readSettings(node) : undefined
+  const keepMs = settings?.keepMs ?? readJournalKeepMs(node)
+  const cutoff = keepMs === 0 ? 0 : node.clock.cutoff(keepMs)
+  if (settings === undefined) return isPinned ? 0 : cutoff
+  const roots = (await listRoots(node, signal)).filter(isOpen)
+  return Math.max(settings.floor, cutoff, findFloor(roots, [cutoff, node.clock.now()], settings.spaceBytes))
 }

@@ -14,7 +14,12 @@ const verified = z
 const writer = { origin: z.string(), name: z.string().describe('The name that the block gives its node') }
 
 const memoryContent = state
-  .extend({ ...writer, index: count, note: z.string() })
+  .extend({
+    ...writer,
+    name: z.string().describe('For a snapshot, the signer’s name as this node knows it, or its peer id'),
+    index: count,
+    note: z.string(),
+  })
   .partial()
   .extend({
     cid: z.string(),
@@ -42,6 +47,7 @@ const span = { from: isoTime.nullable(), to: isoTime.nullable(), stretches: coun
 const keptMemory = z
   .object({
     isOn: z.boolean().describe('Whether the full nodes seal their journals'),
+    beginsAfter: isoTime.exactOptional().describe('When a new cell begins to seal; only its founder knows'),
     keepSeconds: z.number().nullable().describe('Null follows journal.keep_s, and 0 sets no limit'),
     spaceBytes: count.nullable(),
     hosts: z.array(z.string()),

@@ -166,12 +166,19 @@ export class Sealer {
       else if (isMemoryPin(pinOf(cell.tree, pin.cid)))
         await node.operations.pins.remove(pin.cid, signal).catch(ignoreUnpinned)
     }
-    for (const group of merges) {
-      const [keys, level] = [group.flatMap((root) => root.keys), 1 + Math.max(...group.map(({ block }) => block.level))]
-      for (const stretches of divide(listDistinct(group, floor)))
-        await pinRoot(node, { stretches, keys, level }, signal)
+    try {
+      for (const group of merges) {
+        const [keys, level] = [
+          group.flatMap((root) => root.keys),
+          1 + Math.max(...group.map(({ block }) => block.level)),
+        ]
+        for (const stretches of divide(listDistinct(group, floor)))
+          await pinRoot(node, { stretches, keys, level }, signal)
+      }
+    } finally {
+      // A full quota refuses a merged root, but the hosts can still take the others.
+      await this.#placeAtHosts(signal)
     }
-    await this.#placeAtHosts(signal)
     return isDone
   }
 

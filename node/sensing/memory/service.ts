@@ -10,7 +10,7 @@ import { encrypt } from '../../files/folders/index.ts'
 import { hosting } from '../../files/hosting/index.ts'
 import { copiesOf } from '../../files/pins/index.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
-import type { PinnedMemory } from '../journal/index.ts'
+import { journal, type PinnedMemory } from '../journal/index.ts'
 import type { Listed } from './format.ts'
 import { listDistinct } from './plan.ts'
 import { readContent } from './read.ts'
@@ -132,7 +132,13 @@ async function describe(node: NodeContext, signal: AbortSignal): Promise<route.K
   }))
   roots.sort((a, b) => Date.parse(a.to ?? '0') - Date.parse(b.to ?? '0'))
   const settings = { isOn, keepSeconds: keepMs && keepMs / 1000, spaceBytes, hosts, hasRecoveryKey: Boolean(recipient) }
-  return { ...settings, ...measure(listDistinct(all.filter(isOpen))), roots }
+  const start = readSettings(node) ? undefined : node.use(journal).findSealingStart()
+  return {
+    ...settings,
+    ...(start !== undefined && { beginsAfter: new Date(start).toISOString() }),
+    ...measure(listDistinct(all.filter(isOpen))),
+    roots,
+  }
 }
 
 function check({ isOn, from, to, bytes, roots }: route.KeptMemory, problem: string | undefined): Finding {

@@ -8,6 +8,7 @@ const VERIFIED = {
   all: 'yes, the node of the journal has signed all of it',
   checkpoint:
     'only the checkpoint; the phases and times are unproved without a full node of that cell, or `memory show CID --key-file FILE`',
+  stranger: 'only the signature; this node does not know the signer, and anybody can sign with a new key',
   nothing: 'no, some of it has no signature',
 }
 
@@ -47,11 +48,12 @@ export function formatContent(content: MemoryContent): string {
   const signers = Object.entries(content.signers).map(
     ([peerId, name]) => name ?? `${peerId} (no member that this node knows)`,
   )
+  const hasStranger = content.kind === 'snapshot' && Object.values(content.signers).includes(null)
   const head = formatLines([
     ['kind', content.kind],
     ...listState(content),
     ['signer', signers.join(', ')],
-    ['verified', VERIFIED[content.verified]],
+    ['verified', VERIFIED[hasStranger ? 'stranger' : content.verified]],
   ])
   const rows = content.stretches.map(({ cid, origin, name, from, to, phases, state, verified }) =>
     [cid, name, origin.split('/')[2] ?? '', from, to, String(phases), state ? formatPower(state) : '-', verified].map(
@@ -63,9 +65,18 @@ export function formatContent(content: MemoryContent): string {
     : `${head.trimEnd()}\n\n${table(['STRETCH', 'NAME', 'PEER', 'FROM', 'TO', 'PHASES', 'STATE', 'VERIFIED'], rows)}`
 }
 
-export function formatKept({ isOn, keepSeconds, spaceBytes, hosts, hasRecoveryKey, bytes, roots }: KeptMemory): string {
+function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {
+  if (isOn) return 'daily'
+  if (beginsAfter !== undefined) return `begins after ${beginsAfter}, or now with \`kairos memory keep\``
+  if (spaceBytes === null)
+    return 'not begun; a new cell begins on its second day, and any cell with `kairos memory keep`'
+  return 'off; `kairos memory keep` turns it on'
+}
+
+export function formatKept(kept: KeptMemory): string {
+  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, bytes, roots } = kept
   const head = formatLines([
-    ['sealing', isOn ? 'daily' : 'off; `kairos memory keep` turns it on'],
+    ['sealing', formatSealing(kept)],
     [
       'kept for',
       keepSeconds === null ? 'as long as journal.keep_s says' : keepSeconds === 0 ? 'ever' : humanDuration(keepSeconds),

@@ -116,6 +116,19 @@ describe('the cell as the handlers see it', () => {
     expect([cell.calls, stopped.count]).to.deep.equal([[['drain', false], ['leave'], ['leave']], 2])
   })
 
+  it('says so if no member could take its journals', async () => {
+    const { parts } = fakeParts(fakeCell())
+    const pins = {
+      async *drain({ leave }: { leave: () => Promise<void> }) {
+        yield 1
+        await leave()
+      },
+    }
+    const ifRunning = ({ name }) => (name === 'journal' ? { handOver: async () => false } : undefined)
+    Object.assign(parts, { pins, ifRunning })
+    expect((await leaving(parts)).at(-1)).to.deep.equal({ left: 'alpha', keepsJournals: true })
+  })
+
   it('moves no copies if the cell cannot do without its vote', async () => {
     const cell = fakeCell({ requireMayLeave: () => Promise.reject(new CodedError('E_MEMBER_NEEDED', 'no quorum')) })
     const { parts, stopped } = fakeParts(cell)

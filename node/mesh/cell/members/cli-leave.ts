@@ -9,6 +9,9 @@ import { createStatusLine } from '../../../base/cli/progress.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { printable } from '../../../base/cli/text.ts'
 
+const JOURNALS_STAY =
+  'No member took the journals of this node, because the others are away or need an upgrade. Some memory may be only on this disk, so keep its directory `memory`. To pass it on, copy it with `cp -a` to `memory.backup-1` in the directory of an upgraded member, and restart that member.\n'
+
 interface Flags {
   yes?: true
   operator?: true
@@ -62,7 +65,7 @@ async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void>
   const client = createClient(io)
   const drainTimeoutMs = drainTimeout === undefined ? undefined : Math.ceil(drainTimeout * 1000)
   const line = createStatusLine(io)
-  let document: { left: string } | undefined
+  let document: { left: string; keepsJournals?: boolean } | undefined
   let isTold = false
   try {
     for await (const row of client.rows(leaveCell, { drain, drainTimeoutMs })) {
@@ -79,6 +82,8 @@ async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void>
   } finally {
     line.clear()
   }
+  // The disk may be wiped next, so --quiet does not hide this.
+  if (document?.keepsJournals && !io.flags.json) io.stderr.write(JOURNALS_STAY)
   await awaitStop(io, client)
   await io.document(document, () => printable(`left cell ${document?.left}, stopped`))
 }

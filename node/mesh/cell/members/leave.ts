@@ -13,7 +13,7 @@ const readings = optionalService<{ handInAndLeave(leave: () => Promise<void>, si
   'readings',
 )
 
-const journal = optionalService<{ handOver(signal: AbortSignal): Promise<void> }>('journal')
+const journal = optionalService<{ handOver(signal: AbortSignal): Promise<boolean> }>('journal')
 
 /** @see CellOperations.leave */
 export async function* leaveCell(
@@ -22,6 +22,7 @@ export async function* leaveCell(
   { drain, drainTimeoutMs }: LeaveOptions,
   signal: AbortSignal,
 ): AsyncGenerator<LeaveRow> {
+  let keepsJournals = false
   if (drain && parts.pins?.drain !== undefined) {
     // A drain moves copies for good, so a refusal must come before it.
     await cell.requireMayLeave()
@@ -33,13 +34,13 @@ export async function* leaveCell(
       for await (const _ of drainThen(() => cell.leave())) signal.throwIfAborted()
     }
     const leave = async (): Promise<void> => {
-      await parts.ifRunning(journal)?.handOver(signal)
+      keepsJournals = (await parts.ifRunning(journal)?.handOver(signal)) === false
       await (parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave())
     }
     for await (const copiesLeft of drainThen(leave)) yield { copiesLeft }
   } else await cell.leave()
   try {
-    yield { left: parts.membership.self.cell }
+    yield { left: parts.membership.self.cell, ...(keepsJournals ? { keepsJournals } : {}) }
   } finally {
     parts.stop()
   }

@@ -78,30 +78,32 @@ export class Exchange {
     return true
   }
 
-  /** Has another full node take all that this one has. @throws why none of those that could has done so */
-  async handOver(signal: AbortSignal): Promise<void> {
+  /**
+   * Has another full node take all that this one has.
+   *
+   * @returns false if no connected one has a release that can
+   * @throws why none of those that could has done so
+   */
+  async handOver(signal: AbortSignal): Promise<boolean> {
     let failure: unknown
     for (const peer of this.#node.network.libp2p.getPeers().filter((one) => this.#isFellow(one))) {
       try {
         let answer
         do answer = await this.#ask(peer, { op: 'take' }, signal)
         while (answer?.isDone === false)
-        if (answer !== undefined) return
+        if (answer !== undefined) return true
       } catch (error) {
         failure = error
       }
     }
-    if (failure === undefined)
-      return this.#node.log
-        .forComponent('kairos:journal')
-        .warn('no member can take the earlier journals of this node', {})
+    if (failure === undefined) return false
     throw new CodedError(codeOf(failure), `no member has taken the journals of this node: ${messageOf(failure)}`, {
       hint: 'try again; --no-drain gives up what only this node has',
     })
   }
 
   /** Asks a node, the full nodes of this cell and the witnesses what they have of that node at some time. */
-  async search(about: NonNullable<About>, signal: AbortSignal): Promise<Part[]> {
+  async search(about: NonNullable<About>, signal: AbortSignal, mostOfPeer = MAX_ASKED): Promise<Part[]> {
     const { network, membership } = this.#node
     const rank = (peer: PeerId): number =>
       [`${peer}` === about.peerId, this.#isFellow(peer), membership.member(peer)?.role === 'witness'].indexOf(true)
@@ -110,7 +112,7 @@ export class Exchange {
     const lists = await Promise.all(asked.map((peer) => this.#list(peer, about, signal).catch(() => undefined)))
     const isMeant = (part: Part, peer: PeerId): boolean =>
       findWriter(part) === about.peerId || (part.name === about.name && this.#isFellow(peer))
-    return lists.flatMap((parts = [], at) => parts.filter((part) => isMeant(part, asked[at]!)).slice(-MAX_ASKED))
+    return lists.flatMap((parts = [], at) => parts.filter((part) => isMeant(part, asked[at]!)).slice(-mostOfPeer))
   }
 
   #isFellow(peer: PeerId): boolean {

@@ -1,9 +1,12 @@
 import { randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { printable } from '../../../base/cli/text.ts'
 import { optionalService } from '../../../base/host/feature.ts'
+import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { openDatabase, type Database } from '../../../base/storage/database.ts'
 import { readOptional, writeFileDurable } from '../../../base/storage/files.ts'
@@ -51,6 +54,7 @@ export class Past {
   readonly archive: Archive
   readonly #init: PastInit
   readonly #turn = new Semaphore(1)
+  readonly #unread: { directory: string; reason: string }[] = []
   /** Resolves when the databases that were set aside have been read. */
   ready: Promise<void> = Promise.resolve()
 
@@ -62,6 +66,16 @@ export class Past {
   async start(): Promise<void> {
     await this.archive.open()
     this.ready = this.#importAll()
+  }
+
+  checks(): Finding[] {
+    const remedy =
+      'other nodes may have copies; keep the directory if you need its memory, and move it elsewhere to end this warning'
+    return this.#unread
+      .filter(({ directory }) => existsSync(directory))
+      .map(({ directory, reason }) =>
+        warning('earlier journal', printable(`the memory in ${directory} was not read in full: ${reason}`), remedy),
+      )
   }
 
   async listJournals(): Promise<StoredJournal[]> {
@@ -112,6 +126,7 @@ export class Past {
     for (const { directory, isBackup } of await findDatabases(paths))
       await this.#import(directory, isBackup).catch((error: unknown) => {
         const fields = { directory, reason: messageOf(error) }
+        this.#unread.push(fields)
         log.forComponent('kairos:journal').warn('an earlier journal cannot be read in full', fields)
       })
   }

@@ -8,6 +8,7 @@ import { formatHistoryRow, history, listEntries, valuesBetween, type Listing, ty
 import type { ReadableJournal } from '../remote.ts'
 import type { RunningJournal } from '../running.ts'
 import type { HistoryRow, JournalRow, MemoryDocument } from '../schemas.ts'
+import { LAST_DATE_MS } from '../store.ts'
 import { joined, type Summary } from '../summary.ts'
 import { asHolding, Coverage, cutJournal, findWriter, overlaps } from './parts.ts'
 import type { Part, StoredJournal, Times } from './parts.ts'
@@ -50,10 +51,7 @@ export class Questions {
     const found: Placed[] = current ? await findAround(current, time) : []
     const isLive = current !== undefined && this.#isConnected(await this.#held.peerIdOf(peer))
     if (isEnclosed(found, time, isLive)) return recall(found, time, peer)
-    const subject = await this.#find(peer, signal).catch((refusal: unknown): Subject => {
-      if (peer === undefined || codeOf(refusal) !== 'E_MEMBER_UNKNOWN') throw refusal
-      return { about: { peerId: peer, name: peer }, current: undefined, refusal, journals: [], parts: [] }
-    })
+    const subject = await this.#findOrName(peer, signal)
     const failures: unknown[] = []
     const times: [number, number] = [Math.max(0, time - LONGEST_SILENCE_MS), time]
     const look = async (all: Readable[]): Promise<void> => {
@@ -91,7 +89,7 @@ export class Questions {
 
   async *list(peer: string | undefined, listing: Listing, signal: AbortSignal): AsyncGenerator<JournalRow> {
     const { from, to = Infinity, limit } = listing
-    const all = await listReadable(requireKnown(await this.#find(peer, signal)), [from ?? 0, to])
+    const all = (await this.#gather(peer, [from ?? 0, to], signal)).flat()
     let rows: JournalRow[] = []
     if (from === undefined) all.sort((a, b) => (b.times?.[1] ?? Number.MAX_VALUE) - (a.times?.[1] ?? Number.MAX_VALUE))
     for (const { origin, times, load } of all) {
@@ -110,7 +108,18 @@ export class Questions {
 
   async *history(peer: string | undefined, range: Range, signal: AbortSignal): AsyncGenerator<HistoryRow> {
     const { from, to, points } = range
-    const all = await listReadable(requireKnown(await this.#find(peer, signal)), [from, to])
+    // The page polls with this range to learn whether there is any value, which must not fetch journals.
+    const isProbe = from === 0 && points === 1
+    const [near, far] = await this.#gather(peer, [from, to], signal, !isProbe)
+    if (far.length > MAX_READ_PARTS)
+      throw new CodedError(
+        'E_JOURNAL_LONG',
+        'other nodes have earlier journals of that time, and so much of them is not fetched',
+        {
+          hint: 'ask for a shorter time, or ask a full node of this cell with --peer',
+        },
+      )
+    const all = [...near, ...far]
     if (all.length === 1) return yield* history(await all[0]!.load(), range)
     const widthMs = Math.max(1, (to - from + 1) / points)
     const intervals = new Map<number, Summary[]>()
@@ -128,6 +137,40 @@ export class Questions {
       for (const [at, value] of own) intervals.set(at, [...(intervals.get(at) ?? []), value])
     }
     for (const [, values] of [...intervals].sort(([a], [b]) => a - b)) yield formatHistoryRow(joined(values))
+  }
+
+  /** Lists what is known here, and what only other nodes have. A light node asks them, because it keeps no copies. */
+  async #gather(
+    peer: string | undefined,
+    [from, to]: Times,
+    signal: AbortSignal,
+    mayAsk = true,
+  ): Promise<[Readable[], Part[]]> {
+    const subject = await this.#findOrName(peer, signal)
+    const { about, current, journals, parts } = subject
+    const far: Part[] = []
+    if (mayAsk && this.#node.membership.self.role === 'light' && from < ((await current?.firstTime()) ?? Infinity)) {
+      const times: [number, number] = [from, Math.min(Math.ceil(to), LAST_DATE_MS)]
+      const offered = await this.#running.exchange.search({ ...about, times }, signal, Infinity)
+      const live = new Set(offered.flatMap(({ isLive, origin }) => (current && isLive ? origin : [])))
+      const held = new Coverage([...journals.map(asHolding), ...parts])
+      for (const part of offered) {
+        if (live.has(part.origin) || !overlaps(part.times, times)) continue
+        // A comparison may fetch the stretch, so only the first ones are compared.
+        if (far.length <= MAX_READ_PARTS && (await held.findLacking(part)) === part.to) continue
+        held.add(part)
+        far.push(part)
+      }
+    }
+    return [await listReadable(far.length > 0 ? subject : requireKnown(subject), [from, to]), far]
+  }
+
+  /** Other nodes may know a name that this one does not. */
+  #findOrName(peer: string | undefined, signal: AbortSignal): Promise<Subject> {
+    return this.#find(peer, signal).catch((refusal: unknown): Subject => {
+      if (peer === undefined || codeOf(refusal) !== 'E_MEMBER_UNKNOWN') throw refusal
+      return { about: { peerId: peer, name: peer }, current: undefined, refusal, journals: [], parts: [] }
+    })
   }
 
   #isConnected(peerId: string): boolean {
