@@ -41,9 +41,12 @@ export const SECTIONS: Record<string, Section> = {
         'memory of an idle full node; a light node; one with a signal in the small profile',
         ['idle full node, RSS*', 'idle light node, RSS*', 'light node with one signal*'],
       ],
+      ...['start time', 'idle private memory'].map((what): Row => [
+        `${what} ÷ 0.6.0: the program; the library`,
+        ['program', 'library'].map((form) => `${what} of the ${form} ÷ 0.6.0`),
+      ]),
     ],
     method: 'The time is a median, from the start of the process until the node is ready. Memory is the resident size.',
-    remarks: NONE,
   },
   idle: {
     rows: [
@@ -192,6 +195,8 @@ export const SECTIONS: Record<string, Section> = {
     method:
       'The gateways run on loopback. Both pin over HTTP from the same gateway of Kairos, by a command, and sync their blocks.',
   },
+  // Tests print these counts, so `--write` only keeps the section.
+  helia: { rows: [] },
   wear: {
     rows: [
       ['bytes written ÷ bytes added, for 300 MB and 3 GB of small files', ['wear: first tree', 'wear: all trees']],
