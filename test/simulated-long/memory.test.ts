@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { rm, writeFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { eventually } from '../helpers/processes.ts'
 import { useMemories } from '../helpers/sensing/memories.ts'
 import { state } from '../simulation/system/kernel.ts'
 
@@ -101,11 +102,18 @@ describe('memory over a cell’s life', function () {
     await mesh().found('one')
     for (const name of ['two', 'three']) await addVoter(name, 'one')
     const { from } = await json('one', 'memory keep')
+    // Reports that are in flight during a leap make a clock look ahead of the others, until the next reports come.
+    const seal = (name: string) =>
+      eventually('a sealing', async () => {
+        const { code, stdout, stderr } = await ran(name, 'memory seal --json')
+        assert.ok(code === 0 || (stdout + stderr).includes('E_CELL_CLOCK'), stderr)
+        return code === 0 && JSON.parse(stdout)
+      })
     const counts = []
     for (let day = 0; day < 365; day++) {
       await pass(1)
-      for (const name of ['one', 'two']) await did(name, 'memory seal')
-      counts.push((await json('three', 'memory seal')).roots.length)
+      for (const name of ['one', 'two']) await seal(name)
+      counts.push((await seal('three')).roots.length)
     }
     const kept = await json('one', 'memory ls')
     console.log(`      ${counts.at(-1)} pins after a year, and ${Math.max(...counts)} at most`)
