@@ -114,8 +114,9 @@ describe('decoders of what peers send', () => {
   it('values that the schema does not know are refused', () => {
     const cid = CID.parse('bafyreih6eqcvgphbctbil7y3ibekfhrbex4ko6ovbjwuofvcy47tnatyxq')
     for (const value of [null, [], {}, { a: cid }, 'text', 1.5, [[[]]], { __proto__: 1, constructor: 2 }]) {
-      // An empty list or map is a valid value of these two.
-      for (const decoder of DECODERS.filter(({ name }) => name !== 'certificate chain' && name !== 'host done')) {
+      // An empty list or map is a valid value of these.
+      const mayBeEmpty = ['certificate chain', 'host done', 'stretch list']
+      for (const decoder of DECODERS.filter(({ name }) => !mayBeEmpty.includes(name))) {
         // A frame of blocks begins with the length of its header: bytes without one are no frame at all.
         const code = decoder.name.startsWith('blocks ') ? /^E_FRAME_(SCHEMA|MALFORMED)$/ : /^E_FRAME_SCHEMA$/
         expect(() => decoder.decode(encode(value)), decoder.name)

@@ -32,6 +32,7 @@ import {
   answerCodec as journalAnswerCodec,
   requestCodec as journalRequestCodec,
 } from '../../../protocols/journal/codec.ts'
+import { STRETCH_ANSWERS, STRETCHES } from '../../../protocols/journal/stretches.ts'
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { INCLUSION } from '../../../protocols/summary/index.ts'
@@ -97,6 +98,9 @@ const hello = {
 }
 const body = encodeReport(report)
 
+const STRETCH = { origin: 'mesh/node', name: 'one', from: 0, to: 1 }
+const STRETCH_LABEL = { ...STRETCH, times: [1, 2], root: new Uint8Array(32) }
+
 /** One valid frame of every decoder, by its name: where the mutations start. */
 export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'time question': time.questionCodec.encode({ type: 'stamp', id: 1, sha256: new Uint8Array(32).fill(7) }),
@@ -115,6 +119,15 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   genesis: genesisCodec.encode(genesis),
   'admission message': messageCodec.encode({ hello }),
   'admission welcome': welcomeCodec.encode({ hello: { ...hello, welcome: { certificate: [certificate], genesis } } }),
+  'stretch request': STRETCHES.requests.encode({ op: 'read', label: STRETCH_LABEL }),
+  'stretch list': STRETCH_ANSWERS.list.encode([{ ...STRETCH_LABEL, isLive: true }]),
+  stretch: STRETCH_ANSWERS.read.encode({
+    ...STRETCH,
+    checkpoint: 'signed',
+    entries: [Uint8Array.of(1)],
+    hashes: [STRETCH_LABEL.root],
+  }),
+  'stretches taken': STRETCH_ANSWERS.take.encode({ isDone: true }),
   'journal request': journalRequestCodec.encode({ type: 'entries', from: 256, count: 100 }),
   'journal answer': journalAnswerCodec.encode({
     type: 'entries',
