@@ -1,3 +1,4 @@
+import type { performance as nodePerformance } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { isOwnProcess } from './own-process.ts'
@@ -79,7 +80,9 @@ export function postponeShrink(): void {
 
 function readTimes(): { at: number; cpuMs: number; loopMs: number } {
   const { user, system } = process.cpuUsage()
-  return { at: performance.now(), cpuMs: (user + system) / 1000, loopMs: performance.eventLoopUtilization().active }
+  // The page's type check reaches this file too, and knows only the browser's `performance`.
+  const { active } = (performance as unknown as typeof nodePerformance).eventLoopUtilization()
+  return { at: performance.now(), cpuMs: (user + system) / 1000, loopMs: active }
 }
 
 /** Counts both halves of the young generation. `space_size` omits the second half after a collection of the whole heap. */
