@@ -190,8 +190,10 @@ export class BlockStorage {
     if (this.#unreadable.has(key)) return undefined
     const recent = this.#recent.get(key)
     if (recent !== undefined) return recent.bytes
+    // The last file can get its row between the read and its answer.
+    const wasAdopted = this.#isAdopted
     const row = await this.#opened().row(multihash.bytes)
-    return row === undefined && !this.#isAdopted ? this.#files.sizeOf(multihash).catch(ignoreDiskError) : row?.bytes
+    return row === undefined && !wasAdopted ? this.#files.sizeOf(multihash).catch(ignoreDiskError) : row?.bytes
   }
 
   list(after: Uint8Array | undefined, limit: number): Promise<{ key: Uint8Array; row: Row }[]> {
