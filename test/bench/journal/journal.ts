@@ -6,7 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { entryCodec, type Entry } from '../../../node/sensing/journal/entries.ts'
 import { Journal } from '../../../node/sensing/journal/journal.ts'
-import { memoryAt } from '../../../node/sensing/journal/memory.ts'
+import { findAround, recall } from '../../../node/sensing/journal/memory.ts'
 import { history } from '../../../node/sensing/journal/reader.ts'
 import { openRemote } from '../../../node/sensing/journal/remote.ts'
 import { JournalStore, ready } from '../../../node/sensing/journal/store.ts'
@@ -88,6 +88,8 @@ async function fill(store: JournalStore): Promise<number> {
   }
   return (bytes / some.length) * KEPT
 }
+
+const memoryAt = async (journal, time: number) => recall(await findAround(journal, time), time)
 
 async function measureAsking(store: JournalStore): Promise<Figure[]> {
   const random = mulberry32(3)
