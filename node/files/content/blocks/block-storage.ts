@@ -87,7 +87,9 @@ export class BlockStorage {
   #packs: Packs | undefined
   #state: State = 'closed'
   #adopting: Promise<void> | undefined
-  #isAdopted = false
+  #isScanned = false
+  /** A file may have been left without a row since `open`, where the scan has passed already. */
+  #mayHaveStrays = false
   /** Counts the blocks that were put without a sync, and how many of them are known to be synced. */
   readonly #deferred = { written: 0, synced: 0 }
   /** Bytes of blocks that are being written and not yet counted by the index. */
@@ -112,7 +114,7 @@ export class BlockStorage {
     try {
       const left = await index.state()
       if (left === undefined) await index.setUnchecked(true)
-      this.#isAdopted = left === 'closed'
+      this.#isScanned = left === 'closed'
       this.#state = left === undefined || left === 'adopting' ? 'adopting' : 'open'
       await index.setState(this.#state)
       const unindexed = left === undefined ? await packs.files.list().catch(() => []) : []
@@ -250,6 +252,10 @@ export class BlockStorage {
     )
   }
 
+  get #isAdopted(): boolean {
+    return this.#isScanned && !this.#mayHaveStrays
+  }
+
   #opened(): Packs {
     if (this.#packs === undefined) throw closed()
     return this.#packs
@@ -329,7 +335,7 @@ export class BlockStorage {
       if (!packed) this.fresh.add(cid, row.bytes)
     } catch (error) {
       // The row may or may not exist. The next start checks, and until then the files are consulted.
-      this.#isAdopted = false
+      this.#mayHaveStrays = true
       throw error
     }
   }
@@ -418,7 +424,7 @@ export class BlockStorage {
     if (bytes != null) return bytes
     if (bytes === undefined) {
       // The file may come back with its directory or its drive, and is then indexed again.
-      this.#isAdopted = false
+      this.#mayHaveStrays = true
       if (await this.#files.isDirectoryGone(multihash)) this.#init.onDirectoryGone?.()
     }
     await this.#discard([{ multihash, row }], { keepsFiles: bytes === undefined })
@@ -469,7 +475,7 @@ export class BlockStorage {
       this.#queue.run(textOf(multihash), undefined, () => this.#row(multihash))
     const adopted = pipelined(this.#files.list(), limits, adopt)
     for await (const _ of adopted) if (this.#state === 'closed') return
-    this.#isAdopted = true
+    this.#isScanned = true
     if (this.#state !== 'adopting') return
     await this.#opened().index.setState('open')
     this.#state = 'open'

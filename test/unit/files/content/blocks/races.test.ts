@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, rename, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { mock } from 'node:test'
+import { BlockFiles } from '../../../../../node/files/content/blocks/block-files.ts'
+import type { BlockStore } from '../../../../../node/files/content/blocks/index.ts'
+import { Packs } from '../../../../../node/files/content/blocks/packs.ts'
+import {
+  blockFiles,
+  LARGE,
+  openBlockStore,
+  randomBlocks,
+  SMALL,
+  startPacks,
+} from '../../../../helpers/content/blocks.ts'
+
+describe('a block store that changes during a call', () => {
+  let path: string
+  let store: BlockStore
+  let endScan = async (): Promise<unknown> => undefined
+
+  beforeEach(async () => (path = await mkdtemp(join(tmpdir(), 'kairos-races-'))))
+  afterEach(async () => {
+    mock.reset()
+    await endScan()
+    await store.close()
+    await rm(path, { recursive: true })
+  })
+
+  async function openWith(count: number, size: number) {
+    store = await openBlockStore(path)
+    return Promise.all((await randomBlocks(count, size)).map(({ cid, bytes }) => store.put(cid, bytes)))
+  }
+
+  /** The scan for files without a row waits for `endScan`. */
+  async function reopenWithoutIndex(): Promise<void> {
+    await store.close()
+    await rm(join(path, 'index'), { recursive: true })
+    const [{ list }, allowed] = [BlockFiles.prototype, Promise.withResolvers<void>()]
+    mock.method(BlockFiles.prototype, 'list', async function* () {
+      await allowed.promise
+      yield* list.call(this)
+    })
+    store = await openBlockStore(path)
+    endScan = () => (allowed.resolve(), store.count())
+  }
+
+  /** Runs the work between the next read of a row and its answer. */
+  function interruptLookup(work: () => Promise<unknown>): void {
+    const { row } = Packs.prototype
+    const { mock: spy } = mock.method(Packs.prototype, 'row', function (key) {
+      spy.restore()
+      return row.call(this, key).finally(work)
+    })
+  }
+
+  it('has a file that gets its row during the lookup', async () => {
+    const [cid] = await openWith(1, LARGE)
+    await reopenWithoutIndex()
+    interruptLookup(endScan)
+    assert.equal(await store.has(cid), true)
+  })
+
+  it('has a file again that was away while the scan ended', async () => {
+    const [cid] = await openWith(1, LARGE)
+    const [[file], away] = [await blockFiles(path), join(path, 'away')]
+    await reopenWithoutIndex()
+    await store.getByChecksum(cid)
+    await rename(file, away)
+    await assert.rejects(store.getByChecksum(cid), { code: 'E_BLOCK_CORRUPT' })
+    await endScan()
+    await rename(away, file)
+    assert.equal(await store.has(cid), true)
+  })
+
+  it('reads a block that moves to another pack during the lookup', async () => {
+    await startPacks(path)
+    const [kept, ...gone] = await openWith(3, SMALL)
+    await store.deleteAll(gone)
+    interruptLookup(() => store.reclaim({ isThorough: true }))
+    assert.equal((await store.getByChecksum(kept)).length, SMALL)
+  })
+})
