@@ -89,7 +89,9 @@ async function addOne(node: NodeContext, call: Call<ParamsOf<typeof endpoint.pin
   if (source !== '') await node.api.call(updatePin, { from: source, to: path, keep: true }, from(call))
   const usual = source === '' && ({ mode: 'recursive', expiresInSeconds: 'never' } as const)
   const options = { ...usual, ...given, ...(typeof expiresInSeconds === 'number' && { expiresInSeconds }) }
-  const answer = await node.api.call(addPin, { path, ...options }, from(call))
+  // An update has just copied the mode of its source, which the request may change.
+  const guard = given.mode === 'direct' && source === '' && { keepRecursive: true }
+  const answer = await node.api.call(addPin, { path, ...options, ...guard }, from(call))
   return json(spelled((answer as { document: PinDocument }).document, path))
 }
 

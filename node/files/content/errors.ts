@@ -31,7 +31,7 @@ export const ERRORS: ErrorTable = {
   E_DAG_TOO_LARGE: invalid('The content exceeds the depth or link limit of one pin.', 413),
   E_GC_RUNNING: refused('Garbage collection is already running.'),
   E_HASH_UNSUPPORTED: invalid('The CID uses a hash that this node does not know.'),
-  E_PIN_EXISTS: refused('The Helia of an embedded node does not weaken a pin, or add one that would expire.'),
+  E_PIN_EXISTS: refused('The request would weaken a pin, or add one that would expire.'),
   E_HELIA_UNSUPPORTED: invalid('The Helia of an embedded node does not offer this operation.'),
   E_QUOTA: io('The block store is full.', 507),
 }

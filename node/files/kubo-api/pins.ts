@@ -12,6 +12,10 @@ import { addPin, getPin, listPins, removePin, updatePin, type PinDocument } from
 import { plainPath } from './blocks.ts'
 import * as route from './routes.ts'
 
+const RECURSIVE = { mode: 'recursive' } as const
+/** Another node may pin recursively just after `refuseIfRecursive` has looked. */
+const DIRECT = { mode: 'direct', keepRecursive: true } as const
+
 export function pinHandlers(node: NodeContext): Handler[] {
   const { api, content } = node
   /** The answers spell a CID as the client did. The right is checked first, because resolving reads blocks. */
@@ -30,7 +34,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
       for (const path of cids) {
         await requireRoot(path, signal)
         if (!params.recursive) await refuseIfRecursive(node, path, signal)
-        const options = { mode: params.recursive ? 'recursive' : 'direct', expiresInSeconds: 'never' } as const
+        const options = { ...(params.recursive ? RECURSIVE : DIRECT), expiresInSeconds: 'never' } as const
         const pin = { path, ...options, ...(params.name && { name: params.name }), wait: { copies: 1 } }
         const answer = await api.call(addPin, pin, { caller, signal })
         if ('rows' in answer) for await (const _ of answer.rows) continue

@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import { dagCbor } from '@helia/dag-cbor'
 import { unixfs } from '@helia/unixfs'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { kairosHere, runHere } from '../../helpers/here.ts'
 import { ROOT } from '../../helpers/kairos.ts'
+import { endpointOf } from '../../helpers/keys/etcd-client.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 
 describe('the Helia of an embedded node', function () {
@@ -140,6 +142,19 @@ describe('the Helia of an embedded node', function () {
         light.node.operations.pins.add(`${cid}`, { mode: 'direct', keepRecursive: true }, new AbortController().signal)
       expect(await codeOf(late)).to.equal('E_PIN_EXISTS')
     }
+  })
+
+  it('keeps a pin recursive that is made after the Kubo API has checked a direct one', async () => {
+    const [cid, { pins }] = [await dagCbor(helia).add({ race: 'kubo' }), full.node.operations]
+    const { mock: lookup } = mock.method(pins, 'get', (path, signal) => {
+      lookup.restore()
+      return pins.get(path, signal).finally(() => light.node.operations.pins.add(`${cid}`, {}, signal))
+    })
+    const { url, token } = await endpointOf(stage.path('full'))
+    const request = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
+    const answer = await fetch(`${url}/api/v0/pin/add?arg=${cid}&recursive=false`, request)
+    expect(await answer.text()).to.include('already pinned with all')
+    expect((await helia.pins.get(cid)).depth).to.equal(Infinity)
   })
 
   it('neither removes nor changes a pin that only a name claims', async () => {
