@@ -55,6 +55,10 @@ describe('memory', function () {
     await says('next', 'journal ls --from 1d --limit 1000', /\* .*meter/)
     assert.equal((await did('site', 'journal ls --from 1d --limit 1000 --peer old')).match(/"note":"meter"/g).length, 1)
     await did('next', 'coherence history --from 1d')
+    assert.doesNotMatch((await ran('next', 'journal ls --from 1d')).stderr, /reaches no full node/)
+    await mesh().end('one')
+    for (const verb of ['journal ls', 'coherence history'])
+      await says('next', `${verb} --from 1d`, /reaches no full node/)
   })
 
   it('is announced on a cell’s first day, and named by doctor where it cannot be read', async () => {

@@ -5,7 +5,7 @@ import { advise, noteCut, type Io } from '../../base/cli/io.ts'
 import { countArgument, durationArgument, examples } from '../../base/cli/program.ts'
 import { writeOutput } from '../../base/cli/output.ts'
 import { printable, table } from '../../base/cli/text.ts'
-import { journalHistory, type HistoryRow } from '../journal/index.ts'
+import { describeGap, journalHistory, journalStatus, type HistoryRow } from '../journal/index.ts'
 import { timeArgument } from '../../base/cli/time-argument.ts'
 import { showId } from '../../base/http/identity-routes.ts'
 import { coherenceHistory } from './routes.ts'
@@ -71,6 +71,7 @@ async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void
     await io.row(row, () => rangeText(row))
     count += 1
   }
+  noteCut(io, await describeGap(createClient(io).ask(journalStatus), range.from))
   if (count === 0)
     advise(io, 'no coherence was noted in that time; `kairos journal head` tells when the journal begins')
 }
@@ -85,6 +86,7 @@ async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...ra
   const client = createClient(io)
   const rows: HistoryRow[] = []
   for await (const row of client.rows(journalHistory, { ...range, to, points })) rows.push(row)
+  noteCut(io, await describeGap(client.ask(journalStatus), range.from))
   if (rows.length === 0)
     throw new CodedError('E_JOURNAL_EMPTY', 'no coherence was noted in that time, so there is nothing to draw', {
       hint: '`kairos journal head` tells when the journal begins',

@@ -11,6 +11,7 @@ export {
 } from './schemas.ts'
 export { phaseEntry, readEntry } from './entries.ts'
 export { valuesOf } from './entry-row.ts'
+export { describeGap } from './gaps.ts'
 export { journal } from './feature.ts'
 export { summarize, summedLabel } from './past/archive.ts'
 export { FROM_BACKUP, nameJournalOwner } from './past/databases.ts'

@@ -26,6 +26,7 @@ export const journalHead = z
       .describe('The witnesses that have signed the journal, up to which entry, and when'),
     checkpoint: z.string().describe('The same, signed (C2SP tlog-checkpoint)'),
     key: z.string().describe('The key that verifies its signature (C2SP signed-note)'),
+    isAlone: z.boolean().exactOptional().describe('This light node reaches no node that keeps its earlier journals'),
   })
   .meta({ id: 'JournalHead' })
 export type JournalHead = z.output<typeof journalHead>

@@ -12,6 +12,7 @@ import { orderOf } from './order.ts'
 import { listEntries, prove } from './reader.ts'
 import * as route from './routes.ts'
 import { COPIES, RunningJournal } from './running.ts'
+import type { JournalHead } from './schemas.ts'
 import type { JournalStore } from './store.ts'
 import { tailEntries } from './tail.ts'
 import { readResource } from './tiles.ts'
@@ -33,6 +34,10 @@ async function* knownWitnesses({ network }: NodeContext, most: number): AsyncGen
   const known = await network.peers({ role: 'witness' })
   const best = known.sort((a, b) => Number(b.connected) - Number(a.connected)).slice(0, most)
   yield* best.map(({ peerId, name, role, cell, addresses }) => ({ peerId, name, role, cell, addresses }))
+}
+
+async function readStatus(running: RunningJournal): Promise<JournalHead> {
+  return { ...(await running.head()), ...(running.exchange.isAlone && { isAlone: true }) }
 }
 
 /** The journal on this node, and the answers to questions about it. */
@@ -71,7 +76,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.orderEntries, ({ params: { first, second }, signal }) =>
         orderOf({ held, epochOf: epochOf.bind(undefined, node.operations.mesh) }, [first, second], signal),
       ),
-      serve(route.journalStatus, () => running.head()),
+      serve(route.journalStatus, () => readStatus(running)),
       serve(route.renewJournal, () => running.renew()),
       serve(route.showMemory, async ({ params: { time, peer }, signal }) => (await ask()).recall(peer, time, signal)),
       serve(route.takeSnapshot, (call) => snapshot(node, running, call)),

@@ -52,6 +52,10 @@ const keptMemory = z
     spaceBytes: count.nullable(),
     hosts: z.array(z.string()),
     hasRecoveryKey: z.boolean(),
+    waiting: z
+      .array(z.string())
+      .exactOptional()
+      .describe('After a sealing, the light nodes whose older entries wait for the next one'),
     ...span,
     roots: z.array(
       z.object({

@@ -36,6 +36,8 @@ export class Sealer {
   sealedAt = 0
   /** Why the last round failed. */
   problem: string | undefined
+  /** The light nodes of which the last round has left entries for a later one. */
+  waiting: string[] = []
   readonly #node: NodeContext
   readonly #turn = new KeyedLock()
   #isTidy = false
@@ -114,8 +116,10 @@ export class Sealer {
       ({ times }) => times[1] >= since && times[1] <= now + DAY_MS,
     )
     const failures: unknown[] = []
-    const readUnsealed = async (part: Part) => {
+    const waiting = new Set<string>()
+    const readUnsealed = async (part: Part, mustWait: boolean) => {
       const from = await sealed.findLacking(await beginAt(part, since))
+      if (from < part.to && mustWait) return void waiting.add(part.name || findWriter(part))
       return from < part.to ? part.load(from) : undefined
     }
     let left = spaceBytes
@@ -127,8 +131,10 @@ export class Sealer {
           signal.throwIfAborted()
           const writer = findWriter(part)
           const had = memberOf(node.cellState!.tree, writer) === undefined ? (spent.get(writer) ?? 0) : 0
-          if (left < 0 || had > SITE_ROUND_BYTES) continue
-          const stretch = await readUnsealed(part).catch((error: unknown) => void failures.push(error))
+          if (left < 0) continue
+          const stretch = await readUnsealed(part, had > SITE_ROUND_BYTES).catch(
+            (error: unknown) => void failures.push(error),
+          )
           if (!stretch?.data.entries.some(({ length }) => length > 0)) continue
           stretches.unshift(await writeStretch(stretch, recipients, put))
           sealed.add({ ...part, from: stretch.first })
@@ -139,6 +145,7 @@ export class Sealer {
       })
     await node.store('memory').put('sealed', Buffer.from(String(now)))
     this.sealedAt = now
+    this.waiting = [...waiting]
     return failures
   }
 

@@ -29,7 +29,11 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
   /** `doctor` and the metrics show this, so that they read no blocks. */
   let last: route.KeptMemory | undefined
   const survey = async (signal: AbortSignal) => (last = await describe(requireFull(node), signal))
-  const seal = (signal: AbortSignal) => sealer.run({ seals: true, tidies: true }, signal).then(() => survey(signal))
+  const seal = async (signal: AbortSignal): Promise<route.KeptMemory> => {
+    await sealer.run({ seals: true, tidies: true }, signal)
+    const { waiting } = sealer
+    return { ...(await survey(signal)), ...(waiting.length > 0 && { waiting }) }
+  }
   const tick = (signal: AbortSignal) => readSettings(node) && sealer.tick(signal).finally(() => survey(signal))
   const sealed = node.metrics.gauge(
     'kairos_memory_sealed_timestamp_seconds',

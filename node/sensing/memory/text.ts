@@ -1,4 +1,4 @@
-import { counted, humanDuration, humanSize, list, printable, table } from '../../base/cli/text.ts'
+import { counted, humanDuration, humanSize, list, printable, someOf, table } from '../../base/cli/text.ts'
 import type { MemoryDocument } from '../journal/index.ts'
 import type { KeptMemory, MemoryContent } from './routes.ts'
 
@@ -74,7 +74,7 @@ function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {
 }
 
 export function formatKept(kept: KeptMemory): string {
-  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, bytes, roots } = kept
+  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, bytes, roots, waiting } = kept
   const head = formatLines([
     ['sealing', formatSealing(kept)],
     [
@@ -84,6 +84,7 @@ export function formatKept(kept: KeptMemory): string {
     ['space', `${humanSize(bytes)}${spaceBytes === null ? '' : ` of ${humanSize(spaceBytes)}`}`],
     ['hosts', hosts.join(', ') || 'none'],
     ['recovery key', hasRecoveryKey ? 'yes' : 'none'],
+    ['waiting', waiting && `the entries of ${someOf(waiting)} beyond 16 MiB; run \`kairos memory seal\` again`],
   ])
   const rows = roots.map((root) => [
     root.cid,

@@ -9,6 +9,7 @@ import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { list, printable } from '../../../base/cli/text.ts'
 import { registerProve } from './cli-prove.ts'
 import { registerExport, registerVerify } from './cli-verify.ts'
+import { describeGap } from '../gaps.ts'
 import { journalStatus, listJournal, orderEntries, renewJournal } from '../routes.ts'
 import type { JournalHead, JournalRow, OrderDocument } from '../schemas.ts'
 import { timeArgument } from '../../../base/cli/time-argument.ts'
@@ -84,6 +85,8 @@ function registerList(journal: Command, io: Io): void {
       }
       if (indexes.length === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
       if (hasEarlier) advise(io, 'an index with * belongs to an earlier journal, which --json names')
+      if ((flags.from ?? flags.to) !== undefined)
+        noteCut(io, await describeGap(createClient(io).ask(journalStatus), flags.from))
       if (indexes.length < flags.limit) return
       if (hasEarlier && flags.from !== undefined) noteCut(io, `there may be more: --from ${last}`)
       else if ((flags.from ?? flags.after) !== undefined) noteCut(io, `there may be more: --after ${indexes.at(-1)}`)

@@ -115,6 +115,13 @@ export class Exchange {
     return lists.flatMap((parts = [], at) => parts.filter((part) => isMeant(part, asked[at]!)).slice(-mostOfPeer))
   }
 
+  /** Whether this is a light node that has neither a full node of its cell nor a witness to ask. */
+  get isAlone(): boolean {
+    const { network, membership } = this.#node
+    const keepsCopies = (peer: PeerId): boolean => this.#isFellow(peer) || membership.member(peer)?.role === 'witness'
+    return membership.self.role === 'light' && !network.libp2p.getPeers().some(keepsCopies)
+  }
+
   #isFellow(peer: PeerId): boolean {
     return isOfCell(this.#node.membership, peer, ['full'])
   }
