@@ -15,6 +15,7 @@ import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './addresses/add
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './peers/ban-store.ts'
 import { connectionLimit, reservationLimit } from './connections/capacity.ts'
+import { startListening } from './connections/listen.ts'
 import { joinTopics, ordinaryTopics, separateWindow } from './gossip/dormant-topics.ts'
 import { offerToSites } from './patches/gossip-offers.ts'
 import { FewPeers } from './peers/few-peers.ts'
@@ -313,31 +314,13 @@ class MeshNetwork implements Network {
     const steps = [
       () => status?.start(),
       () => this.reach.prepare(),
-      () => this.#listen(),
+      () => startListening(this.libp2p, this.#init.config.listen),
       () => joinTopics(this.pubsub, this.#init, (error) => this.#logFailure('join a gossip topic', error)),
       ...later.map((part) => () => part.start()),
     ]
     for (const step of steps) {
       if (this.#stopping !== undefined) throw new CodedError('E_STOPPING', 'the node is stopping')
       await step()
-    }
-  }
-
-  async #listen(): Promise<void> {
-    try {
-      await this.libp2p.start()
-    } catch (cause) {
-      const taken = messageOf(cause).includes('EADDRINUSE')
-      const { listen } = this.#init.config
-      throw new CodedError(
-        taken ? 'E_PORT_TAKEN' : 'E_LISTEN',
-        `cannot listen on ${listen.join(', ')}${taken ? ': a port is in use by another program' : ''}`,
-        {
-          hint: 'change network.listen; port 0 takes a free one',
-          details: taken ? { kind: 'taken-address', subject: 'network.listen', values: [...listen] } : undefined,
-          cause,
-        },
-      )
     }
   }
 
