@@ -18,7 +18,8 @@ export async function watch(mesh: LocalMesh, seconds: number | undefined, stop: 
   const changes = new Changes()
   if (screen === undefined) say([...INTRODUCTION, whatToTry(mesh, page)].join('\n'))
   mesh.onDeath((dead) => {
-    if (screen !== undefined) return
+    // Ctrl-C reaches the nodes too, which may end before the mesh stops them.
+    if (screen !== undefined || stop.aborted) return
     const lastWords = dead.stderr().trim().split('\n').at(-1) ?? ''
     say(`${dead.node.name} ended (${endOf(dead)}); the others go on${lastWords === '' ? '' : `\n  ${lastWords}`}`)
   })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { EventEmitter } from 'node:events'
+import { mock } from 'node:test'
 import { DAY_S, NODES, plannedConfig } from '../../../bootstrap/local-mesh/plan.ts'
 import { choosePorts } from '../../../bootstrap/local-mesh/ports.ts'
 import { cellLacks, cellsLine, cellsOf } from '../../../bootstrap/local-mesh/cells.ts'
@@ -221,6 +222,15 @@ describe('local mesh, without processes', () => {
     const quiet = { running: [], onDeath: () => undefined, refresh: async () => void looks++ } as unknown as LocalMesh
     await watch(quiet, 0.01, new AbortController().signal)
     expect(looks).to.be.at.least(1)
+  })
+
+  it('reports no node that ends after Ctrl-C', async () => {
+    const onDeath = mock.fn()
+    await watch({ running: [], onDeath } as unknown as LocalMesh, undefined, AbortSignal.abort())
+    const written = mock.method(process.stderr, 'write').mock
+    onDeath.mock.calls[0].arguments[0]({ node: { name: 'alpha-1' }, child: { exitCode: 0 }, stderr: () => '' })
+    written.restore()
+    expect(written.callCount()).to.equal(0)
   })
 
   it('redraws over the last picture, of which it shows what the terminal has room for', () => {
