@@ -35,7 +35,8 @@ describe('the libp2p of applications', () => {
   }
   async function expectDelivery(from, to, topic, data = Buffer.from('news')) {
     const heard = listen(to, topic)
-    await until(() => knows(from, topic, to))
+    // Each direction has its own stream, and gossipsub drops a message that it publishes before its own is open.
+    await until(() => knows(from, topic, to) && pubsub(from).streamsOutbound.has(`${to.libp2p.peerId}`))
     await pubsub(from).publish(topic, data)
     await until(() => heard.length > 0)
     expect([data.equals(heard[0].data), heard[0].from.equals(from.libp2p.peerId)]).to.eql([true, true])

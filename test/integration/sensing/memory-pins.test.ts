@@ -47,8 +47,9 @@ describe('the pins of memory', () => {
     assert.deepEqual(await listAndCount(), before)
     await mesh().end('one')
     await mesh().run('one')
-    assert.deepEqual((await listAndCount()).slice(0, 2), before.slice(0, 2))
+    // The counts do not wait for the index of the pinset, but this listing does.
     await says('one', 'pin ls --metadata kind=memory --json', new RegExp(root.cid))
+    assert.deepEqual((await listAndCount()).slice(0, 2), before.slice(0, 2))
     await says('one', 'doctor', /pinned memory.* from 20/)
     assert.match(await did('one', `memory ${taken.cid}`), /signer: +one\n/)
     const shared = await json('one', 'memory snapshot --note open --share-note')
