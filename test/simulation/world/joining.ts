@@ -5,6 +5,9 @@ import { isRunning, type World } from './world.ts'
 
 /** More would make each step slow, and show little that is new. */
 export const MAX_MEMBERS = 7
+/** Many actions need one of these steps. */
+export const NEW_VOTER = '{new} joins {node} as a voter'
+export const NEW_OPERATOR = '{new} joins {node} as a new operator'
 
 export function invitation(kind: Kind): string {
   return { voter: 'invite', sleeper: 'invite --sleeps' }[kind] ?? `invite --role ${kind}`

@@ -37,6 +37,8 @@ export interface Played {
   transcript: string[]
   /** How often each action ran. */
   counts: Record<string, number>
+  /** The actions that no seed draws, with the reasons. */
+  onlyInStories: Record<string, string | undefined>
   /** How many steps began while another was unfinished. */
   overlaps: number
 }
@@ -64,7 +66,10 @@ export class Play {
     this.#actions = Object.assign({}, ...this.#world.features.map(({ actions }) => actions))
     const counts = Object.fromEntries([SETTLE, ...Object.keys(this.#actions)].map((template) => [template, 0]))
     const story = { seed: plan.seed, program: plan.program, steps: [] }
-    this.#played = { story, failures: [], transcript: [], counts, overlaps: 0 }
+    const onlyInStories = Object.fromEntries(
+      Object.entries(this.#actions).map(([template, one]) => [template, one.onlyInStories]),
+    )
+    this.#played = { story, failures: [], transcript: [], counts, onlyInStories, overlaps: 0 }
   }
 
   /** @throws {RangeError} for a plan that cannot be played, and any error of the simulator itself */
@@ -97,7 +102,13 @@ export class Play {
     const stepsLeft = (): number => steps - this.#played.story.steps.length
     const all = Array.isArray(steps)
       ? steps
-      : drawSteps(this.#world, new Dice(seed), { isPossible, stepsLeft, kinds }).take(steps)
+      : drawSteps(this.#world, new Dice(seed), {
+          seed,
+          counts: this.#played.counts,
+          isPossible,
+          stepsLeft,
+          kinds,
+        }).take(steps)
     for (const step of all) {
       if (step.sentence !== SETTLE) await this.#take(step)
       else {

@@ -1,7 +1,7 @@
-/** Draws the steps of a seed: a small mesh, and then rounds of a few kinds of work and fault. */
+/** Draws the steps of a seed: a small mesh, the action at which the seed aims, and then rounds of a few kinds of work and fault. */
 import type { Dice } from '../dice.ts'
 import { drawSentence } from './sentence.ts'
-import { SETTLE, type Step } from './story.ts'
+import { parseStep, SETTLE, type Step } from './story.ts'
 import type { Action } from './types.ts'
 import type { World } from './world.ts'
 
@@ -24,8 +24,13 @@ const OVERLAP_CHANCE = 0.6
 const COMMAND_MS = 90
 const SHORTEST_ROUND = 4
 const LONGEST_ROUND = 10
+/** Only one pair of nodes may fit the blanks of a sentence. */
+const FILLINGS = 200
 
 interface PlotOptions {
+  seed: number
+  /** How often each action has run so far. */
+  counts: Record<string, number>
   isPossible(sentence: string): boolean
   stepsLeft(): number
   /** The kinds of action, if the seed is not to draw them. */
@@ -62,21 +67,49 @@ function drawKinds(world: World, dice: Dice, chosen?: string[]): { work: string[
 }
 
 /** Work and faults mostly take turns, so that a fault meets the nodes that are at work. */
-export function* drawSteps(world: World, dice: Dice, { isPossible, stepsLeft, kinds }: PlotOptions): Generator<Step> {
+export function* drawSteps(world: World, dice: Dice, options: PlotOptions): Generator<Step> {
+  const { seed, counts, isPossible, stepsLeft, kinds } = options
+  const actions = world.features
+    .flatMap((feature) => Object.entries(feature.actions ?? {}))
+    .filter(([, { onlyInStories }]) => !onlyInStories)
   const { work, faults } = drawKinds(world, dice, kinds)
-  const actions: [string, Action][] = world.features.flatMap((feature) => Object.entries(feature.actions ?? {}))
+  // Chance alone leaves out a quarter of the actions in a hundred seeds, so consecutive seeds aim at each in turn.
+  const aims = actions.filter(([, { kind }]) => kinds?.includes(kind) ?? true)
+  const [aimTemplate, aim] = aims[seed % aims.length]
+  if (kinds === undefined) (world.features.some((one) => one.faults?.[aim.kind]) ? faults : work)[0] = aim.kind
   let [recent, wasWork] = [[world.unusedName()], false]
+  const fill = (template: string, tries = FILLINGS): Step | undefined => {
+    while (tries-- > 0) {
+      const step = parseStep(drawSentence(template, world, dice, recent))
+      if (isPossible(step.sentence)) return step
+    }
+    return undefined
+  }
+  const begin = ({ sentence }: Step, { kind, lastsMs = COMMAND_MS }: Action): Step => {
+    wasWork = !faults.includes(kind)
+    recent = sentence.split(' ')
+    return dice.chance(OVERLAP_CHANCE) ? { sentence, overlapMs: dice.whole(1, lastsMs) } : { sentence }
+  }
+  function* pursueAim(): Generator<Step> {
+    for (const needs = [...(aim.needs ?? [])]; counts[aimTemplate] === 0;) {
+      const step = fill(aimTemplate)
+      if (step !== undefined) return yield begin(step, aim)
+      if (needs.length === 0) return
+      const need = fill(needs.shift()!)
+      if (need !== undefined) yield need
+    }
+  }
   const drawAction = (): Step | undefined => {
     for (let rounds = 0; rounds < 20; rounds++) {
       const isWork = dice.chance(wasWork ? 0.35 : 0.8)
       const kind = (dice.chance(0.85) && dice.pick(isWork ? work : faults)) || 'keys'
-      const weights = actions.map(([template, one]) => [[template, one], one.kind === kind ? (one.weight ?? 1) : 0])
+      const weights = actions
+        .filter(([, one]) => one.kind === kind)
+        .map(([template, one]) => [[template, one], (one.weight ?? 1) / (1 + counts[template])])
       for (let tries = 0; tries < 20; tries++) {
-        const [template, { lastsMs = COMMAND_MS }] = drawWeighted(dice, weights)
-        const sentence = drawSentence(template, world, dice, recent)
-        if (!isPossible(sentence)) continue
-        wasWork = !faults.includes(kind)
-        return dice.chance(OVERLAP_CHANCE) ? { sentence, overlapMs: dice.whole(1, lastsMs) } : { sentence }
+        const [template, action] = drawWeighted(dice, weights)
+        const step = fill(template, 5)
+        if (step !== undefined) return begin(step, action)
       }
     }
     return undefined
@@ -88,14 +121,16 @@ export function* drawSteps(world: World, dice: Dice, { isPossible, stepsLeft, ki
   }
   for (const sentence of drawMesh(world, dice)) if (isPossible(sentence)) yield { sentence }
   while (world.members().length > 0) {
+    yield* pursueAim()
     const isNight = dice.chance(0.6)
-    for (const { id, kind } of world.members())
-      if (kind === 'sleeper' && isNight && dice.chance(0.85)) yield { sentence: `${id} is switched off` }
+    for (const { id, kind } of world.members()) {
+      const sentence = `${id} is switched off`
+      if (kind === 'sleeper' && isNight && dice.chance(0.85) && isPossible(sentence)) yield { sentence }
+    }
     const length = dice.whole(SHORTEST_ROUND, LONGEST_ROUND)
     for (let done = 0; done < length || stepsLeft() <= SHORTEST_ROUND; done++) {
       const step = (stepsLeft() === 1 && drawLastAccident()) || drawAction()
       if (step === undefined) break
-      recent = step.sentence.split(' ')
       yield step
     }
     if (dice.chance(0.2)) yield { sentence: `${dice.whole(20, 90)} s pass` }

@@ -21,7 +21,7 @@ export interface Outcome extends Played {
 }
 
 /** @throws {RangeError} for a job that cannot be played; any other error is one of the simulator */
-export async function runWorld(job: Job): Promise<Outcome> {
+export async function runWorld(job: Job, interruption?: AbortSignal): Promise<Outcome> {
   const program = job.program ?? (Array.isArray(job.steps) ? undefined : drawProgram(job.seed))
   const script = await buildNamedProgram(program)
   const args = ['--no-warnings', '--min-semi-space-size=32', join(import.meta.dirname, 'worker.ts')]
@@ -30,6 +30,7 @@ export async function runWorld(job: Job): Promise<Outcome> {
   const child = spawn(process.execPath, args, {
     env,
     timeout,
+    signal: interruption,
     killSignal: 'SIGKILL',
     stdio: ['pipe', 'inherit', 'inherit', 'pipe'],
   })

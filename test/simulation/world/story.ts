@@ -25,15 +25,19 @@ export function formatStory({ seed, program, steps }: Story): string {
   return [`seed ${seed}`, ...(program ? [`program ${program}`] : []), ...steps.map(formatStep), ''].join('\n')
 }
 
+export function parseStep(line: string): Step {
+  const [, sentence, overlapMs] = /^(.*?)(?:, and within (\d+) ms)?$/.exec(line)!
+  return overlapMs === undefined ? { sentence } : { sentence, overlapMs: Number(overlapMs) }
+}
+
 export function parseStory(text: string): Story {
   const story: Story = { seed: 1, steps: [] }
   for (const line of text.split('\n').map((one) => one.trim())) {
     if (line === '' || line.startsWith('#')) continue
-    const [, sentence, overlapMs] = /^(.*?)(?:, and within (\d+) ms)?$/.exec(line)!
     if (/^seed \d+$/.test(line)) story.seed = Number(line.split(' ')[1])
     else if (/^seed\b/.test(line)) throw new RangeError(`"${line}" needs a whole number`)
     else if (/^program \S+$/.test(line)) story.program = line.split(' ')[1]
-    else story.steps.push(overlapMs === undefined ? { sentence } : { sentence, overlapMs: Number(overlapMs) })
+    else story.steps.push(parseStep(line))
   }
   return story
 }

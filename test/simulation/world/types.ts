@@ -75,8 +75,12 @@ export interface Answer {
 export interface Action {
   /** A seed draws a few kinds, and takes its steps only from those. */
   kind: string
-  /** How often it is drawn among the actions of its kind. The default is 1, and 0 keeps it for written stories. */
+  /** How often it is drawn among the actions of its kind. The default is 1. */
   weight?: number
+  /** A seed that aims at this action takes these steps, as far as they are possible, until the action is possible. */
+  needs?: string[]
+  /** The reason why no seed draws it. */
+  onlyInStories?: string
   /** About how long it is at work, if that is longer than one quick command. The next step often begins within it. */
   lastsMs?: number
   /** Whether the step makes sense now. It gets the values of the sentence's blanks, as `run` does. */

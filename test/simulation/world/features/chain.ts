@@ -2,9 +2,11 @@
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '../failure.ts'
+import { NEW_OPERATOR } from '../joining.ts'
 import type { Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
+const GONE = 'the operator of {node} is gone for good'
 const EMPTY_FILE = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 
 export function createFeature(world: World): Feature {
@@ -100,22 +102,26 @@ export function createFeature(world: World): Feature {
     work: { epochs: 1 },
     actions: {
       '{node} asks for {1..12} epochs': { kind: 'epochs', lastsMs: 5000, allows: canAsk, run: makeEpochs },
-      // The next steps are only for written stories, whose authors know that an informed honest node can be reached.
-      '{node} must get a new epoch that {node} asks for': { kind: 'epochs', weight: 0, run: expectProgress },
+      '{node} must get a new epoch that {node} asks for': {
+        kind: 'epochs',
+        onlyInStories: 'it is a check that excuses no fault',
+        run: expectProgress,
+      },
       '{node} copies its epochs and votes': {
         kind: 'epochs',
-        weight: 0,
+        onlyInStories: 'it only prepares the return to that copy',
         run: (node) => copyWhileStopped(node, join(node.path, 'mesh'), locateCopy(node)),
       },
       '{node} goes back to its copy of the epochs and votes': {
         kind: 'epochs',
-        weight: 0,
+        onlyInStories: 'a signer that forgets its votes is safe only beside a node that knows them',
         allows: (node) => existsSync(locateCopy(node)),
         run: (node) => copyWhileStopped(node, locateCopy(node), join(node.path, 'mesh')),
       },
       '{node} runs chain recover without the operators that are gone': {
-        kind: 'epochs',
-        weight: 0,
+        kind: 'loss',
+        needs: [GONE, NEW_OPERATOR, GONE],
+        allows: (node) => canAsk(node) && !node.isBusy && world.cells.some(({ isGone }) => isGone),
         run(node) {
           const gone = world.cells.filter(({ isGone }) => isGone).map(({ name }) => name)
           return world.type(node, ['chain', 'recover', '--without', ...gone])

@@ -17,6 +17,7 @@ export function createFeature(world: World): Feature {
       },
       'the clock of {node} is set right': {
         kind: 'clock',
+        needs: ['the clock of {node} leaps {2..400} {minutes|days} {ahead|back}'],
         allows: ({ machine }) => machine.clockErrorMs !== 0,
         run: ({ machine }) => (machine.clockErrorMs = 0),
       },

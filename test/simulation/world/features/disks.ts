@@ -38,6 +38,7 @@ export function createFeature(world: World): Feature {
       },
       'the disk of {node} works again': {
         kind: 'disk',
+        needs: ['{node} finds its disk {full|read-only|unreadable}'],
         allows: ({ machine: { disk } }) => disk.faultyPaths ?? disk.unreadable,
         run(node) {
           mend(node)

@@ -2,11 +2,14 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { checkVersions, converge, isBeyondRepair, listFolders, mendDevice } from '../folders/checks.ts'
 import { Folder } from '../folders/model.ts'
-import { typeOnAny } from '../joining.ts'
+import { NEW_OPERATOR, NEW_VOTER, typeOnAny } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
 import type { Action, Feature, Node } from '../types.ts'
 import { canWrite, isFull, isRunning, type World } from '../world.ts'
 
+const ADD = '{node} adds a folder'
+const SHARE = '{node} shares the folder with {node} as writer'
+const CONFLICTING = ['all devices save notes', '10 s pass']
 /** All devices use these paths, so that edits collide. `plans` is a file at some times and a directory at others. */
 const PATHS = '{notes|notes|work/report|plans|plans/trip}'
 const CONFLICT = /\.conflict-[^./]+/
@@ -24,7 +27,13 @@ export function createFeature(world: World): Feature {
   const isDevice = (node: Node) => folder?.id && hasDrive(node) && isRunning(node)
   const pathsOn = (node: Node): string[] => [...folder!.filesOn(node).keys()]
   const findConflict = (node: Node) => pathsOn(node).find((path) => CONFLICT.test(path))
-  const onDevice = (weight: number, run: Action['run']): Action => ({ kind: 'folders', weight, allows: isDevice, run })
+  const onDevice = (weight: number, run: Action['run']): Action => ({
+    kind: 'folders',
+    needs: [ADD],
+    weight,
+    allows: isDevice,
+    run,
+  })
 
   async function add(node: Node): Promise<void> {
     folder = new Folder(world, node.cell)
@@ -94,6 +103,7 @@ export function createFeature(world: World): Feature {
       '{node} adds a folder': { kind: 'folders', weight: 30, allows: (node) => !folder && canWrite(node), run: add },
       '{node} shares the folder with {node} as {writer|writer|owner|reader}': {
         kind: 'folders',
+        needs: [ADD, NEW_VOTER],
         weight: 20,
         allows: (by, node) => isDevice(by) && canWrite(node) && !folder!.devices.includes(node),
         run: async (by, node, role) =>
@@ -101,6 +111,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} {unshares|demotes} the device {node}': {
         kind: 'folders',
+        needs: [ADD, SHARE, NEW_VOTER, SHARE],
         weight: 2,
         allows: (by, _, node) => by !== node && isDevice(by) && hasDrive(node),
         run: (by, how, { peerId }) =>
@@ -108,6 +119,7 @@ export function createFeature(world: World): Feature {
       },
       [`{node} saves ${PATHS}`]: {
         kind: 'folders',
+        needs: [ADD],
         weight: 4,
         allows: canEdit,
         run(node, path) {
@@ -117,6 +129,7 @@ export function createFeature(world: World): Feature {
       },
       [`all devices save ${PATHS}`]: {
         kind: 'folders',
+        needs: [ADD, SHARE, NEW_VOTER, SHARE],
         weight: 2,
         allows: () => folder?.devices.filter(canEdit).length > 1,
         run(path) {
@@ -126,6 +139,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} saves an album of {2..8} files': {
         kind: 'folders',
+        needs: [ADD],
         weight: 3,
         allows: canEdit,
         run(node, count) {
@@ -136,6 +150,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} {moves|deletes} the {file|top} of path {1..9}': {
         kind: 'folders',
+        needs: [ADD],
         weight: 4,
         allows: (node) => canEdit(node) && pathsOn(node).length > 0,
         run(node, verb, part, number) {
@@ -149,6 +164,7 @@ export function createFeature(world: World): Feature {
       ),
       '{node} settles a conflict and keeps {original|copy|both}': {
         ...onDevice(4, settleConflict),
+        needs: [ADD, SHARE, ...CONFLICTING, NEW_VOTER, SHARE, ...CONFLICTING],
         allows: (node) => isDevice(node) && findConflict(node),
       },
       '{node} pauses the folder for {1..30} s': onDevice(1, async (node, seconds) => {
@@ -182,6 +198,7 @@ export function createFeature(world: World): Feature {
       '{node} turns symbolic links {on|off}': onDevice(0.3, (node, state) => folder!.type(node, 'symlinks', state)),
       '{node} {prunes|thins} the history of the folder': {
         kind: 'folders',
+        needs: [ADD],
         allows: (node) => isDevice(node) && isFull(node) && node.cell === folder!.home,
         run(node, verb) {
           folder!.hasShortHistory = true
@@ -192,6 +209,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} has the folder hosted by {node}': {
         kind: 'folders',
+        needs: [ADD, NEW_OPERATOR],
         weight: 4,
         allows: (node, host) => isDevice(node) && isFull(host) && isRunning(host) && host.cell !== folder!.home,
         async run(node, host) {
@@ -211,6 +229,7 @@ export function createFeature(world: World): Feature {
       }),
       'the drive of {node} is not mounted for {1..60} s': {
         kind: 'folders',
+        needs: [ADD],
         // A command that has just been given the directory would rightly take the mount point for it.
         allows: (node) => hasDrive(node) && folder!.id && !folder!.isTypingOn(node),
         async run(node, seconds) {

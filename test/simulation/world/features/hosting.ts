@@ -1,9 +1,10 @@
 /** Cells keep pins for each other. A host keeps a copy that it has confirmed, and retains one that was released. */
-import { typeOnAny } from '../joining.ts'
+import { NEW_OPERATOR, typeOnAny } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
 import type { Cell, Complaint, Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
+const HOST = '{node} pins a file with a copy at {node}'
 const RETENTION_MS = 30 * DAY_MS
 
 interface Copy {
@@ -53,12 +54,14 @@ export function createFeature(world: World): Feature {
     actions: {
       '{node} pins a file with a copy at {node}': {
         kind: 'hosting',
+        needs: [NEW_OPERATOR],
         weight: 3,
         allows: (node, host) => canManage(node) && canManage(host) && node.cell !== host.cell,
         run: pinWith,
       },
       '{node} releases a hosted copy': {
         kind: 'hosting',
+        needs: [HOST, NEW_OPERATOR, HOST],
         allows: (node) => canManage(node) && findHeld(node),
         run(node) {
           const copy = findHeld(node)!
@@ -68,6 +71,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} {limits|dismisses|evicts} its tenant {node}': {
         kind: 'hosting',
+        needs: [NEW_OPERATOR],
         allows: (host, _, tenant) => canManage(host) && host.cell !== tenant.cell,
         async run(host, how, { cell }) {
           if (how === 'limits') return allow([host], cell, '1KiB')

@@ -29,6 +29,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} deletes a key': {
         kind: 'keys',
+        needs: ['{node} writes a key'],
         allows: (node) => canWrite(node) && findKey(node),
         async run(node) {
           const key = findKey(node)!

@@ -91,7 +91,7 @@ export function createFeature(): Feature {
       // An honest node that has stopped in the middle of a replay does the same, so this outlasts the faults.
       '{node} never passes on the vote extensions of its newest epoch': {
         kind: 'lies',
-        weight: 0,
+        onlyInStories: 'it outlasts the faults, so another node must have the extensions',
         allows: canLie,
         run: ({ machine: { home } }) => withheldHeights.set(home, chains.get(home)!.head().height),
       },

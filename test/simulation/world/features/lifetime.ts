@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { NEW_OPERATOR } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
 import type { Feature, Node, Receipt } from '../types.ts'
 import { canWrite, isFull, isRunning, type World } from '../world.ts'
@@ -139,6 +140,7 @@ export function createFeature(world: World): Feature {
       '{node} sleeps for {10..120} days': { kind: 'age', allows: isRunning, run: (node, days) => sleep([node], days) },
       'the cell of {node} sleeps for {10..120} days': {
         kind: 'age',
+        needs: [NEW_OPERATOR],
         allows: () => world.liveCells().length > 1,
         run: ({ cell }, days) => sleep(world.members(cell), days),
       },

@@ -1,6 +1,16 @@
 /** Nodes join, leave, are removed and are renamed. A revoked key must stay out. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { addMember, hasHeir, invitation, MAX_MEMBERS, redeem, setUpFlags, typeOnAny } from '../joining.ts'
+import {
+  addMember,
+  hasHeir,
+  invitation,
+  MAX_MEMBERS,
+  NEW_OPERATOR,
+  NEW_VOTER,
+  redeem,
+  setUpFlags,
+  typeOnAny,
+} from '../joining.ts'
 import type { Cell, Complaint, Feature, Node, Receipt } from '../types.ts'
 import { dialAddress, isFull, isRunning, type World } from '../world.ts'
 
@@ -100,6 +110,7 @@ export function createFeature(world: World): Feature {
       '{node} removes {node}': {
         lastsMs: 1500,
         kind: 'members',
+        needs: [NEW_VOTER],
         weight: 3,
         allows: canRemove,
         run: (at, node) => remove(at, node, `member rm ${node.peerId}`),
@@ -107,6 +118,7 @@ export function createFeature(world: World): Feature {
       '{node} reports {node} as stolen': {
         lastsMs: 5000,
         kind: 'members',
+        needs: [NEW_VOTER],
         weight: 2,
         allows: (at, node) => canRemove(at, node) && isFull(node),
         run(at, node) {
@@ -116,12 +128,14 @@ export function createFeature(world: World): Feature {
       },
       '{node} tries to remove {node} of another operator': {
         kind: 'members',
+        needs: [NEW_OPERATOR],
         allows: (at, node) => canManage(at) && at.cell !== node.cell && isFull(node) && !node.isBusy,
         run: (at, node) => world.type(at, `member rm ${node.peerId}`),
       },
       '{node} leaves': {
         lastsMs: 2500,
         kind: 'members',
+        needs: [NEW_VOTER],
         weight: 2,
         allows: (node) => canManage(node) && isFree(node) && hasHeir(world, node),
         async run(node) {
@@ -131,6 +145,7 @@ export function createFeature(world: World): Feature {
       },
       '{retired} is recovered by mistake': {
         kind: 'members',
+        needs: [NEW_VOTER, '{node} leaves'],
         allows: (node) =>
           isFull(node) &&
           !node.process &&
@@ -163,6 +178,7 @@ export function createFeature(world: World): Feature {
       '{node} makes {node} a {sleeper|voter}': {
         lastsMs: 1500,
         kind: 'members',
+        needs: [NEW_VOTER],
         weight: 3,
         allows: (at, node, kind) =>
           canManage(at, node) && isFull(node) && isFree(node) && node.kind !== kind && hasHeir(world, node),

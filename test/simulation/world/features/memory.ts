@@ -37,7 +37,7 @@ export function createFeature(world: World): Feature {
       '{node} seals its memory': { kind: 'memory', allows: canManage, run: (node) => world.type(node, 'memory keep') },
       '{node} must recall every snapshot': {
         kind: 'memory',
-        weight: 0,
+        onlyInStories: 'it is a check that excuses no loss',
         async run(node) {
           for (const one of snapshots)
             await world.expectWithin(60, 'memory is hidden or lost', () => findFault(node, one))

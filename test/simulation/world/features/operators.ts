@@ -1,6 +1,6 @@
 /** A mesh is founded, and operators come and go by the votes of the others. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { findValidators, MAX_MEMBERS, redeem, setUpFlags, typeOnAny } from '../joining.ts'
+import { findValidators, MAX_MEMBERS, NEW_OPERATOR, redeem, setUpFlags, typeOnAny } from '../joining.ts'
 import type { Cell, Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
@@ -73,7 +73,6 @@ export function createFeature(world: World): Feature {
     actions: {
       '{new} founds a mesh': {
         kind: 'operators',
-        weight: 0,
         allows: () => world.nodes.length === 0,
         async run(id) {
           const node = world.addNode(id, world.addCell('home'), 'voter')
@@ -111,6 +110,7 @@ export function createFeature(world: World): Feature {
       'the operator of {node} is voted out': {
         lastsMs: 3000,
         kind: 'operators',
+        needs: [NEW_OPERATOR],
         allows: isDispensable,
         async run({ cell }) {
           await decide(`remove-operator ${cell.name}`)
@@ -121,11 +121,13 @@ export function createFeature(world: World): Feature {
       'the operator of {node} leaves': {
         lastsMs: 3000,
         kind: 'operators',
+        needs: [NEW_OPERATOR],
         allows: (node) => isDispensable(node) && node.kind === 'voter' && isRunning(node),
         run: leave,
       },
       'the operator of {node} is gone for good': {
         kind: 'loss',
+        needs: [NEW_OPERATOR],
         weight: 0.5,
         allows: isDispensable,
         run: ({ cell }) => giveUp(cell),

@@ -1,5 +1,6 @@
 /** Processes die and freeze, machines are off or lose their power, and links fail. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { NEW_VOTER } from '../joining.ts'
 import type { Feature, Node } from '../types.ts'
 import { isRunning, type World } from '../world.ts'
 
@@ -57,6 +58,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} is switched on': {
         kind: 'absence',
+        needs: ['{node} is switched off'],
         allows: (node) => node.process === undefined,
         run: (node) => world.start(Object.assign(node, { isOff: false })),
       },
@@ -73,20 +75,28 @@ export function createFeature(world: World): Feature {
         },
       },
       '{node} is cut off': { kind: 'network', run: (node) => separate([node]) },
-      '{node} and {node} are cut off together': { kind: 'network', allows: areTwo, run: (...side) => separate(side) },
+      '{node} and {node} are cut off together': {
+        kind: 'network',
+        needs: [NEW_VOTER],
+        allows: areTwo,
+        run: (...side) => separate(side),
+      },
       'nothing gets from {node} to {node}': {
         kind: 'network',
+        needs: [NEW_VOTER],
         allows: areTwo,
         run: (from, to) => network.cut(from.machine, to.machine),
       },
       'the link from {node} to {node} takes {50..3000} ms and carries {20..1000} kB a second': {
         kind: 'network',
+        needs: [NEW_VOTER],
         allows: areTwo,
         run: (from, to, delayMs, rate) =>
           network.slow(from.machine, to.machine, { delayMs, bytesPerSecond: 1000 * rate }),
       },
       'the network is mended': {
         kind: 'network',
+        needs: ['{node} is cut off'],
         weight: 0.5,
         allows: () => world.happened.has('network'),
         run: () => network.heal(),

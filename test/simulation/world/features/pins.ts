@@ -6,6 +6,7 @@ import { addMember } from '../joining.ts'
 import type { Complaint, Feature, Node, Receipt } from '../types.ts'
 import { canWrite, explain, isFull, isRunning, REPAIR_GRACE_S, SCRUB_PERIOD_S, type World } from '../world.ts'
 
+const PIN = '{node} pins a large file with {1|2|2} copies and waits'
 /** A large file is one block in a file of its own. A small one lies in a database, where the model cannot see it. */
 const SIZES = { small: 100, large: 150_000 }
 
@@ -150,6 +151,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} removes a pin': {
         kind: 'pins',
+        needs: [PIN],
         allows: (node) => canWrite(node) && pinsAt(node).length > 0,
         async run(node) {
           const [pin] = pinsAt(node)
@@ -165,6 +167,7 @@ export function createFeature(world: World): Feature {
       },
       [`a block file of {node} is ${DAMAGES}`]: {
         kind: 'pins',
+        needs: [PIN],
         weight: 2,
         allows: findHeld,
         run(node, damage) {
@@ -175,6 +178,7 @@ export function createFeature(world: World): Feature {
       },
       'a directory of block files of {node} is gone': {
         kind: 'pins',
+        needs: [PIN],
         // The other features would not know of their loss.
         allows: (node) => findHeld(node) && listFiles(dirname(findCopy(node, findHeld(node)!)!)).length === 1,
         run(node) {
@@ -185,6 +189,7 @@ export function createFeature(world: World): Feature {
       },
       'a block file of {node} lies on a bad sector': {
         kind: 'pins',
+        needs: [PIN],
         allows: (node) => hasSoundDisk(node) && findHeld(node),
         run(node) {
           node.machine.disk.unreadable = new RegExp(basename(findCopy(node, findHeld(node)!)!))

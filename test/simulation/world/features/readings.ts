@@ -5,6 +5,8 @@ import { DAY_MS, Period } from '../period.ts'
 import type { Feature, Node, Receipt } from '../types.ts'
 import { canWrite, explain, isFull, isRunning, type World } from '../world.ts'
 
+const RECORD = '{node} receives {4..20} readings of {heat|rooms}'
+const ERASE = '{node} erases readings of {node}'
 /** The default of an hour is longer than a run. */
 const HAND_IN_S = 20
 const HOUR_MS = 3_600_000
@@ -234,6 +236,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} hands in its readings': {
         kind: 'readings',
+        needs: [RECORD],
         allows: (site) => isRunning(site) && signalsAt(site).flatMap(findBacklog).length > 0,
         async run(site) {
           const waiting = signalsAt(site).flatMap(findBacklog)
@@ -245,6 +248,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} removes a signal': {
         kind: 'readings',
+        needs: [RECORD],
         allows: (site) => isRunning(site) && signalsAt(site).some(({ isAdded }) => isAdded),
         run(site) {
           const signal = signalsAt(site).find(({ isAdded }) => isAdded)!
@@ -254,18 +258,21 @@ export function createFeature(world: World): Feature {
       },
       '{node} erases readings of {node}': {
         kind: 'readings',
+        needs: [RECORD],
         weight: 4,
         allows: (at, site) => isFull(at) && isRunning(at) && at.cell === site.cell && findSignal(site, 'kept'),
         run: (at, site) => erase(at, findSignal(site, 'kept')!),
       },
       '{node} corrects an erased reading': {
         kind: 'readings',
+        needs: [RECORD, ERASE],
         weight: 2,
         allows: (site) => isRunning(site) && findSignal(site, 'erased'),
         run: (site) => correct(findSignal(site, 'erased')!, 'receives'),
       },
       '{node} imports a correction': {
         kind: 'readings',
+        needs: [RECORD, ERASE],
         allows: (site) => isRunning(site) && findSignal(site, 'erased'),
         run: (site) => correct(findSignal(site, 'erased')!, 'imports'),
       },

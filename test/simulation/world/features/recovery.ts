@@ -5,6 +5,7 @@ import { findValidators, hasHeir, isStandingBy } from '../joining.ts'
 import type { Answer, Backup, Cell, Complaint, Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
+const BACKUP = '{node} makes a backup'
 const REFUSED = 4
 /** Once the faults have ended, no node needs more commands that change something, apart from votes for other cells. */
 const MAX_COMMANDS = 5
@@ -216,6 +217,7 @@ export function createFeature(world: World): Feature {
     actions: {
       '{node} is lost with its disk': {
         kind: 'loss',
+        needs: [BACKUP],
         allows: (node) =>
           !isFull(node) || hasHeir(world, node) || node.cell.backups.length > 0 || node.replaces?.state === 'member',
         async run(node) {
@@ -227,6 +229,7 @@ export function createFeature(world: World): Feature {
       },
       'all voters around {node} are lost': {
         kind: 'loss',
+        needs: [BACKUP],
         weight: 0.5,
         allows: ({ cell }) =>
           findVoters(cell).length > 0 &&
@@ -252,6 +255,7 @@ export function createFeature(world: World): Feature {
       '{node} is taken back to its backup': {
         lastsMs: 1500,
         kind: 'backups',
+        needs: [BACKUP],
         allows: (node) =>
           node.cell.backups.at(-1)?.of.peerId === node.peerId && !node.isBusy && !node.isOff && !node.mayBeOut,
         run: (node) =>
@@ -264,6 +268,7 @@ export function createFeature(world: World): Feature {
       'the voters around {node} are lost, and a restore on {new} is killed at call {1..600} and repeated': {
         lastsMs: 1500,
         kind: 'backups',
+        needs: [BACKUP, BACKUP],
         allows: ({ cell }) =>
           cell.backups.at(-1)?.of.kind === 'voter' &&
           !world.nodes.some((one) => one.cell === cell && (one.isBusy || one.state === 'joining')),
@@ -277,6 +282,7 @@ export function createFeature(world: World): Feature {
       '{node} recovers its cell': {
         lastsMs: 50_000,
         kind: 'loss',
+        needs: ['{new} joins {node} as a sleeper', 'all voters around {node} are lost'],
         weight: 2,
         allows: (node) => isFull(node) && !node.isBusy && node.cell.hadAccident && findLost(node.cell).length > 0,
         run: (node) =>

@@ -1,6 +1,6 @@
 /** Machines are replaced, whether they still run or not. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { isStandingBy, MAX_MEMBERS, redeem, typeOnAny } from '../joining.ts'
+import { isStandingBy, MAX_MEMBERS, NEW_VOTER, redeem, typeOnAny } from '../joining.ts'
 import type { Complaint, Feature, Node } from '../types.ts'
 import { isFull, isRunning, type World } from '../world.ts'
 
@@ -116,6 +116,7 @@ export function createFeature(world: World): Feature {
       '{node} dies and is replaced by {new}': {
         lastsMs: 5000,
         kind: 'replace',
+        needs: [NEW_VOTER, NEW_VOTER, NEW_VOTER],
         allows: (old) =>
           isReplaceable(old) &&
           world.fullNodes(old.cell).filter((one) => one !== old && one.kind === 'voter' && !one.mayBeOut && !one.isBusy)
@@ -127,6 +128,7 @@ export function createFeature(world: World): Feature {
       },
       '{node} cancels its replacement': {
         kind: 'replace',
+        needs: ['{node} is replaced by {new}, and within 500 ms', '1 s pass', '1 s pass'],
         weight: 0.2,
         allows: (old) => isRunning(old) && world.members().some(({ replaces }) => replaces === old),
         run: (old) => world.type(old, `member replace ${old.peerId} --cancel`),

@@ -1,6 +1,6 @@
 /** A thief uses a stolen key before and after it is reported. No departure may cost anybody else their membership. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { setUpFlags } from '../joining.ts'
+import { NEW_VOTER, setUpFlags } from '../joining.ts'
 import type { Feature, Node } from '../types.ts'
 import { dialAddress, explain, isFull, isRunning, type World } from '../world.ts'
 
@@ -59,6 +59,7 @@ export function createFeature(world: World): Feature {
       '{node} is stolen and admits {new} as a {light|full} node, until {node} reports it': {
         lastsMs: 20_000,
         kind: 'theft',
+        needs: [NEW_VOTER],
         allows: (stolen, _id, _role, at) =>
           stolen !== at && stolen.cell === at.cell && isFree(stolen) && isFree(at) && !at.isDamaged,
         run: (stolen, id, role, at) =>

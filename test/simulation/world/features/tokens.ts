@@ -3,6 +3,7 @@ import { Period } from '../period.ts'
 import type { Feature, Node, Receipt } from '../types.ts'
 import { canWrite, isFull, isRunning, type World } from '../world.ts'
 
+const CREATE = '{node} creates a token for a {day|year}'
 const LIFETIMES_S = { minute: 60, day: 86_400, year: 365 * 86_400 }
 
 interface Token {
@@ -85,6 +86,7 @@ export function createFeature(world: World): Feature {
       '{node} creates a token for a {minute|day|year|year}': { kind: 'tokens', allows: canIssue, run: create },
       '{node} revokes a token': {
         kind: 'tokens',
+        needs: [CREATE],
         weight: 2,
         allows: (node) => canIssue(node) && findValid(node),
         async run(node) {
@@ -95,6 +97,7 @@ export function createFeature(world: World): Feature {
       },
       'programs use their tokens at {node}': {
         kind: 'tokens',
+        needs: [CREATE],
         allows: (node) => canWrite(node) && tokensAt(node).length > 0,
         async run(node) {
           await tryEndedTokens(node)
