@@ -78,16 +78,16 @@ function listOwnAddresses({ network, membership }: NodeContext): string[] {
     .slice(0, MAX_LINE_ADDRESSES)
 }
 
-/** Each history of a lone operator recovers the chain, and this node may have followed one that has yielded since. */
+/** Each history of a cell may recover the chain, and this node may have followed one that has yielded since. */
 function isAbandoned(node: NodeContext): boolean {
   const { chain, cell, membership, network } = node
-  const { operators, recovery } = chain.state
+  const { recovery } = chain.state
   const fellows = connectedFullNodes(node, membership.self.cell).filter((peerId) => peerId !== membership.self.peerId)
   const sources = fellows.filter((peerId) => cell === undefined || peerId === cell.status.leader)
   const lacksRecovery = (peerId: string): boolean =>
     Number.parseInt(network.status(peerId)?.heads['mesh'] ?? '') < (recovery?.height ?? 0) ||
     chain.recovery.hasDiverged(peerId)
-  return operators.length === 1 && sources.length > 0 && sources.every(lacksRecovery)
+  return chain.recovery.mayBeAbandoned && sources.length > 0 && sources.every(lacksRecovery)
 }
 
 function named(node: NodeContext, peerId: string): { peerId: string; name: string } {

@@ -256,6 +256,11 @@ export class RecoveryOperations {
     return findRequest(this.#facts)?.accept.some((key) => peerIdOf(key) === peerId) === true
   }
 
+  /** With several operators, a chain that still grows shows that the cell is merely behind. */
+  get mayBeAbandoned(): boolean {
+    return this.#init.recovery.mayHaveStrayed && (this.#state.operators.length === 1 || isStalled(this.#facts))
+  }
+
   hasDiverged(peerId: string): boolean {
     return this.#init.recovery.hasDiverged(peerId)
   }

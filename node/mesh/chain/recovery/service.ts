@@ -136,15 +136,25 @@ export class ChainRecovery {
     void this.#wire.exchange(peer)
   }
 
-  /** A lone operator's node may have followed a recovery that its cell has not, such as a thief's. The cell is not to blame. */
+  /**
+   * Whether this node may have followed a recovery on the word of one node of its cell, such as a thief. A signer beside
+   * other operators never gives up its epochs for that reason, because they rely on its votes.
+   */
+  get mayHaveStrayed(): boolean {
+    const { localChain, membership } = this.#init
+    const { recovery, operators } = localChain.state
+    if (recovery === undefined) return false
+    return operators.length === 1 || !membership.verifier.signersOf(this.#cell).includes(membership.self.peerId)
+  }
+
+  /** The cell is not to blame if this node has followed a recovery that the cell has not. */
   judgeSource(peer: PeerId, verdict: Parameters<ChainRecoveryInit['judge']>[1]): void {
     const [{ judge, localChain }, peerId] = [this.#init, peer.toString()]
-    const { recovery, operators, height } = localChain.state
-    if (verdict.kind !== 'reject' || recovery === undefined || operators.length > 1 || !this.isFellow(peerId))
-      return judge(peer, verdict)
+    const { recovery, height } = localChain.state
+    if (verdict.kind !== 'reject' || !this.mayHaveStrayed || !this.isFellow(peerId)) return judge(peer, verdict)
     void this.#wire.exchange(peer).then(() => {
       const fellow = this.#fellows.get(peerId)
-      if (fellow !== undefined && fellow.recoveredAt < recovery.height) fellow.divergedAt = height
+      if (fellow !== undefined && fellow.recoveredAt < recovery!.height) fellow.divergedAt = height
       else if (!this.#stopped.signal.aborted) judge(peer, verdict)
     })
   }

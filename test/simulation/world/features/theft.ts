@@ -74,6 +74,21 @@ export function createFeature(world: World): Feature {
             await world.stop(stolen)
           }),
       },
+      'the thief of {retired} leads {node} onto a chain with an operator of its own': {
+        kind: 'theft',
+        onlyInStories: 'the owner and the other operators must be away meanwhile',
+        allows: (stolen) => thefts.get(stolen) && isRunning(stolen),
+        async run(stolen, node) {
+          const others = world.cells.filter((cell) => cell !== stolen.cell).map(({ name }) => name)
+          await world.insist(stolen, ['chain', 'recover', '--without', ...others])
+          const terms = `--name den --cell den --weight 1 --member ${thefts.get(stolen)!.peerId}`
+          await world.insist(stolen, `validator move operator ${terms}`)
+          await world.expectWithin(30, 'the story misses its point', async () => {
+            const { operators = [] } = (await world.get(node, 'validators')) ?? {}
+            return operators.every(({ cell }) => cell !== 'den') && `${node.id} does not follow the thief`
+          })
+        },
+      },
     },
     async check() {
       for (const [stolen, guest] of thefts)
