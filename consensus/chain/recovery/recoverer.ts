@@ -63,6 +63,8 @@ export interface RecovererPorts {
   isDue(): boolean
   /** Whether the peer is a full node of this node's cell, and so speaks for its operator. */
   speaksForCell(peer: RecoveryPeer): boolean
+  /** A recovery that a peer has told of no longer counts once that peer is revoked. */
+  isRevoked?(peer: RecoveryPeer): boolean
   /** Whether no epoch has become final here for longer than the slowest pace allows. */
   isStalled(): boolean
   /** Whether this node has the epochs that other nodes can give it, or those up to a height. */
@@ -143,7 +145,7 @@ export class Recoverer {
     const last = this.#ports.state().recovery?.height ?? 0
     return [...this.#heard.values()]
       .flatMap(({ peer, standing }) => standing.followed.map((one) => ({ ...one, by: peer })))
-      .filter(({ height }) => height > last)
+      .filter(({ height, by }) => height > last && !this.#ports.isRevoked?.(by))
       .sort((a, b) => a.height - b.height)
   }
 

@@ -1,4 +1,5 @@
 # A light node found its way back from the chain of a thief only if that chain had a single operator.
+# And `recover --stolen` went on to trust the recovery of the node that it had just revoked.
 seed 1
 ash founds a mesh
 dew joins ash as a new operator

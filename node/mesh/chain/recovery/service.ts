@@ -269,6 +269,7 @@ export class ChainRecovery {
       generation: () => cell && (generationOf(cell.tree)?.number ?? 0),
       isDue: () => facts.ownRecovery === 'due',
       speaksForCell: (peer) => this.#speaksForCell(peer),
+      isRevoked: (peer) => this.#init.membership.isRevoked(peerIdOf(peer.key), peer.cell),
       isStalled: () => isStalled(facts),
       isCurrent: (upTo) => this.#isCurrent(upTo),
       save: (memory) => writeMemory(directory, memory),

@@ -24,7 +24,10 @@ export function createFeature(world: World): Feature {
   }
 
   async function report(at: Node, stolen: Node): Promise<void> {
-    await world.type(at, `recover --stolen ${stolen.peerId} --yes`)
+    const { json } = await world.type(at, `recover --stolen ${stolen.peerId} --yes`)
+    const { offered = [] } = (await world.get(at, 'chain/recovery')) ?? {}
+    if (/Revoke/.test(json.done) && offered.some(({ by }) => by.peerId === stolen.peerId))
+      world.report('a revoked thief is believed', `${at.id} offers the recovery of ${stolen.id}`)
     await world.start(at)
   }
 

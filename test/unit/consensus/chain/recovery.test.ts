@@ -231,6 +231,16 @@ describe('the statement of a recovery', () => {
     }
   })
 
+  it('is no longer offered when the only node that has told of it is revoked', () => {
+    const [thief, member] = mesh.cell('b')
+    const revoked = new Set()
+    const recoverer = recovererOf(member, { isRevoked: (peer) => revoked.has(peer) })
+    recoverer.hear(thief, { request: null, pledge: null, followed: [{ height: 10, after: 3, value: mesh.state.head }] })
+    expect(recoverer.told).to.have.length(1)
+    revoked.add(thief)
+    expect([recoverer.told, recoverer.isActive]).to.deep.equal([[], false])
+  })
+
   it('is still asked for while a chain with a future time goes on, unlike any other', async () => {
     const [plain, rewinding] = [recovererOf(mesh.cell('a')[0]), recovererOf(mesh.cell('a')[0])]
     const terms = { without: [], accept: [], isWithdrawn: false }
