@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { isQuorum, totalPower, type Change, type MeshState, type Recovery } from '../../../../consensus/chain/index.ts'
 import {
   awaitsRecovery,
+  findHindrance,
   findRequest,
   findTerms,
   hasSigned,
@@ -24,6 +25,7 @@ import type { LocalChain } from '../epochs/local-chain.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { ChainServiceInit } from '../types.ts'
 import { entryOf, isUnrecorded } from './own-cell.ts'
+import { explainHindrance } from '../hindrances.ts'
 import * as problems from './problems.ts'
 import type { RecoveryDocument } from './routes.ts'
 import type { ChainRecovery } from './service.ts'
@@ -309,14 +311,19 @@ export class RecoveryOperations {
   }
 
   get #waiting(): RecoveryDocument['waiting'] {
-    const { recovery, naming } = this.#init
+    const { recovery, naming, participant } = this.#init
     const { without, obstacles } = recovery.recoverer
     if (without === undefined) return []
+    // The others are not to blame if this node cannot reach their epoch without a person's help.
+    const stuck = findHindrance(participant.state, this.#facts) === 'stuck' && explainHindrance(participant)
     return obstacles.map((obstacle) => ({
       // Released clients know a fixed list of kinds.
       kind: obstacle.kind === 'floor' ? 'invalid' : obstacle.kind,
       cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
-      text: problems.obstacleText(obstacle, this.#cell, without, naming),
+      text:
+        stuck && obstacle.kind === 'elsewhere'
+          ? `${stuck.message}; ${stuck.hint}`
+          : problems.obstacleText(obstacle, this.#cell, without, naming),
     }))
   }
 

@@ -101,7 +101,7 @@ export function obstacleText(obstacle: Obstacle, own: string, without: readonly 
     case 'absent':
       return `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos member rm\``
     case 'elsewhere':
-      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts, its cell can remove it with \`kairos member rm\``
+      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts and \`kairos doctor\` there has no remedy, its cell can remove it with \`kairos member rm\``
     case 'unsigned':
       return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
     case 'unaccepted': {
