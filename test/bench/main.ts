@@ -43,6 +43,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   wear: async () => (await import('./content/wear.ts')).benchWear,
   scrub: async () => (await import('./content/scrub.ts')).benchScrub,
   folders: async () => (await import('./content/folders.ts')).benchFolders,
+  bigfolder: async () => (await import('./content/folders.ts')).benchBigFolder,
   gateway: async () => (await import('./content/gateway.ts')).benchGateway,
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet/internet.ts')).benchInternet,
@@ -64,11 +65,8 @@ const SOAK = 'soak'
 /** Groups that run whenever another one is named. */
 const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
-/** The time limit of one group. Writing gigabytes, watching idle nodes and running a hundred can take longer than the others need. */
-const longestMs = (name: string) =>
-  ['bigtree', 'disk', 'folders', 'idle', 'phone', 'pins', 'quiet', 'scale', 'search', 'sync', 'wear'].includes(name)
-    ? 3_600_000
-    : 900_000
+/** The time limit of one group. */
+const LONGEST_MS = 3_600_000
 
 const USAGE = `usage: npm run bench -- [${Object.keys(GROUPS).join('|')}]… [--json] [--write] ${PEERS.map((peer) => `[--${peer}]`).join(' ')}`
 const { values, positionals } = argumentsGiven()
@@ -138,7 +136,7 @@ async function writeResults(measured: Measured): Promise<void> {
 async function measure(name: string): Promise<Report> {
   const options = ['--alone', ...[...peers].map((peer) => `--${peer}`)]
   const args = ['--disable-warning=ExperimentalWarning', import.meta.filename, ...options, name]
-  const limits = name === SOAK ? { maxBuffer: Infinity } : { timeout: longestMs(name) }
+  const limits = name === SOAK ? { maxBuffer: Infinity } : { timeout: LONGEST_MS }
   const running = promisify(execFile)(process.execPath, args, limits)
   if (name === SOAK) running.child.stderr?.pipe(process.stderr)
   return JSON.parse((await running).stdout) as Report

@@ -176,11 +176,17 @@ export const SECTIONS: Record<string, Section> = {
         'traffic of a rename; of an inserted byte, in 200 MiB',
         ['traffic of a rename of 200 MiB', 'traffic of a byte inserted in 200 MiB'],
       ],
+    ],
+  },
+  bigfolder: {
+    rows: [
       [
         '100 000 files: a small edit arrives; extra memory when idle',
         ['a small edit among 100000 files arrives', 'idle with 100000 files: more memory'],
       ],
     ],
+    method:
+      'The nodes and small files are those of `folders`. The time is the median of five edits. Memory is the growth of the receiver’s `RssAnon`.',
   },
   gateway: {
     rows: [

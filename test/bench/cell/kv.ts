@@ -6,6 +6,8 @@ import { heldAgainst, inTurns, median, quantile, type Figure, type Peer, type Re
 
 const CLIENTS = 64
 const ROUNDS = 3
+/** The first thousands of puts cost twice as much, because V8 still compiles their paths. */
+const WARM_ROUNDS = 4
 const ROUND_MS = 1500
 const WATCHED_PUTS = 100
 const value = Buffer.from(VALUE)
@@ -16,7 +18,7 @@ export async function benchKv(peers: ReadonlySet<Peer>): Promise<Report> {
   const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
   const figures = await besideEtcd(version !== undefined)
   const remarks = [
-    `Three members run on loopback. The same gRPC client calls the leader on one connection, with values of 256 bytes. Each figure is the median of ${ROUNDS} rounds.`,
+    `Three members run on loopback. The same gRPC client calls the leader on one connection, with values of 256 bytes. Each figure is the median of ${ROUNDS} rounds of ${ROUND_MS / 1000} s in turn, after ${WARM_ROUNDS} for warming up.`,
     `${KEYS_REMARK} Each read takes one of the written keys at random.`,
     'The delay of a watch event runs from sending a put to receiving its event.',
   ]
@@ -35,8 +37,7 @@ async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
     const sides = Object.fromEntries(
       Object.entries(clients).map(([name, client]) => [name, round.bind(undefined, client, new ScatteredKeys())]),
     )
-    // The first round warms the compilers up.
-    await inTurns(1, sides)
+    await inTurns(WARM_ROUNDS, sides)
     const { ours, etcd } = await inTurns(ROUNDS, sides)
     const rows = [
       ['puts', `puts, ${CLIENTS} clients`, '/s', '≥', 0.6],

@@ -64,7 +64,9 @@ export class FourComets {
     const taken: number[] = []
     for (let n = 0; n < transactions; n++) {
       const began = performance.now()
-      await this.#ask(`broadcast_tx_commit?tx="k${n}=${n}"`)
+      const answer = (await this.#ask(`broadcast_tx_commit?tx="k${n}=${n}"`)) as { height: string }
+      // A refused transaction gets its answer at once, with the height 0.
+      if (!(Number(answer.height) > 0)) throw new Error(`CometBFT refused a transaction: ${JSON.stringify(answer)}`)
       taken.push(performance.now() - began)
     }
     return { intervals, transactions: taken }
@@ -109,6 +111,7 @@ async function configure(home: string, { n, ports, peers }: Place): Promise<void
     [/^persistent_peers = .*$/m, `persistent_peers = "${peers.filter((_, other) => other !== n).join(',')}"`],
     [/^timeout_commit = .*$/m, 'timeout_commit = "0s"'],
     [/^peer_gossip_sleep_duration = .*$/m, 'peer_gossip_sleep_duration = "5ms"'],
+    [/^pex = .*$/m, 'pex = false'],
     [/^allow_duplicate_ip = .*$/m, 'allow_duplicate_ip = true'],
     [/^addr_book_strict = .*$/m, 'addr_book_strict = false'],
     [/^pprof_laddr = .*$/m, 'pprof_laddr = ""'],

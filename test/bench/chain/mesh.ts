@@ -12,7 +12,7 @@ import { recordFigures } from './mesh-record.ts'
 import { FourValidators } from './mesh-validators.ts'
 
 const LAUNCHER = join(ROOT, 'bootstrap/local-mesh/main.ts')
-const ROUNDS = 3
+const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 3)
 /** V8 still compiles the paths of an epoch during this time, which a validator pays only once. */
 const WARM_UP_MS = 20_000
 const MEASURE_MS = 15_000

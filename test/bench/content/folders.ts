@@ -36,27 +36,35 @@ export const benchFolders: Bench = async (peers) => {
   const version = peers.has('syncthing') ? syncthingVersion() : undefined
   const [small, large, slow] = await firstSyncs('Kairos')
   const theirs = version === undefined ? [] : await firstSyncs('Syncthing')
-  const many = await measure('Kairos', MANY, SMALL_BYTES, 'more')
   const changed = await measure('Kairos', 1, CHANGED_MIB * 2 ** 20, 'changes')
   const figures: Figure[] = [
     { name: `traffic of a rename of ${CHANGED_MIB} MiB`, value: changed.renameMib, unit: 'MiB', target: '≤ 1' },
     { name: `traffic of a byte inserted in ${CHANGED_MIB} MiB`, value: changed.insertMib, unit: 'MiB', target: '≤ 4' },
-    { name: `a small edit among ${MANY} files arrives`, value: many.editSeconds, unit: 's', target: '≤ 3' },
-    { name: 'traffic of that edit', value: many.editKib, unit: 'KiB', target: '≤ 1024' },
     heldAgainst(small, theirs[0], '≤', 1.4),
     heldAgainst(large, theirs[1], '≥', 0.4),
     heldAgainst(slow, theirs[2], '≥', 0.9),
     ...theirs,
-    { name: `idle with ${MANY} files: more memory`, value: many.idleMb, unit: 'MB', target: '≤ 120' },
-    { name: `idle with ${MANY} files: more CPU`, value: many.idlePercent, unit: '%', target: '≤ 1' },
-    { name: 'time for ten times as many files', value: many.seconds / small.value, unit: '×', target: '≤ 12' },
   ]
   const remarks = [
-    'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file. Small files lie seven levels down, ten in a directory. Memory is `RssAnon`.',
+    'Two full nodes of one cell sync a folder. A first sync lasts until the second device has every file. Small files lie seven levels down, ten in a directory.',
     'For the slower link, `tc` limits the loopback device of their namespace. The nodes lack the allocator settings of a service.',
   ]
   if (version !== undefined)
     remarks.push(`Syncthing ${version} is told to scan at once, so the delay of its watcher does not count.`)
   else if (peers.has('syncthing')) remarks.push('Syncthing was asked for, but version 2 is not on the PATH.')
   return { figures, remarks }
+}
+
+export const benchBigFolder: Bench = async () => {
+  const refused = refusal()
+  if (refused !== undefined) return { figures: [], remarks: [`A network with only loopback is refused: ${refused}.`] }
+  const few = await measure('Kairos', FEW, SMALL_BYTES)
+  const many = await measure('Kairos', MANY, SMALL_BYTES, 'more')
+  return [
+    { name: `a small edit among ${MANY} files arrives`, value: many.editSeconds, unit: 's', target: '≤ 3' },
+    { name: 'traffic of that edit', value: many.editKib, unit: 'KiB', target: '≤ 1024' },
+    { name: `idle with ${MANY} files: more memory`, value: many.idleMb, unit: 'MB', target: '≤ 120' },
+    { name: `idle with ${MANY} files: more CPU`, value: many.idlePercent, unit: '%', target: '≤ 1' },
+    { name: 'time for ten times as many files', value: many.seconds / few.seconds, unit: '×', target: '≤ 12' },
+  ]
 }
