@@ -34,7 +34,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   registers: async () => (await import('./cell/registers.ts')).benchRegisters,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content/content.ts')).benchContent,
-  fetch: async () => (await import('./content/content-daemons.ts')).daemonFigures,
+  blocks: async () => (await import('./content/content.ts')).benchBlocks,
   tree: async () => (await import('./content/tree.ts')).benchTree,
   bigtree: async () => (await import('./content/tree.ts')).benchBigTree,
   smallpins: async () => (await import('./content/pins.ts')).benchSmallPins,
@@ -63,7 +63,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
 /** This group runs only if it is named. It takes as long as its user chooses, and prints its samples meanwhile. */
 const SOAK = 'soak'
 /** Groups that run whenever another one is named. */
-const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
+const COMPANIONS: Record<string, string> = { state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. */
 const LONGEST_MS = 3_600_000

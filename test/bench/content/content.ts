@@ -12,7 +12,7 @@ import { syncedWriteSpeed } from './content-disk.ts'
 import { daemonFigures } from './content-daemons.ts'
 import { startPlainHelia } from './content-helia.ts'
 import { startDurableNode } from './content-node.ts'
-import { heldAgainst, quantile, type Bench, type Figure, type Report } from '../figure.ts'
+import { heldAgainst, median, quantile, type Bench, type Figure, type Report } from '../figure.ts'
 import type { KuboTimes } from './kubo-inside.ts'
 import { measureInside } from './kubo-peers.ts'
 import { kuboVersion } from './kubo.ts'
@@ -39,44 +39,44 @@ interface Added {
   disk: number
 }
 
+/** Adds and fetches a large file with running nodes, as people do. */
+export const benchContent: Bench = async (peers) => {
+  const typed = await addCommandSpeed(ADDED_BYTES, ROUNDS)
+  const kubo = peers.has('kubo') ? await addByKubo() : { figures: [], remarks: [] }
+  const daemons = await daemonFigures(peers)
+  const ours = { name: `content: ${COMMAND}`, value: Math.round(typed / MIB), unit: 'MiB/s' }
+  return { figures: [ours, ...kubo.figures, ...daemons.figures], remarks: [...kubo.remarks, ...daemons.remarks] }
+}
+
 /**
  * Ours and Kubo in as many rounds, best of each; plain Helia, which needs half a minute for its small blocks, once. The disk takes
  * its turns with `add`: on a machine of many it is fast at first and slower after, so medians are held against medians.
  */
-export const benchContent: Bench = async (peers) => {
+export const benchBlocks: Bench = async (peers) => {
   const added: Added[] = []
   const fetched: Fetched[] = []
   await syncedWriteSpeed(ADDED_BYTES)
   for (let i = 0; i < ADD_ROUNDS; i++) added.push(await add())
-  const typed = await addCommandSpeed(ADDED_BYTES, ROUNDS)
   for (let i = 0; i < ROUNDS; i++) fetched.push(await fetchOurs())
   const helia = await fetchByHelia()
   const ours = {
     file: Math.max(...fetched.map(({ file }) => file)),
     small: Math.max(...fetched.map(({ small }) => small)),
   }
-  const kubo = peers.has('kubo') ? await besideKubo() : { figures: [], remarks: [] }
-  const daemons = await daemonFigures(peers)
+  const kubo = peers.has('kubo') ? await fetchByKubo() : { figures: [], remarks: [] }
   const remarks = [
-    `"add 256 MiB" is from memory, within one process: medians of ${ADD_ROUNDS} rounds in turn with the disk. The command also starts, reads the file and sends it over HTTP.`,
+    `"add 256 MiB" is from memory, within one process: medians of ${ADD_ROUNDS} rounds in turn with the disk.`,
     'Ours is on the disk when it is counted; Helia on blockstore-fs syncs nothing. Both over the same libp2p, from a holder that has just started from its sources.',
   ]
   return {
     figures: [
       ...addFigures(added),
-      {
-        name: `content: ${COMMAND}`,
-        value: Math.round(typed / MIB),
-        unit: 'MiB/s',
-        baseline: DISK,
-      },
       ...(await cpuFigures()),
       ...fetchFigures('content', ours, 'plain Helia'),
       ...fetchFigures('plain Helia', helia),
       ...kubo.figures,
-      ...daemons.figures,
     ],
-    remarks: [...remarks, ...kubo.remarks, ...daemons.remarks],
+    remarks: [...remarks, ...kubo.remarks],
   }
 }
 
@@ -126,23 +126,32 @@ function fetchFigures(who: string, { file, small }: Fetched, beside?: string): F
   return figures.map((figure, at) => ({ ...figure, target: targets[at]!, baseline: `${beside}: ${names[at]}` }))
 }
 
-function besideKubo(): Promise<Report> {
-  const version = kuboVersion()
-  const peer = { name: 'Kubo', beside: 'content', versions: { ipfs: version } }
-  const sizes = [ROUNDS, ADDED_BYTES, FILE_BYTES, SMALL_FILES, SMALL_BYTES]
-  return measureInside<KuboTimes[]>(peer, ['content', ...sizes], (rounds) => {
-    const added = quantile(
-      rounds.map(({ add }) => ADDED_BYTES / add),
-      0.5,
-    )
-    const fetched = {
+function addByKubo(): Promise<Report> {
+  return measureKubo([ADDED_BYTES], (rounds) => [
+    {
+      name: `Kubo: ${COMMAND}`,
+      value: Math.round(median(rounds, ({ add }) => ADDED_BYTES / MIB / add)),
+      unit: 'MiB/s',
+    },
+  ])
+}
+
+function fetchByKubo(): Promise<Report> {
+  return measureKubo([0, FILE_BYTES, SMALL_FILES, SMALL_BYTES], (rounds) =>
+    fetchFigures('Kubo', {
       file: Math.max(...rounds.map(({ file }) => FILE_BYTES / file)),
       small: Math.max(...rounds.map(({ small }) => SMALL_FILES / small)),
-    }
-    const add = { name: `Kubo: ${COMMAND}`, value: Math.round(added / MIB), unit: 'MiB/s' }
-    const remarks = [`Kubo ${version} cuts as ours does and syncs nothing.`]
-    return { figures: [add, ...fetchFigures('Kubo', fetched)], remarks }
-  })
+    }),
+  )
+}
+
+function measureKubo(sizes: number[], listFigures: (rounds: KuboTimes[]) => Figure[]): Promise<Report> {
+  const version = kuboVersion()
+  const peer = { name: 'Kubo', beside: 'content', versions: { ipfs: version } }
+  return measureInside<KuboTimes[]>(peer, ['content', ROUNDS, ...sizes], (rounds) => ({
+    figures: listFigures(rounds),
+    remarks: [`Kubo ${version} cuts as ours does and by default syncs nothing.`],
+  }))
 }
 
 async function add(): Promise<Added> {

@@ -27,7 +27,7 @@ async function twoKubos([rounds = 0, addedBytes = 0, fileBytes = 0, smallFiles =
   for (let round = 0; round < rounds; round++) {
     const directory = join(root, `round${round}`)
     await writeSmall(directory, smallFiles, smallBytes)
-    await writeFile(join(root, 'added'), randomBytes(addedBytes))
+    await writeFile(join(root, 'added'), randomBytes(addedBytes), { flush: true })
     await writeFile(join(root, 'file'), randomBytes(fileBytes))
     const add = await seconds(() => one.add(join(root, 'added')))
     const roots = [await one.add(join(root, 'file')), await one.add(directory)]

@@ -1,6 +1,9 @@
 import { execFile, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
+import { request } from 'node:http'
 import { join } from 'node:path'
+import { text as readText } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { eventually } from '../../helpers/processes.ts'
 
@@ -82,9 +85,11 @@ export class Kubo {
 
   async #call(command: string, ...args: string[]): Promise<string> {
     const query = new URLSearchParams(args.map((arg): [string, string] => ['arg', arg]))
-    const response = await fetch(`${urlOf(this.apiAddress)}/api/v0/${command}?${query}`, { method: 'POST' })
-    const text = await response.text()
-    if (!response.ok) throw new Error(`Kubo, ${command}: ${text.slice(0, 300)}`)
+    // `fetch` would give up on a pin after five minutes.
+    const sent = request(`${urlOf(this.apiAddress)}/api/v0/${command}?${query}`, { method: 'POST', agent: false })
+    const [response] = await once(sent.end(), 'response')
+    const text = await readText(response)
+    if (response.statusCode !== 200) throw new Error(`Kubo, ${command}: ${text.slice(0, 300)}`)
     return text
   }
 

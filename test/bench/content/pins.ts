@@ -47,7 +47,7 @@ export const benchSmallPins: Bench = async () => {
     return () => pinFew(cell)
   }
   try {
-    const cwd = await baselineIn(stage.path('sources'), RELEASE.commit)
+    const cwd = process.env['BENCH_CHECKOUT'] ?? (await baselineIn(stage.path('sources'), RELEASE.commit))
     if (cwd === undefined) throw new Error(`the history lacks ${RELEASE.name}`)
     execFileSync(process.execPath, ['-e', "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"], {
       cwd,
