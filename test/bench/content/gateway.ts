@@ -10,8 +10,8 @@ import { startKubo } from '../../helpers/content/kubo-daemon.ts'
 import { BIN } from '../../helpers/kairos.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { heldAgainst, inTurns, median, type Figure, type Peer } from '../figure.ts'
-import { enableSyncs } from './kubo.ts'
+import { heldAgainst, inTurns, median, type Figure, type Peer, type Report } from '../figure.ts'
+import { enableSyncs, kuboVersion } from './kubo.ts'
 
 const LARGE_MIB = 256
 const PINNED_MIB = 64
@@ -21,7 +21,7 @@ const CLIENTS = 8
 const ROUNDS = 3
 
 /** The gateway and a pin from outside. Kubo serves the same blocks, and pins from the same gateway. */
-export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Figure[]> {
+export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Report> {
   const stage = await Stage.open()
   const port = await freePort()
   const router = await startRouter(port)
@@ -70,7 +70,10 @@ export async function benchGateway(peers: ReadonlySet<Peer>): Promise<Figure[]> 
       )
       pinned['kubo']?.push(await rate(PINNED_MIB, () => kubo!.ipfs('pin', 'add', cid)))
     }
-    return [...found, ...figures(`${PINNED_MIB} MiB pinned from a gateway`, 'MiB/s', 0.7, pinned)]
+    return {
+      figures: [...found, ...figures(`${PINNED_MIB} MiB pinned from a gateway`, 'MiB/s', 0.7, pinned)],
+      remarks: kubo === undefined ? [] : [`Kubo has version ${kuboVersion()}.`],
+    }
   } finally {
     await kubo?.stop()
     router.close()

@@ -19,7 +19,7 @@ export interface KuboTimes {
   small: number
 }
 
-/** @returns those of each round, of new content */
+/** Without `fileBytes` nothing is fetched. @returns those of each round, of new content */
 async function twoKubos([rounds = 0, addedBytes = 0, fileBytes = 0, smallFiles = 0, smallBytes = 0]: number[]) {
   const [one, two] = [await Kubo.start(join(root, 'one')), await Kubo.start(join(root, 'two'))]
   await two.connect(one)
@@ -30,6 +30,10 @@ async function twoKubos([rounds = 0, addedBytes = 0, fileBytes = 0, smallFiles =
     await writeFile(join(root, 'added'), randomBytes(addedBytes), { flush: true })
     await writeFile(join(root, 'file'), randomBytes(fileBytes))
     const add = await seconds(() => one.add(join(root, 'added')))
+    if (fileBytes === 0) {
+      times.push({ add, file: 0, small: 0 })
+      continue
+    }
     const roots = [await one.add(join(root, 'file')), await one.add(directory)]
     const [file, small] = [await seconds(() => two.pin(roots[0]!)), await seconds(() => two.pin(roots[1]!))]
     times.push({ add, file, small })
