@@ -243,7 +243,8 @@ export const SECTIONS: Record<string, Section> = {
       beside('make a command final, p99', 'CometBFT', 'a command until it is final, p99', FOUR),
       ['start a new local mesh of nine nodes', ['local mesh of nine, from nothing: ready']],
     ],
-    method: 'Each side has four validators, and CometBFT runs at its best setting.',
+    method:
+      'Each side has four validators. CometBFT makes no pause between blocks, and its gossip sleeps for 5 ms. It keeps its default delay of 10 ms before it flushes a connection.',
   },
   catchup: {
     rows: [['join a mesh at epoch 1 000 000: light site; full node', ['a new light site*', 'a new full site*']]],

@@ -16,7 +16,7 @@ export interface Blocks {
   transactions: number[]
 }
 
-/** Four CometBFT validators on loopback, on the key-value application that it brings, at its best setting. */
+/** Four CometBFT validators on loopback, on the key-value application that it brings. */
 export class FourComets {
   readonly #root: string
   readonly #children: ChildProcess[]
@@ -101,7 +101,7 @@ interface Place {
   peers: readonly string[]
 }
 
-/** No pause between blocks, and gossip that sleeps 5 ms: what was fastest of what it offers. */
+/** The method in results-rows.ts names the settings that affect the speed. */
 async function configure(home: string, { n, ports, peers }: Place): Promise<void> {
   const file = join(home, 'config/config.toml')
   const values: [key: RegExp, value: string][] = [

@@ -69,7 +69,7 @@ async function blocksBeside(version: string | undefined): Promise<Figure[]> {
       await four.close()
     }
   }
-  const peer = version === undefined ? {} : { [`CometBFT ${version} at its best setting`]: cometBlocks }
+  const peer = version === undefined ? {} : { [`CometBFT ${version}`]: cometBlocks }
   const measured = await inTurns(ROUNDS, { 'four validators': validators, ...peer })
   const [ours = [], theirs = []] = Object.entries(measured).map(([who, rounds]) => blockFigures(who, rounds))
   const [p50, p99] = [median(decisions, (one) => one.p50), median(decisions, (one) => one.p99)]
