@@ -124,7 +124,9 @@ export function createFeature(world: World): Feature {
         allows: (node) => canAsk(node) && !node.isBusy && world.cells.some(({ isGone }) => isGone),
         run(node) {
           const gone = world.cells.filter(({ isGone }) => isGone).map(({ name }) => name)
-          return world.type(node, ['chain', 'recover', '--without', ...gone])
+          const command = ['chain', 'recover', '--without', ...gone]
+          // The command refuses while the connection to a lost machine has not timed out.
+          return world.within(45, async () => !explain(await world.type(node, command)).includes('E_RECOVERY_REFUSED'))
         },
       },
     },
