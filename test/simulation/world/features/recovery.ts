@@ -130,7 +130,11 @@ export function createFeature(world: World): Feature {
 
   /** Types `recover`, and carries the line that it prints to the other operators. */
   async function recover(node: Node, ...flags: string[]): Promise<Answer> {
-    const answer = await typeRecover(node, flags)
+    return carryLine(node, await typeRecover(node, flags))
+  }
+
+  /** @returns the answer of the last command on this node, which may be a later one */
+  async function carryLine(node: Node, answer: Answer): Promise<Answer> {
     if (typeof answer.json.line !== 'string') return answer
     lines.set(node.cell, answer.json.line)
     const accept = async (other: Node) => {
@@ -171,13 +175,13 @@ export function createFeature(world: World): Feature {
   async function giveUpLost(complaint: Complaint): Promise<Answer> {
     const { node } = complaint
     const leader = await findLeader(node.cell)
-    const answer = await recover(node, '--lost', ...findLostNames(complaint))
+    const answer = await typeRecover(node, ['--lost', ...findLostNames(complaint)])
     if (leader !== undefined && String(answer.json.done).includes('Start a new generation'))
       throw new Failure(
         'the advice splits a cell that works',
         `${leader.id} led it, and the ${node.kind} ${node.id} was told: ${complaint.text}`,
       )
-    return answer
+    return carryLine(node, answer)
   }
 
   async function restore(node: Node, backup: Backup, command: string, onSpawn?): Promise<Answer> {
