@@ -69,12 +69,15 @@ export class RecoveryOperations {
     // Any member can claim a recovery, so a claim matters only while this node's own chain stands still.
     const isStill = isStalled(this.#facts) || (this.#state.height <= (last?.after ?? 0) + 1 && this.#lacksQuorum)
     if (last !== undefined && accepted.length === 0 && isStill) return problems.leftBehind(last, this.#state, naming)
+    const split = told.find((one) => recovery.splits.has(one) && naming.isConnected(one.by.key))
+    // A recovery waits in vain for a cell that has continued the chain without knowing of this operator.
+    if (split !== undefined && this.#waiting.some(({ kind, cell }) => kind === 'operator' && cell === split.by.cell))
+      return problems.forgotten(split, naming)
     if (without !== undefined)
       return problems.recovering(
         without,
         this.#waiting.map(({ text }) => text),
       )
-    const split = told.find((one) => recovery.splits.has(one) && naming.isConnected(one.by.key))
     if (split !== undefined && (isStalled(this.#facts) || (isValidator(this.#facts) && this.#lacksQuorum)))
       return problems.forgotten(split, naming)
     if (this.#init.participant.state.duty === 'undecided') return problems.undecided()
