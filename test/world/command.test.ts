@@ -22,17 +22,12 @@ describe('npm run simulate -- world', () => {
   })
 
   it('shrinks a failure, and prints its commands', async () => {
-    const steps = [
-      'ash founds a mesh',
-      'ash collects garbage',
-      'ash writes 5 keys in a row',
-      'the cell of ash loses power',
-    ]
-    const { code, stdout } = await play(steps, '--program', 'writes-not-synced', '--shrink')
+    const steps = ['ash founds a mesh', 'ash collects garbage', 'ash boots with a date 400 days back']
+    const { code, stdout } = await play(steps, '--program', 'unguarded-old-date', '--shrink')
     expect(code).to.equal(1)
     expect(stdout).to.include('ash$ kairos init').and.include('FAILED: ')
     expect(readFileSync(join(cwd, '.kairos/world/1-short.story'), 'utf8'))
-      .to.include('power')
+      .to.include('400 days back')
       .and.not.include('garbage')
   })
 
