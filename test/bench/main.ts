@@ -158,7 +158,7 @@ function table(figures: Figure[]): string[] {
   const columns = beside === undefined ? ['ratio'] : Object.keys(beside)
   const rows = figures.map((figure) => {
     const { name, value, unit, beside } = figure
-    const rest = beside === undefined ? [ratio(figure, figures)] : Object.values(beside).map(shown)
+    const rest = beside === undefined ? [ratio(figure, figures)] : Object.values(beside).map((one) => shown(one))
     return row([name, `${shown(value)} ${unit}`, asked(figure), ...rest])
   })
   const head = ['figure', 'measured', 'asked for', ...columns]

@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { cleanEnv, ROOT } from '../helpers/kairos.ts'
 import type { Stage } from '../helpers/processes.ts'
 import { baselineIn } from './baseline.ts'
 import { inTurns, median, type Figure, type Report } from './figure.ts'
+import { readCpuMs } from './cpu-time.ts'
 import { residentMb } from './resident.ts'
 
 const RELEASE = { commit: '0ff44b8', version: '0.6.0' }
@@ -74,10 +75,4 @@ async function prepareNode(stage: Stage, name: string, build: string, form: stri
   // The first start fills the cache of compiled code.
   await start()
   return { start, idleMb: () => whileRunning((pid) => delay(IDLE_MS).then(() => residentMb(pid, 'RssAnon'))) }
-}
-
-/** Linux counts user and system time in ticks of 10 ms. */
-function readCpuMs(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1].split(' ')
-  return 10 * (Number(fields[11]) + Number(fields[12]))
 }

@@ -157,7 +157,7 @@ export const SECTIONS: Record<string, Section> = {
   },
   smallpins: {
     rows: [beside('hold three copies of 100 pins', 'release', `${PINS}, three copies seen pinned`, 'pins: ')],
-    method: 'A cell of each release gets the load of `pins`.',
+    method: 'A cell of each release gets the load of `pins`. A round begins when the other cell is calm again.',
   },
   pins: {
     rows: [

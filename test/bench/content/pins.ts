@@ -6,6 +6,7 @@ import { RealCell } from '../../helpers/cell/cell.ts'
 import { BIN } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
 import { baselineIn } from '../baseline.ts'
+import { awaitCalm } from '../cpu-time.ts'
 import { gcFigures } from './content-gc.ts'
 import { heldAgainst, inTurns, median, type Bench, type Figure, type Report } from '../figure.ts'
 import { clusterVersion } from './kubo-cluster.ts'
@@ -44,7 +45,7 @@ export const benchSmallPins: Bench = async () => {
     await cell.found('a')
     for (const name of NAMES.slice(1)) await cell.join(name, 'a')
     await cell.voters(NAMES.length)
-    return () => pinFew(cell)
+    return () => pinFew(cell).finally(() => awaitCalm(NAMES.map((name) => cell.pid(name))))
   }
   try {
     const cwd = process.env['BENCH_CHECKOUT'] ?? (await baselineIn(stage.path('sources'), RELEASE.commit))
