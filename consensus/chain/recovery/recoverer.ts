@@ -198,8 +198,8 @@ export class Recoverer {
   }
 
   /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
-  maySkipTo(state: MeshState): boolean {
-    return this.accepted.length === 0 && !this.#isSuperseded(state)
+  maySkipTo(state: MeshState, isNamedByPerson: boolean): boolean {
+    return this.accepted.length === 0 && (isNamedByPerson || !this.#isSuperseded(state))
   }
 
   /** Records that the operator has supplied the checkpoint of a recovery epoch. */

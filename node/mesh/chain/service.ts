@@ -382,6 +382,8 @@ export class NodeChain implements ChainService {
       log: this.#log,
     })
     await transport.start()
+    // A node that has lost its votes leaves the next epoch to the others, and a quiet chain makes that only on request.
+    this.pace.wakeWhile(() => localChain.wal!.height === this.state.height + 2)
     const { cell } = this.#init
     if (cell !== undefined) {
       const { isSelf } = this.#naming

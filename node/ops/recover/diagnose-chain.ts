@@ -38,6 +38,14 @@ export function isHalted(facts: RunningFacts): boolean {
   return 3 * powerOf(missingValidators(facts)) >= powerOf(operators.flatMap(({ members }) => members))
 }
 
+/** Validators that have stopped for a recovery stay connected, and the silence shows that only a minute later. */
+function canCarryMotions(facts: RunningFacts): boolean {
+  const { operators } = facts.chain
+  const stopped = operators.flatMap((one) => (one.hasStopped && operators.length > 1 ? one.members : []))
+  const silent = [...new Set([...stopped, ...missingValidators(facts)])]
+  return !isHalted(facts) && 3 * powerOf(silent) < powerOf(operators.flatMap(({ members }) => members))
+}
+
 /** The validators of this cell that it has revoked or left behind, and that are not running. */
 function formerValidators({ chain, cell }: RunningFacts): Operator['members'] {
   const former = cell?.members.filter(({ seat }) => seat === 'none' || seat === 'left-behind') ?? []
@@ -287,6 +295,8 @@ function motionsPlan(facts: RunningFacts, request: Request): Plan {
   const terms = { ...termsOf(facts, request.without), found }
   const wanted = wantedBy(terms, chain)
   if (wanted.length === 0) return planOf({})
+  if (!canCarryMotions(facts))
+    return haltedPlan(facts, request, 'An operator has stopped voting, and asks for a recovery of the chain.')
   const all = chain.operators.flatMap((one) => one.members)
   const decidesAlone = 3 * powerOf(all.filter(({ isSelf }) => isSelf)) > 2 * powerOf(all)
   const steps = isValidator(chain) ? votingSteps(wanted, chain) : []
@@ -338,10 +348,7 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
   const asked = wanted.length === 0 ? 'the chain is recovered' : wanted.map(({ text }) => text).join(', and that ')
   const problems = [`The cell ${someOf(accept.map(({ cell }) => cell))} asks that ${asked}.`]
   const caution = listRisks(chain, accept)
-  // The sender's validators may be connected and yet not vote, and the silence shows that only a minute later.
-  const power = (some: Operator[]): number => powerOf(some.flatMap(({ members }) => members))
-  const stopped = chain.operators.filter((one) => one.hasStopped && accept.some(({ cell }) => cell === one.cell))
-  if (!isHalted(facts) && !isBareOpen && 3 * power(stopped) < power(chain.operators)) {
+  if (canCarryMotions(facts) && !isBareOpen) {
     if (!isValidator(chain))
       throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
     const steps = votingSteps(wanted, chain)
@@ -352,7 +359,9 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
   const line = chain.unaccepted === null ? null : lineOf(facts.meshId, termsOf(facts, without.toSorted()))
   if (isFollowUp && chain.underWay !== null) {
     const waiting = waitingPlan(chain.underWay, line)
-    const late = accept.filter(({ cell }) => cell !== self.cell && !stopped.some((one) => one.cell === cell))
+    const late = accept.filter(
+      ({ cell }) => cell !== self.cell && !chain.operators.some((one) => one.cell === cell && one.hasStopped),
+    )
     const advice = late.map(({ cell }) => ({
       elsewhere: `The operator of ${cell} starts its node, and runs \`kairos recover\` again.`,
     }))

@@ -13,7 +13,7 @@ import {
   VOID,
   WITHDRAW,
 } from './plan.ts'
-import type { Advice, Plan, Request, Step } from './plan.ts'
+import type { Advice, Change, Plan, Request, Step } from './plan.ts'
 import type { RunningFacts, StoredCell } from './routes.ts'
 
 export const CAUTION =
@@ -93,7 +93,7 @@ export function revokedKey(peerId: string): Error {
 
 /** Follows up on an accepted line whose sender is to bring this node up to date. */
 export function introductionPlan(facts: RunningFacts, request: Request): Plan | undefined {
-  const { chain, connected, self } = facts
+  const { chain, connected, self, sendersAhead = [] } = facts
   const senders = listSenders(facts, {
     ...request,
     accept: request.accept.filter((terms) => !asksForVote(facts, terms)),
@@ -123,13 +123,25 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
   // The sender may have continued the chain alone, and a signer that followed it would lose its seat without a vote.
   // The other nodes of its cell get their epochs from that signer.
   const signers = chain.operators.find((one) => one.cell === self.cell)?.members ?? []
-  if (chain.operators.length > 1 && signers.some(({ isConnected }) => isConnected)) return undefined
-  const { cell, checkpoint } = senders.find((one) => one.cell !== self.cell) ?? {}
+  const hasSeat = chain.operators.length > 1 && signers.some(({ isConnected }) => isConnected)
+  const mayLead = ({ cell }: { cell: string }): boolean =>
+    cell !== self.cell && (!hasSeat || (mayHaveJoinedSince(chain, cell) && chain.problem?.code !== 'E_CHAIN_RECOVERED'))
+  // A sender that only claims epochs must not hold up a revocation.
+  const earlier = namesNobody({ ...request, accept: [], without: [] }) ? sendersAhead : []
+  const { cell, checkpoint } = [...senders, ...earlier].find(mayLead) ?? {}
   if (checkpoint === undefined || Number.parseInt(checkpoint) <= chain.height) return undefined
   return planOf({
     problems: [`The cell ${cell} has later epochs than this node.`],
     steps: [{ kind: 'follow', checkpoint, text: `Catch up from the checkpoint ${checkpoint}.` }],
   })
+}
+
+/** Whether this cell has gone back to an older state, and so may lack the epochs in which that operator joined. */
+export function mayHaveJoinedSince(
+  chain: { operators: readonly { cell: string }[]; unaccepted: Change | null },
+  cell: string,
+): boolean {
+  return chain.unaccepted?.type === 'cell-generation' && chain.operators.every((one) => one.cell !== cell)
 }
 
 /** Any other node takes from a line only who its sender is. */

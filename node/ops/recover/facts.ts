@@ -7,8 +7,9 @@ import { changeToAccept } from '../../mesh/chain/index.ts'
 import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
 import { givenFound, listRefusals, rankOf } from '../../mesh/membership/index.ts'
 import { scopeOf } from '../../mesh/network/index.ts'
+import { mayHaveJoinedSince } from './diagnose-trust.ts'
 import { formerKeyFile } from './exports/files.ts'
-import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
+import { lineAddress, lineCheckpoint, MAX_LINE_ADDRESSES } from './line.ts'
 import type { CellFacts, ChainFacts, RunningFacts } from './routes.ts'
 import { storedCell } from './stored-cell.ts'
 import { listUnfinished } from './unfinished-facts.ts'
@@ -53,6 +54,7 @@ export async function gatherFacts(
     refusals: listRefusals(node),
     ...exports,
     forgottenOperator: await findForgottenOperator(node),
+    sendersAhead: listSendersAhead(node),
     hasFormerKey: existsSync(formerKeyFile(node.paths)),
   }
 }
@@ -67,6 +69,15 @@ export async function findForgottenOperator(node: NodeContext): Promise<string |
   )
   const removed = senders.length === 0 ? [] : (await chain.recovery.status()).recoveries.flatMap((one) => one.removed)
   return senders.find(({ cell }) => !removed.includes(cell))?.cell ?? null
+}
+
+/** A node that joined after a recovery cannot pass it on, so only a checkpoint leads to its epochs. */
+function listSendersAhead({ chain, membership, network }: NodeContext): RunningFacts['sendersAhead'] {
+  if (!chain.participation.state.isStuck) return []
+  return membership.verifier.carried.all.flatMap(({ peerId, cell }) => {
+    const { data: checkpoint } = lineCheckpoint.safeParse(network.status(peerId)?.heads['mesh'])
+    return checkpoint !== undefined && Number.parseInt(checkpoint) > chain.state.height ? { cell, checkpoint } : []
+  })
 }
 
 function listOwnAddresses({ network, membership }: NodeContext): string[] {
@@ -153,7 +164,11 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     state.motions.some((one) => Buffer.from(one.id).toString('hex') === id && one.yes.map(peerIdOf).includes(self))
   // A line alone must not lead a signer onto a chain that its sender has continued without the other operators.
   const isSigner = operators.length > 1 && membership.verifier.signersOf(cell).includes(self)
-  const told = offered.findLast(({ by }) => !(isSigner && membership.awaitsVote(by.peerId)))
+  const unaccepted = (cellState && changeToAccept(cell, cellState.tree, state)) ?? null
+  const told = offered.findLast(
+    (one) =>
+      !isSigner || !membership.awaitsVote(one.by.peerId) || mayHaveJoinedSince({ operators, unaccepted }, one.cell),
+  )
   return {
     height,
     behind: chain.summary().behind,
@@ -175,7 +190,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
       found: givenFound(one.cell, state.resolutions) ?? null,
     })),
     motions: motions.map(({ id, change, state: is }) => ({ id, change, needsOwnVote: is === 'open' && !hasVoted(id) })),
-    unaccepted: (cellState && changeToAccept(cell, cellState.tree, state)) ?? null,
+    unaccepted,
     duty: chain.participation.state.duty,
     healsItself: chain.participation.facts.ownRecovery === 'due',
     underWay: without && { without, hasSigned, waiting: waiting.map(({ kind, text }) => ({ kind, text })) },

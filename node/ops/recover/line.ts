@@ -18,14 +18,12 @@ const listOf = (item: z.ZodString) =>
 /** An address in a line has no character that a shell or the line itself would read. */
 export const lineAddress = z.string().regex(/^\/[\w./:-]{1,255}$/)
 export const MAX_LINE_ADDRESSES = 4
+export const lineCheckpoint = z.string().regex(/^\d{1,15}:\w{1,100}$/)
 
 const contact = z.object({
   key: peerId,
   addresses: listOf(lineAddress).pipe(z.array(z.string()).max(MAX_LINE_ADDRESSES)).default([]),
-  checkpoint: z
-    .string()
-    .regex(/^\d{1,15}:\w{1,100}$/)
-    .optional(),
+  checkpoint: lineCheckpoint.optional(),
 })
 
 const terms = z.strictObject({

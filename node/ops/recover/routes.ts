@@ -153,6 +153,9 @@ const facts = z
       .string()
       .nullable()
       .describe('A cell whose line this node has accepted, and that its chain has never had'),
+    sendersAhead: z
+      .array(z.object({ cell: z.string(), checkpoint: z.string() }))
+      .describe('The senders of accepted lines whose epochs this node reaches only by a checkpoint'),
     carried: z.array(z.string()).describe('The keys that accepted lines admit'),
     refusals: z.array(
       named.extend({

@@ -98,7 +98,7 @@ export class RecoveryOperations {
     const { recoverer } = recovery
     const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
     const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
-    const outdated = matters ? await recovery.survey() : []
+    const outdated = matters || this.#othersHavePledged ? await recovery.survey() : []
     if (recoverer.told.length > 0)
       await Promise.race([recovery.splits.check(), rest(SPLITS_WAIT_MS, this.#init.signal)])
     const checkpoint = await this.#init.catchUp.trust.checkpointToShow()
@@ -301,11 +301,15 @@ export class RecoveryOperations {
 
   /** Whether this validator skips the next epoch, because it has lost its log, although the connected ones need its vote. */
   get #withholdsQuorum(): boolean {
-    const { localChain, naming } = this.#init
+    const { localChain, naming, participant } = this.#init
     const { height, validators } = this.#state
     if (localChain.wal?.height !== height + 2 || validators.length < 2) return false
     const others = validators.filter(({ key }) => !naming.isSelf(key) && naming.isConnected(key))
-    return !isQuorum(totalPower(others), totalPower(validators))
+    // Only the silence shows that a connected validator abstains too.
+    return (
+      !isQuorum(totalPower(others), totalPower(validators)) ||
+      (isHalted(this.#facts) && participant.state.best === height)
+    )
   }
 
   /** Only a validator is sure to be connected to all other validators. */

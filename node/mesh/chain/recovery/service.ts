@@ -224,7 +224,8 @@ export class ChainRecovery {
   /** Asks the peer for its recoveries first, because this node may be able to follow them. */
   async maySkipTo(peer: PeerId, state: MeshState): Promise<boolean> {
     await this.#wire.exchange(peer)
-    return this.recoverer.maySkipTo(state)
+    const { participant, localChain } = this.#init
+    return this.recoverer.maySkipTo(state, (participant.state.given?.height ?? 0) > localChain.state.height)
   }
 
   /** Whether the peer is a full node of this node's cell. */

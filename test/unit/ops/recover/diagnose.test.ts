@@ -281,6 +281,27 @@ describe('the diagnosis of kairos recover', () => {
       expect(planFor(facts).steps).to.deep.equal([])
     })
 
+    it('tries no motion while any operator whose votes it needs has stopped voting', () => {
+      const unaccepted = { type: 'cell-generation', cell: 'home', generation: 1, members: [TWO] }
+      const facts = mesh({ chain: { unaccepted } })
+      const plans = () =>
+        [{}, accept({ generation: 1, members: ['heir'] })].flatMap((one) => kinds(planFor(facts, one)))
+      expect(plans()).to.deep.equal(['move', 'move'])
+      facts.chain.operators.find(({ cell }) => cell === 'gamma').hasStopped = true
+      expect(plans()).to.deep.equal(['recover-chain', 'recover-chain'])
+    })
+
+    it('leads a signer to a sender’s epochs only if it was restored, and its chain lacks that cell', () => {
+      const restored = { type: 'cell-generation', cell: 'home', generation: 1, members: [TWO] }
+      const follows = (cell, unaccepted) =>
+        kinds(planFor(mesh({ chain: { unaccepted }, sendersAhead: [{ cell, checkpoint: '99:C' }] }))).includes('follow')
+      expect([follows('delta', restored), follows('beta', restored), follows('delta', null)]).to.eql([
+        true,
+        false,
+        false,
+      ])
+    })
+
     it('prints a line in return if this cell has a new generation too', () => {
       const unaccepted = { type: 'cell-generation', cell: 'home', generation: 1, members: [TWO] }
       const facts = mesh({ chain: { problem: HALT, unaccepted, underWay: { without: [], waiting: [] } } })
