@@ -3,7 +3,7 @@ import { forgetAllocatorSettings } from '../../base/host/allocator.ts'
 import { saveCode } from '../../base/host/code-cache.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Config } from '../../base/config/schema.ts'
-import { fitHeapToLoad, keepHeapSmall, shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
+import { fitHeapToLoad, keepHeapSmall, keepTickShape, shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
@@ -22,6 +22,7 @@ export const register: Register = (program, io) => {
     .option('--wait', 'wait until the drives with the directories of the node are mounted')
     .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
       forgetAllocatorSettings()
+      keepTickShape()
       const stopAsked = stopRequest(io.env)
       const { node, config } = await start(io, {
         'api.insecure_listen': flags.insecureListen,

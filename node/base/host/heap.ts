@@ -1,3 +1,4 @@
+import { executionAsyncResource } from 'node:async_hooks'
 import type { performance as nodePerformance } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -20,8 +21,14 @@ const SHRINK_AFTER_MS = 20_000
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
 let postponedAt = -Infinity
+const kept: { tick?: object } = {}
 
 const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
+
+/** Keeps one task of `process.nextTick` alive, without which a shrink would slow down all later ones (workarounds.md). */
+export function keepTickShape(): void {
+  process.nextTick(() => (kept.tick = executionAsyncResource()))
+}
 
 /** Tunes V8's garbage collector, unless Node was started with these flags (workarounds.md). */
 export function tuneHeap(): void {

@@ -28,7 +28,8 @@ export interface OnDemand {
 }
 
 export function hasPath({ paths }: OnDemand, path: string): boolean {
-  return paths.some((prefix) => `${path}$`.startsWith(prefix))
+  // Every request asks this of each feature that is not loaded, so the usual case builds no string.
+  return paths.some((prefix) => (prefix.length === path.length + 1 ? prefix === `${path}$` : path.startsWith(prefix)))
 }
 
 export function hasAgreedState({ maps = [] }: OnDemand, { cellState }: NodeContext): boolean {

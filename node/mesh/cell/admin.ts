@@ -42,7 +42,7 @@ export interface CellAdminInit {
 /** The administrative operations on the cell, as run through this node. */
 export class CellAdmin implements Omit<
   CellService,
-  'name' | 'start' | 'stop' | 'status' | 'observe' | 'generations' | keyof Removals
+  'name' | 'start' | 'stop' | 'status' | 'stateRoot' | 'observe' | 'generations' | keyof Removals
 > {
   readonly #init: CellAdminInit
 

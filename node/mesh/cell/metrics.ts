@@ -1,11 +1,10 @@
-import type { CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 
 /** The buckets range from a flush on a fast disk to the longest election. */
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 
-type Read = (status: CellStatusDocument) => number
+type Read = (status: CellService['status']) => number
 
 /** Registers the cell's metrics. Events are counted as they happen, and the rest is read at each scrape. */
 export function observeCell(metrics: Metrics, cell: Pick<CellService, 'status' | 'observe'>): void {

@@ -5,7 +5,7 @@ import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './members/leave.ts'
 import { certifiedName, originOf } from './members/membership-queries.ts'
 import { isOutdated } from './members/outdated.ts'
-import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'
+import type { CellDocument, CellSummary, GrantDocument } from './schemas.ts'
 import type { CellOperations, CellService, CellState } from './types.ts'
 import { voterLimitSet } from './members/voter-limit.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -22,7 +22,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
   }
   const nameOf = namesOf(parts)
   return {
-    status: () => documentOf(cell().status, nameOf),
+    status: () => documentOf(cell(), nameOf),
     members: async ({ stale }) => listMembers(cell(), parts, stale),
     async remove(member, reason, isStolen) {
       const peerId = await find(cell(), parts, member)
@@ -148,10 +148,10 @@ function agreedName(state: CellState | undefined, peerId: string): string {
   }
 }
 
-function documentOf(status: CellStatusDocument, nameOf: Names): CellDocument {
+function documentOf({ status, stateRoot }: CellService, nameOf: Names): CellDocument {
   const { leader, voters, learners } = status
   const peers = [...(leader === null ? [] : [leader]), ...voters, ...learners]
-  return { ...status, names: Object.fromEntries(peers.map((peerId) => [peerId, nameOf(peerId)])) }
+  return { ...status, stateRoot, names: Object.fromEntries(peers.map((peerId) => [peerId, nameOf(peerId)])) }
 }
 
 /**

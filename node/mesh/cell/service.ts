@@ -35,7 +35,6 @@ import { CellPeers } from './members/peers.ts'
 import { cellRecord, rootOf, currentMembers } from './members/membership-queries.ts'
 import { isOfferLost } from './recovery/restore.ts'
 import { StateView } from './state/state-view.ts'
-import type { CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import { CellAdmin } from './admin.ts'
 import { cellStreams, createTransport } from './transport.ts'
@@ -248,7 +247,11 @@ export class NodeCell implements CellService {
     await (this.#stores as CellStores | undefined)?.close()
   }
 
-  get status(): CellStatusDocument {
+  get stateRoot(): string {
+    return rootOf(this.#machine.tree)
+  }
+
+  get status(): CellService['status'] {
     const { membership, libp2p } = this.#init
     const connected = new Set(libp2p.getPeers().map(String))
     return {
@@ -261,7 +264,6 @@ export class NodeCell implements CellService {
         problem: this.#problem,
       }),
       leftBehind: this.#admin.leftBehind(),
-      stateRoot: rootOf(this.#machine.tree),
       wasRestored: this.#wasRestored,
       renewed: this.#stores.renewed.map(({ message }) => message),
       counters: { ...this.#counters },

@@ -32,7 +32,9 @@ export interface RemovalHooks {
 
 /** The cell as the rest of the node sees it. */
 export interface CellService extends Service {
-  readonly status: CellStatusDocument
+  readonly status: Omit<CellStatusDocument, 'stateRoot'>
+  /** Reading the root hashes all that has changed, so it is no part of `status`, which many tasks read. */
+  readonly stateRoot: string
   /** The other generations of this cell that are connected. */
   readonly generations: Pick<GenerationWatch, 'list' | 'overrule'>
   /** Linearizable unless `stale`. @throws CodedError E_NO_QUORUM */

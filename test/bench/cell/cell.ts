@@ -39,7 +39,8 @@ async function processFigures(withEtcd: boolean): Promise<Figure[]> {
     if (withEtcd) etcds = await ThreeEtcds.start()
     const plain = { cell: await nodes.writer(await nodes.leader()), ...(await etcds?.leaderWriters()) }
     const writers = Object.fromEntries(Object.entries(plain).map(([who, write]) => [who, scatter(write)]))
-    for (const write of Object.values(writers)) await load(write, MANY, WARM_MS)
+    // The cell comes last, because it would drop its compiled code while it waited for etcd.
+    for (const write of Object.values(writers).reverse()) await load(write, MANY, WARM_MS)
     return [...(await loads(writers, 1)), ...(await loads(writers, MANY)), ...(await elections(nodes, KILLS))]
   } finally {
     await Promise.all([nodes.close(), etcds?.close()])

@@ -33,6 +33,23 @@ describe('the heap', () => {
     expect(counts).to.equal('0\n0\n0\n1\n')
   })
 
+  it('keeps a task of nextTick alive through a shrink, but nothing that later tasks hold', () => {
+    const program = `
+      import { createHook } from 'node:async_hooks'
+      import { keepTickShape, shrinkHeap } from '${HEAP}'
+      const tasks = []
+      const hook = createHook({ init: (id, type, trigger, task) => tasks.push(new WeakRef(task)) }).enable()
+      keepTickShape()
+      process.nextTick(() => {})
+      hook.disable()
+      setTimeout(() => {
+        shrinkHeap()
+        console.log(tasks.map((task) => task.deref() !== undefined).join())
+      })`
+    const alive = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    expect(alive).to.equal('true,false\n')
+  })
+
   it('does not shrink while the process gives beats', () => {
     const program = `
       import { fitHeapToLoad } from '${HEAP}'
