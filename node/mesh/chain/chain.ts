@@ -41,7 +41,7 @@ export function damagedChain(what: string, cause?: unknown): CodedError {
     hint:
       'nothing was changed: run `kairos recover`, which sets mesh/chain aside, and the node takes the epochs ' +
       'from other nodes; leave mesh/wal where it is, which keeps this node from voting twice. If no other node has the ' +
-      'epochs, use `kairos restore`, or run `kairos recover` once more: it then sets mesh aside, and the chain begins again at its genesis',
+      'epochs, use `kairos restore`, or run `kairos recover` once more: it then signs a recovery or sets mesh aside, and the chain goes on without them',
     cause,
   })
 }

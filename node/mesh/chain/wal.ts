@@ -243,7 +243,7 @@ export function aheadOfEpochs(height: number, own: number): CodedError {
     {
       hint:
         'its epochs were restored from an older copy, or its write-ahead log was lost: it votes again when it has the ' +
-        'epochs up to there from other nodes. If no other node has them, stop it and use `kairos restore`, or run `kairos recover`, which sets mesh aside',
+        'epochs up to there from other nodes. If no other node has them, stop it and use `kairos restore`, or run `kairos recover`, which signs a recovery or sets mesh aside',
       details: { kind: 'epochs-missing' },
     },
   )

@@ -104,6 +104,9 @@ function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Pl
     })
   }
   if (problem === null || readDetails(problem)?.kind !== 'epochs-missing') return undefined
+  // The other operators may be gone for good, and their epochs with them.
+  if (chain.operators.length > 1 && chain.behind === 0 && chain.operators.filter((one) => one.isPresent).length === 1)
+    return undefined
   const isAway = cell?.members.some(({ seat, isConnected }) => seat !== 'none' && !isConnected) ?? true
   if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
     return stuck(
@@ -111,8 +114,18 @@ function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Pl
       'Start the nodes that have those epochs. If no node has them, run `kairos recover` again.',
       'wait',
     )
+  const problems = [`${sentence(problem.message)} No other member has the later ones.`]
+  // Without its log, the only validator would sign other epochs at the same heights, and no verifier would see a break.
+  if (chain.operators[0]!.members.every(({ isSelf, power }) => isSelf || power === 0))
+    return {
+      ...recoveryPlan(chain, [], []),
+      problems,
+      losses: [
+        'The missing epochs, and the seats of operators who joined in them. Verifiers show a break in the chain.',
+      ],
+    }
   return planOf({
-    problems: [`${sentence(problem.message)} No other member has the later ones.`],
+    problems,
     steps: [{ kind: 'set-aside', store: 'mesh', text: 'Set the epochs and the votes of this node aside.' }],
     losses: ['The missing epochs. The chain begins again from what the other nodes have, or else from its genesis.'],
   })

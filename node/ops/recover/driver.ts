@@ -123,11 +123,12 @@ function isSettled(plan: Plan, facts: Facts, { isFollowUp, keep, wish }: Request
   if (plan.outlook === 'wait') return watchedMs > TIMEOUT_MS
   if (isFollowUp || wish !== undefined || plan.steps[0]?.kind === 'trust') return true
   const isCalm = keep === undefined && plan.problems.length + plan.advice.length === 0
+  const lacksEpochs = facts.chain.problem?.details?.kind === 'epochs-missing'
   const givesUpOnOthers = plan.steps.some(
     (step) =>
       ['generation', 'restore', 'set-aside'].includes(step.kind) ||
       (step.kind === 'remove' && !step.isStolen) ||
-      (step.kind === 'recover-chain' && step.without.length > 0),
+      (step.kind === 'recover-chain' && (step.without.length > 0 || lacksEpochs)),
   )
   const leastUptimeMs = givesUpOnOthers ? UNTIL_DIALLED_MS : UNTIL_CONNECTED_MS
   return isCalm || (facts.uptimeMs > leastUptimeMs && watchedMs > UNTIL_MISSED_MS)

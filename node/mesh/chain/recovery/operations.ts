@@ -369,6 +369,8 @@ export class RecoveryOperations {
         'name only the cells of operators that are permanently gone',
       )
     if (isStalled(this.#facts) && !this.#lacksQuorum) return
+    if (this.#init.participant.state.duty === 'abstaining' && state.validators.every(({ key }) => naming.isSelf(key)))
+      return
     const isRewind = without.length === 0 && this.#isAhead
     if (
       !awaitsRecovery(this.#facts) &&

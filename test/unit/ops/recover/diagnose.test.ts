@@ -216,6 +216,14 @@ describe('the diagnosis of kairos recover', () => {
     expect(stores(household({ chain, away: ['three'] }))).to.deep.equal([])
   })
 
+  it('signs a recovery above its votes if the epochs are lost, and no other validator is left', () => {
+    const alone = { chain: { problem: aheadOfEpochs(21, 30) }, powers: { two: 1 } }
+    expect(kinds(planFor(household(alone)))).to.deep.equal(['recover-chain'])
+    const bereft = household({ ...alone, others: { beta: 1 }, away: ['beta'] })
+    expect(kinds(planFor(bereft, { yes: true }))).to.deep.equal([])
+    expect(kinds(planFor(bereft, { lost: ['beta'] }))).to.deep.equal(['recover-chain'])
+  })
+
   it('retires a copy only if its twin is seen', () => {
     const cloned = household({ twins: [named('two')] })
     expect(planFor(cloned)).to.deep.include({ steps: [], outlook: 'stuck' })
