@@ -329,7 +329,9 @@ export class Recoverer {
 
   async #forget(): Promise<void> {
     this.#hasStopped = false
-    await this.#save({ stopped: null, signed: null })
+    // A request that has only lapsed would return if this node lost its epochs.
+    const close = (lapsed: RecoveryRequest | null) => this.#request ?? (lapsed && { ...lapsed, isWithdrawn: true })
+    await this.#save(({ request }) => ({ stopped: null, signed: null, request: close(request) }))
     this.#signed = undefined
   }
 

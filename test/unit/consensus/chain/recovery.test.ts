@@ -144,6 +144,15 @@ describe('the statement of a recovery', () => {
       }
   }
 
+  it('does not take up a request that has ended when the node loses its epochs', async () => {
+    const { node, recoverer } = await signerOf('a', ['b'])
+    await recoverer.step()
+    const later = recovererOf(node, { state: () => ({ ...mesh.state, height: 50 }) }, recoverer.memory)
+    await later.step()
+    expect(recoverer.without).to.deep.equal(['b'])
+    expect(recovererOf(node, {}, later.memory).without).to.equal(undefined)
+  })
+
   it('lets every signer vote after it, although one was asked while it wrote its signature', async () => {
     const [first, second] = [await signerOf('a', ['b']), await signerOf('c', ['b'])]
     await second.recoverer.step()
