@@ -19,6 +19,10 @@ describe('kairos recover beside nodes of 0.6.0', function () {
       await mesh.succeeds('tablet', 'kv', 'put', 'kept', 'precious')
       await mesh.succeeds('laptop', 'kv', 'get', 'kept')
       for (const name of ['friend', 'tablet']) await mesh.connect('laptop', name)
+      // The program is upgraded before its node is restarted.
+      mesh.programs.delete('desk')
+      expect(await mesh.did('desk', 'recover', '--yes')).to.include('nothing to recover')
+      expect((await mesh.kairos('desk', 'recover', '--line')).stderr).to.include('earlier release')
       for (const name of ['tablet', 'desk']) await mesh.end(name)
 
       const { line } = await mesh.json('laptop', 'recover', '--lost', 'desk', '--yes')

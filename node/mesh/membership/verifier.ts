@@ -192,7 +192,7 @@ export class Verifier implements Facts {
   }
 
   /** Stores an accepted line. A brief one only lets this node reach the members that it is about to join. */
-  async carry(key: Pick<CarriedKey, 'peerId' | 'cell' | 'addresses'>, isBrief: boolean): Promise<void> {
+  async carry(key: Omit<CarriedKey, 'since' | 'briefFrom'>, isBrief: boolean): Promise<void> {
     const { addresses = [] } = this.carried.all.find(({ peerId }) => peerId === key.peerId) ?? {}
     const since = this.findEntry(key.cell, key.peerId)?.since ?? 0
     await this.carried.add({ ...key, since, ...(isBrief && { briefFrom: this.now, addresses }) })

@@ -11,6 +11,8 @@ import type { ChainFacts, RunningFacts } from './routes.ts'
 type Operator = ChainFacts['operators'][number]
 
 const BREAK = 'Open motions are dropped, and verifiers show a break in the chain. No final epoch is lost.'
+const MISSING =
+  'The missing epochs, and the seats of operators who joined in them. Verifiers show a break in the chain.'
 const BRING_BACK =
   'Have the line below accepted on that node. It then gives up the epochs that it has made alone, and asks for your vote.'
 const REFETCH: Step = { kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them again.' }
@@ -39,9 +41,11 @@ export function isHalted(facts: RunningFacts): boolean {
 }
 
 /** Validators that have stopped for a recovery stay connected, and the silence shows that only a minute later. */
-function canCarryMotions(facts: RunningFacts): boolean {
+function canCarryMotions(facts: RunningFacts, accept: readonly Terms[] = []): boolean {
   const { operators } = facts.chain
-  const stopped = operators.flatMap((one) => (one.hasStopped && operators.length > 1 ? one.members : []))
+  // The request of a line's sender may not have reached its validators yet.
+  const isSender = (one: Operator): boolean => one.hasStopped && accept.some(({ cell }) => cell === one.cell)
+  const stopped = operators.flatMap((one) => one.members.filter(({ hasStopped }) => hasStopped || isSender(one)))
   const silent = [...new Set([...stopped, ...missingValidators(facts)])]
   return !isHalted(facts) && 3 * powerOf(silent) < powerOf(operators.flatMap(({ members }) => members))
 }
@@ -76,7 +80,8 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
 }
 
 /** The chain may be running, but this node does not follow it. */
-function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Plan | undefined {
+function ownCopyPlan(facts: RunningFacts, request: Request): Plan | undefined {
+  const { chain } = facts
   const { problem, offered } = chain
   if (chain.isContradicted)
     return planOf({
@@ -84,7 +89,7 @@ function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Pl
       steps: [REFETCH],
       losses: ['The epochs that this node has now. A full node of its cell must be running.'],
     })
-  if (chain.isAbandoned && !isFollowUp)
+  if (chain.isAbandoned && !request.isFollowUp)
     return planOf({
       problems: ['This node follows the chain of a history that its cell has given up.'],
       steps: [{ ...REFETCH, kind: 'set-aside', store: 'mesh' }],
@@ -103,27 +108,31 @@ function ownCopyPlan({ chain, cell }: RunningFacts, { isFollowUp }: Request): Pl
       ],
     })
   }
-  if (problem === null || readDetails(problem)?.kind !== 'epochs-missing') return undefined
-  // The other operators may be gone for good, and their epochs with them.
-  if (chain.operators.length > 1 && chain.behind === 0 && chain.operators.filter((one) => one.isPresent).length === 1)
-    return undefined
+  const lacksEpochs = problem !== null && readDetails(problem)?.kind === 'epochs-missing'
+  return lacksEpochs ? missingEpochsPlan(facts, request, sentence(problem.message)) : undefined
+}
+
+/** This node has voted on later epochs than it has. */
+function missingEpochsPlan(facts: RunningFacts, request: Request, problem: string): Plan {
+  const [{ chain, cell }, { isFollowUp }] = [facts, request]
   const isAway = cell?.members.some(({ seat, isConnected }) => seat !== 'none' && !isConnected) ?? true
+  const isCutOff = chain.operators.length > 1 && chain.operators.filter(({ isPresent }) => isPresent).length === 1
+  if (isCutOff && !isAway && chain.behind === 0) {
+    // The other operators have those epochs, so they count as gone only if they are named.
+    const plan = haltedPlan(facts, { ...request, isAttended: false }, problem)
+    return { ...plan, losses: plan.losses.map((loss) => (loss === BREAK ? MISSING : loss)) }
+  }
   if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
     return stuck(
-      sentence(problem.message),
+      problem,
       'Start the nodes that have those epochs. If no node has them, run `kairos recover` again.',
       'wait',
     )
-  const problems = [`${sentence(problem.message)} No other member has the later ones.`]
+  const problems = [`${problem} No other member has the later ones.`]
   // Without its log, the only validator would sign other epochs at the same heights, and no verifier would see a break.
-  if (chain.operators[0]!.members.every(({ isSelf, power }) => isSelf || power === 0))
-    return {
-      ...recoveryPlan(chain, [], []),
-      problems,
-      losses: [
-        'The missing epochs, and the seats of operators who joined in them. Verifiers show a break in the chain.',
-      ],
-    }
+  // Release 0.6.0 names no duty, and would refuse that recovery.
+  if (chain.duty !== undefined && chain.operators[0]!.members.every(({ isSelf, power }) => isSelf || power === 0))
+    return { ...recoveryPlan(chain, [], []), problems, losses: [MISSING] }
   return planOf({
     problems,
     steps: [{ kind: 'set-aside', store: 'mesh', text: 'Set the epochs and the votes of this node aside.' }],
@@ -361,7 +370,7 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
   const asked = wanted.length === 0 ? 'the chain is recovered' : wanted.map(({ text }) => text).join(', and that ')
   const problems = [`The cell ${someOf(accept.map(({ cell }) => cell))} asks that ${asked}.`]
   const caution = listRisks(chain, accept)
-  if (canCarryMotions(facts) && !isBareOpen) {
+  if (canCarryMotions(facts, accept) && !isBareOpen) {
     if (!isValidator(chain))
       throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
     const steps = votingSteps(wanted, chain)

@@ -43,7 +43,7 @@ export function trustPlan(facts: RunningFacts, request: Request): Plan | undefin
   if (senders.length === 0) return undefined
   return planOf({
     problems: ['The sender of the line is not connected, or the chain here lacks its cell.'],
-    steps: senders.map(({ key: peerId, cell, addresses }): Step => {
+    steps: senders.map(({ key: peerId, cell, addresses, checkpoint }): Step => {
       const limit =
         cell === facts.self.cell ? '' : ' On the line alone it gets only epochs, until the operators have voted.'
       return {
@@ -51,6 +51,7 @@ export function trustPlan(facts: RunningFacts, request: Request): Plan | undefin
         peerId,
         cell,
         addresses,
+        ...(checkpoint && { checkpoint }),
         text: `Admit ${peerId} as a full node of the cell ${cell}, and dial it.${limit}`,
       }
     }),
@@ -133,15 +134,17 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
   return planOf({
     problems: [`The cell ${cell} has later epochs than this node.`],
     steps: [{ kind: 'follow', checkpoint, text: `Catch up from the checkpoint ${checkpoint}.` }],
+    losses: [`Only the line of ${cell} vouches for that checkpoint.`, CAUTION],
   })
 }
 
-/** Whether this cell has gone back to an older state, and so may lack the epochs in which that operator joined. */
+/** Whether this cell may have gone back to before that operator joined, and no operator that it knows can tell. */
 export function mayHaveJoinedSince(
-  chain: { operators: readonly { cell: string }[]; unaccepted: Change | null },
+  { operators, unaccepted }: { operators: { cell: string; isPresent: boolean }[]; unaccepted: Change | null },
   cell: string,
 ): boolean {
-  return chain.unaccepted?.type === 'cell-generation' && chain.operators.every((one) => one.cell !== cell)
+  if (unaccepted?.type !== 'cell-generation') return false
+  return operators.every((one) => one.cell !== cell && (one.cell === unaccepted.cell || !one.isPresent))
 }
 
 /** Any other node takes from a line only who its sender is. */

@@ -9,7 +9,7 @@ import { givenFound, listRefusals, rankOf } from '../../mesh/membership/index.ts
 import { scopeOf } from '../../mesh/network/index.ts'
 import { mayHaveJoinedSince } from './diagnose-trust.ts'
 import { formerKeyFile } from './exports/files.ts'
-import { lineAddress, lineCheckpoint, MAX_LINE_ADDRESSES } from './line.ts'
+import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
 import type { CellFacts, ChainFacts, RunningFacts } from './routes.ts'
 import { storedCell } from './stored-cell.ts'
 import { listUnfinished } from './unfinished-facts.ts'
@@ -72,12 +72,12 @@ export async function findForgottenOperator(node: NodeContext): Promise<string |
 }
 
 /** A node that joined after a recovery cannot pass it on, so only a checkpoint leads to its epochs. */
-function listSendersAhead({ chain, membership, network }: NodeContext): RunningFacts['sendersAhead'] {
+function listSendersAhead(node: NodeContext): RunningFacts['sendersAhead'] {
+  const { chain, membership } = node
   if (!chain.participation.state.isStuck) return []
-  return membership.verifier.carried.all.flatMap(({ peerId, cell }) => {
-    const { data: checkpoint } = lineCheckpoint.safeParse(network.status(peerId)?.heads['mesh'])
-    return checkpoint !== undefined && Number.parseInt(checkpoint) > chain.state.height ? { cell, checkpoint } : []
-  })
+  return membership.verifier.carried.all.flatMap(({ peerId, cell, checkpoint = '' }) =>
+    Number.parseInt(checkpoint) > chain.state.height && !isAway(node, peerId) ? { cell, checkpoint } : [],
+  )
 }
 
 function listOwnAddresses({ network, membership }: NodeContext): string[] {
@@ -157,7 +157,11 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
   const { chain, membership, cellState, operations, clock } = node
   const { cell, peerId: self } = membership.self
   const { height, problem, without, hasSigned, waiting, offered, recoveries } = await chain.recovery.status()
-  const { operators } = await chain.validators()
+  const operators = (await chain.validators()).operators.map((one) => ({
+    ...one,
+    isPresent: one.cell === cell || connectedFullNodes(node, one.cell).length > 0,
+  }))
+  const pledged = chain.recovery.listPledged()
   const motions = await operations.mesh.motions()
   const { state } = chain
   const hasVoted = (id: string): boolean =>
@@ -176,8 +180,8 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     operators: operators.map((one) => ({
       cell: one.cell,
       generation: state.operators.find((operator) => operator.cell === one.cell)?.generation ?? 0,
-      hasStopped: chain.recovery.pledgedCells().includes(one.cell),
-      isPresent: one.cell === cell || connectedFullNodes(node, one.cell).length > 0,
+      hasStopped: pledged.some((by) => by.cell === one.cell),
+      isPresent: one.isPresent,
       members: one.members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => {
         return {
           peerId,
@@ -185,6 +189,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
           power: isValidator ? power : 0,
           isSelf,
           isConnected: isSelf || isConnected,
+          hasStopped: pledged.some((by) => by.peerId === peerId),
         }
       }),
       found: givenFound(one.cell, state.resolutions) ?? null,

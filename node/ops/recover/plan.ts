@@ -79,7 +79,7 @@ type Action =
   | { kind: 'set-aside'; store: Store }
   | { kind: 'retire' | 'new-key' | 'withdraw' }
   | { kind: 'keep' | 'import' | 'discard' | 'forget' | 'folders' }
-  | { kind: 'trust'; peerId: string; cell: string; addresses: string[] }
+  | { kind: 'trust'; peerId: string; cell: string; addresses: string[]; checkpoint?: string }
   | { kind: 'trust-time' | 'reset-time' }
   | { kind: 'recover-chain'; without: string[]; accept: string[] }
   | { kind: 'follow'; checkpoint: string }

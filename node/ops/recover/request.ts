@@ -45,15 +45,20 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
       `this node cannot look up names or accept a line: ${facts.fault.message}`,
       'run `kairos recover` without --lost, --stolen and --accept first',
     )
+  const accept = (flags.accept ?? []).map((line) => readLine(running!.meshId, line))
+  const wish = WISHES.find((one) => flags[one])
+  const isOutdated = running !== undefined && running.contact === undefined
+  if (isOutdated && (wish !== undefined || flags.keep !== undefined || accept.some(({ only }) => only)))
+    throw refusal('this node runs an earlier release, which cannot do that', 'restart it with this release')
   return {
     lost: lost.filter((text) => !isCell(text)).map(memberNamed),
     stolen: stolen.map(memberNamed),
     without: lost.filter(isCell).sort(),
-    accept: (flags.accept ?? []).map((line) => readLine(running!.meshId, line)),
+    accept: isOutdated ? accept.map((terms) => ({ ...terms, contact: undefined })) : accept,
     backup: flags.backup,
     keep: flags.keep,
     displace: wordsIn(flags.displace),
-    wish: WISHES.find((wish) => flags[wish]),
+    wish,
     isTrusted: false,
     hasTriedFolders: false,
     isCopy: flags.copy === true,

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
 import { changeDocument, participationDocument } from '../../mesh/chain/index.ts'
-import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
+import { lineAddress, lineCheckpoint, MAX_LINE_ADDRESSES } from './line.ts'
 
 const named = z.object({ peerId: z.string(), name: z.string() })
 
@@ -69,7 +69,9 @@ const chain = z.object({
       generation: count,
       hasStopped: z.boolean().describe('Whether the cell has stopped voting, because it has asked for a recovery'),
       isPresent: z.boolean().describe('Whether a full node of the cell is connected'),
-      members: z.array(named.extend({ power: z.number(), isSelf: z.boolean(), isConnected: z.boolean() })),
+      members: z.array(
+        named.extend({ power: z.number(), isSelf: z.boolean(), isConnected: z.boolean(), hasStopped: z.boolean() }),
+      ),
       found: z.string().nullable().describe('The member to which a resolution gives the right `found`'),
     }),
   ),
@@ -192,6 +194,7 @@ export const trustKey = defineRoute({
     peer: z.string().max(64),
     cell: z.string().max(32),
     addresses: z.array(lineAddress).max(MAX_LINE_ADDRESSES).default([]),
+    checkpoint: lineCheckpoint.optional(),
     isBrief: z.boolean().default(false).describe('Admit it for ten minutes only'),
   }),
   answers: { document: notes },

@@ -59,11 +59,11 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-async function trust(node: NodeContext, { peer, cell, addresses, isBrief }: ParamsOf<typeof trustKey>) {
+async function trust(node: NodeContext, { peer, cell, addresses, checkpoint, isBrief }: ParamsOf<typeof trustKey>) {
   const { membership, network } = node
   const peerId = readPeerId(peer)
   if (membership.isRevoked(peerId, cell)) throw revokedKey(peerId)
-  await membership.verifier.carry({ peerId, cell, addresses }, isBrief)
+  await membership.verifier.carry({ peerId, cell, addresses, ...(checkpoint && { checkpoint }) }, isBrief)
   await keepDialling(node, peerId, addresses)
   // The next diagnosis reports a sender that is away or refuses.
   await network.connect(peerId, AbortSignal.timeout(DIAL_TIMEOUT_MS)).catch(() => undefined)

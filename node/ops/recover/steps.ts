@@ -96,7 +96,12 @@ async function ask(io: Io, step: Step): Promise<string[]> {
     return (await client.ask(removeMember, { peer, stolen, reason: stolen ? 'stolen' : 'lost' })).advice ?? []
   }
   if (step.kind === 'trust')
-    await client.ask(trustKey, { peer: step.peerId, cell: step.cell, addresses: step.addresses })
+    await client.ask(trustKey, {
+      peer: step.peerId,
+      cell: step.cell,
+      addresses: step.addresses,
+      checkpoint: step.checkpoint,
+    })
   if (step.kind === 'withdraw') await client.ask(cancelRecovery)
   if (step.kind === 'trust-time') await client.ask(trustClock)
   if (step.kind === 'reset-time') return (await client.ask(resetClock)).done

@@ -180,5 +180,5 @@ export const RECOVERY = {
   cancel: running,
   follow: running,
   rewind: async () => undefined,
-  pledgedCells: () => [],
+  listPledged: () => [],
 }

@@ -44,7 +44,7 @@ export class CatchUp {
       ...init,
       client,
       now,
-      mayCross: (peer, state) => recovery.maySkipTo(peer, state),
+      mayCross: (peer, state, basis) => recovery.maySkipTo(peer, state, basis === 'checkpoint'),
       askPath: (source, from, signal) => askPath(libp2p, source, from, signal),
       store: (skip) => this.#store(skip),
     })

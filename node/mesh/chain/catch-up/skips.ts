@@ -24,7 +24,7 @@ export interface Skip extends Beginning {
 export interface SkipsInit extends Omit<Asking, 'signal'> {
   participant: Participant
   /** Whether this node may skip the recoveries that lie before a peer's state. */
-  mayCross: (peer: PeerId, state: MeshState) => Promise<boolean>
+  mayCross: (peer: PeerId, state: MeshState, basis: Skip['basis']) => Promise<boolean>
   askPath: (source: Source, from: number, signal: AbortSignal) => Promise<Uint8Array>
   store: (skip: Skip) => Promise<void>
   /** Unix milliseconds. */
@@ -77,7 +77,8 @@ export class Skips {
     const found = await this.#fetch(source, isBlocked, asking)
     const { state } = found
     const isAcross = state.recovery?.height !== this.#chain.recovery?.height
-    if (isAcross && !(await mayCross(source.peer, state))) throw new Error('a recovery of the chain comes first')
+    if (isAcross && !(await mayCross(source.peer, state, found.basis)))
+      throw new Error('a recovery of the chain comes first')
     return { ...found, signed: powerOf(state.validators, key) > 0 ? await lastSigned(key, state, source, asking) : 0 }
   }
 

@@ -270,9 +270,9 @@ export class RecoveryOperations {
     return this.#init.recovery.hasDiverged(peerId)
   }
 
-  /** The cells in which a node has stopped voting for a recovery, apart from this node. */
-  pledgedCells(): string[] {
-    return [...new Set(this.#init.recovery.recoverer.pledges.map(({ cell }) => cell))]
+  /** The other nodes that have stopped voting for a recovery. */
+  listPledged(): { cell: string; peerId: string }[] {
+    return this.#init.recovery.recoverer.pledges.map(({ cell, key }) => ({ cell, peerId: peerIdOf(key) }))
   }
 
   get #state(): MeshState {

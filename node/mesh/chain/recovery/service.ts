@@ -222,10 +222,11 @@ export class ChainRecovery {
   }
 
   /** Asks the peer for its recoveries first, because this node may be able to follow them. */
-  async maySkipTo(peer: PeerId, state: MeshState): Promise<boolean> {
+  async maySkipTo(peer: PeerId, state: MeshState, restsOnCheckpoint: boolean): Promise<boolean> {
     await this.#wire.exchange(peer)
     const { participant, localChain } = this.#init
-    return this.recoverer.maySkipTo(state, (participant.state.given?.height ?? 0) > localChain.state.height)
+    const isGiven = (participant.state.given?.height ?? 0) > localChain.state.height
+    return this.recoverer.maySkipTo(state, restsOnCheckpoint && isGiven)
   }
 
   /** Whether the peer is a full node of this node's cell. */

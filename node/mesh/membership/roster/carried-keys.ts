@@ -10,6 +10,7 @@ const schema = z.object({
   peerId: z.string(),
   cell: z.string(),
   addresses: z.array(z.string()),
+  checkpoint: z.string().exactOptional(),
   /** The `since` of the key's roster entry when the line was accepted. */
   since: z.number(),
   briefFrom: z.number().exactOptional(),

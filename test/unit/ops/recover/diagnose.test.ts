@@ -217,10 +217,10 @@ describe('the diagnosis of kairos recover', () => {
   })
 
   it('signs a recovery above its votes if the epochs are lost, and no other validator is left', () => {
-    const alone = { chain: { problem: aheadOfEpochs(21, 30) }, powers: { two: 1 } }
+    const alone = { chain: { problem: aheadOfEpochs(21, 30), duty: 'abstaining' }, powers: { two: 1 } }
     expect(kinds(planFor(household(alone)))).to.deep.equal(['recover-chain'])
     const bereft = household({ ...alone, others: { beta: 1 }, away: ['beta'] })
-    expect(kinds(planFor(bereft, { yes: true }))).to.deep.equal([])
+    expect(kinds(planFor(bereft))).to.deep.equal([])
     expect(kinds(planFor(bereft, { lost: ['beta'] }))).to.deep.equal(['recover-chain'])
   })
 
@@ -295,19 +295,19 @@ describe('the diagnosis of kairos recover', () => {
       const plans = () =>
         [{}, accept({ generation: 1, members: ['heir'] })].flatMap((one) => kinds(planFor(facts, one)))
       expect(plans()).to.deep.equal(['move', 'move'])
-      facts.chain.operators.find(({ cell }) => cell === 'gamma').hasStopped = true
+      const gamma = Object.assign(facts.chain.operators.at(-1), { hasStopped: true })
+      expect(plans()).to.deep.equal(['move', 'move'])
+      gamma.members[0].hasStopped = true
       expect(plans()).to.deep.equal(['recover-chain', 'recover-chain'])
     })
 
     it('leads a signer to a sender’s epochs only if it was restored, and its chain lacks that cell', () => {
       const restored = { type: 'cell-generation', cell: 'home', generation: 1, members: [TWO] }
-      const follows = (cell, unaccepted) =>
-        kinds(planFor(mesh({ chain: { unaccepted }, sendersAhead: [{ cell, checkpoint: '99:C' }] }))).includes('follow')
-      expect([follows('delta', restored), follows('beta', restored), follows('delta', null)]).to.eql([
-        true,
-        false,
-        false,
-      ])
+      const plan = (cell, unaccepted, away = ['beta', 'gamma']) =>
+        kinds(planFor(mesh({ away, chain: { unaccepted }, sendersAhead: [{ cell, checkpoint: '99:C' }] })))
+      expect(plan('delta', restored)).to.deep.equal(['follow'])
+      for (const steps of [plan('beta', restored), plan('delta', null), plan('delta', restored, ['beta'])])
+        expect(steps).not.to.include('follow')
     })
 
     it('prints a line in return if this cell has a new generation too', () => {
