@@ -5,7 +5,7 @@ import { SECTIONS, type Row } from './results-rows.ts'
 const INTRODUCTION = `# Benchmarks
 
 Each heading names a group. \`npm run bench -- GROUP\` prints all its figures and their targets, and \`--write\` also updates
-this page. The method stands in or after each table. Times and ratios depend strongly on the CPU. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
+this page. The method stands in or after each table. Times and ratios depend strongly on the CPU, and a ratio can differ by a quarter between two runs on shared cores. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
 measured on this day and machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']
