@@ -130,6 +130,7 @@ export class ScriptedPeers implements SyncClient {
 export class ScriptedNode {
   height: number
   isValidator = false
+  isResting = false
   /** how often it looked at its chain */
   looks = 0
   readonly follow: ChainSync
@@ -160,6 +161,7 @@ export class ScriptedNode {
       participant: this.participant,
       describe: () => ({ isFellow: false, isAcross: false }),
       skip: async () => [],
+      restsWith: () => this.isResting,
       client,
       peers,
       chain: this,

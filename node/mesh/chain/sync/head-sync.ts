@@ -81,7 +81,11 @@ async function watch(
         new CodedError('E_SYNC_BEHIND', `it is behind its peers, which have epoch ${said}`),
       )
     }
-    if (restsWith?.(source.peer) === true) continue
+    if (restsWith?.(source.peer) === true) {
+      // Only a new answer replaces a claim, so a false one would otherwise last as long as the rest.
+      if (peers.best > chain.height) await peers.ask(signal, ASKED_AT_CHECK)
+      continue
+    }
     const others = await peers.ask(signal, ASKED_AT_CHECK, source.peer)
     said = Math.max(0, ...others.map(({ height }) => height))
   }

@@ -186,6 +186,21 @@ describe('a node that follows the chain', () => {
       expect(node.codesOf(followed)).to.include('ignore E_SYNC_BEHIND')
     })
 
+    it('learns on a quiet chain that a peer no longer claims to be ahead', async () => {
+      const peer = await peers.add(10)
+      const follow = peers.follow.bind(peers)
+      peers.follow = (...asked) => {
+        peer.claimed = 2010
+        return follow(...asked)
+      }
+      await start()
+      node.isResting = true
+      await until(() => node.follow.behind === 2000)
+      peer.claimed = 10
+      await until(() => node.follow.behind === 0)
+      expect(node.verdicts).to.deep.equal([])
+    })
+
     it('turns to another when the one it follows is gone', async () => {
       const [followed, other] = await pair()
       peers.peers.delete(followed.peer.toString())
