@@ -133,7 +133,11 @@ export function createFeature(world: World): Feature {
       const holders = world
         .fullNodes(at.cell)
         .filter((node) => copies.some(({ peerId, status }) => peerId === node.peerId && status === 'pinned'))
-      if (holders.length === 0 || (isLarge(pin) && findHolders(pin).length < replicationMin))
+      // A cell cannot tell a lost sleeper from one that sleeps, so it keeps that place until somebody removes the member.
+      const reserved = copies.filter(
+        ({ peerId, sleeps }) => sleeps && world.nodes.findLast((one) => one.peerId === peerId)?.state === 'lost',
+      )
+      if (holders.length === 0 || (isLarge(pin) && findHolders(pin).length + reserved.length < replicationMin))
         return `${pin.name} wants ${replicationMin} copies, and has ${copies.map(({ name, status }) => `${name} ${status}`)}`
       const read = await world.ask(holders[0], `cat ${pin.cid} --timeout 30s`)
       return read.stdout !== pin.content && `${holders[0].id} cannot read ${pin.name}: ${explain(read)}`
