@@ -16,7 +16,7 @@ import type { Claim, Duty, Effect, Event, Facts, Head, Lag, Outcome, Participati
 /** An inquiry is extended while epochs arrive. A peer that lies about its height causes no longer delay than this. */
 const INQUIRY_MS = 10_000
 /** Nodes redial a lost peer every 30 s, so any peer that knows this node would have connected by this time. */
-const UNTIL_DIALLED_MS = 45_000
+export const UNTIL_DIALLED_MS = 45_000
 /** A genesis older than this has probably been used before. */
 const NEW_GENESIS_MS = 600_000
 /** After a restore, a few epochs with forgotten votes may still arrive. This many mean that another machine has the key. */

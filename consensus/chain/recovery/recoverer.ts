@@ -63,8 +63,8 @@ export interface RecovererPorts {
   isDue(): boolean
   /** Whether the peer is a full node of this node's cell, and so speaks for its operator. */
   speaksForCell(peer: RecoveryPeer): boolean
-  /** A recovery that a peer has told of no longer counts once that peer is revoked. */
-  isRevoked?(peer: RecoveryPeer): boolean
+  /** A recovery that a peer has told of does not count if that peer is revoked, or has a chain that was given up here. */
+  isDistrusted?(peer: RecoveryPeer): boolean
   /** Whether no epoch has become final here for longer than the slowest pace allows. */
   isStalled(): boolean
   /** Whether this node has the epochs that other nodes can give it, or those up to a height. */
@@ -103,6 +103,8 @@ export class Recoverer {
   obstacles: readonly Obstacle[] = []
   readonly #ports: RecovererPorts
   readonly #heard = new Map<string, PeerStatus>()
+  /** For each full node of this cell that follows one, the recovery that has forgotten an operator. */
+  readonly #strayed = new Map<string, Uint8Array>()
   #memory: RecoveryMemory
   #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
   /** The height of the log before the signature that is being written now. */
@@ -144,8 +146,9 @@ export class Recoverer {
   get told(): ReportedRecovery[] {
     const last = this.#ports.state().recovery?.height ?? 0
     return [...this.#heard.values()]
+      .filter(({ peer }) => !this.hasStrayed(peer.key))
       .flatMap(({ peer, standing }) => standing.followed.map((one) => ({ ...one, by: peer })))
-      .filter(({ height, by }) => height > last && !this.#ports.isRevoked?.(by))
+      .filter(({ height, by }) => height > last && !this.#ports.isDistrusted?.(by))
       .sort((a, b) => a.height - b.height)
   }
 
@@ -199,7 +202,9 @@ export class Recoverer {
 
   /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
   maySkipTo(state: MeshState, isNamedByPerson: boolean): boolean {
-    return this.accepted.length === 0 && (isNamedByPerson || !this.#isSuperseded(state))
+    return (
+      this.accepted.length === 0 && (isNamedByPerson || !(this.#isSuperseded(state) || this.#forgetsOperator(state)))
+    )
   }
 
   /** Records that the operator has supplied the checkpoint of a recovery epoch. */
@@ -293,6 +298,7 @@ export class Recoverer {
     if (recovery === undefined || !isGiven) return void this.#heard.delete(hex(by.key))
     if (this.#isTrusted(value)) await this.#follow(recovery)
     else if (statement.state.time > ports.now() + MAX_AHEAD_MS) this.#heard.delete(hex(by.key))
+    else if (this.#forgetsOperator(statement.state)) this.#strayed.set(hex(by.key), value)
     else if (this.#mayFollowVouched(statement)) await this.#follow(recovery)
   }
 
@@ -300,6 +306,20 @@ export class Recoverer {
   #isSuperseded({ operators }: MeshState): boolean {
     const { generation = 0 } = operators.find(({ cell }) => cell === this.#ports.self.cell) ?? {}
     return generation > (this.#ports.generation() ?? Infinity)
+  }
+
+  /** Whether this node has found that the peer follows a recovery that forgets an operator. */
+  hasStrayed(key: Uint8Array): boolean {
+    const value = this.#strayed.get(hex(key))
+    if (value === undefined || this.#isTrusted(value)) return false
+    return this.#heard.get(hex(key))?.standing.followed.some((one) => equalBytes(one.value, value)) === true
+  }
+
+  /** A recovery from an old backup may neither keep nor remove an operator who has joined the chain here since. */
+  #forgetsOperator({ operators: kept, recovery }: MeshState): boolean {
+    const { height, operators } = this.#ports.state()
+    if (recovery === undefined || height <= recovery.after + 1) return false
+    return operators.some(({ cell }) => !recovery.removed.includes(cell) && kept.every((one) => one.cell !== cell))
   }
 
   #mayFollowVouched({ state: recovered }: Statement): boolean {

@@ -119,7 +119,10 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
         },
       ],
       losses: ['The epochs that this cell has made alone. If that cell was never an operator, use --cancel instead.'],
-      advice: ['Run `kairos recover` again when this node runs, which prints the line for the other operators.'],
+      advice: [
+        'If this cell has other voters, have the same line accepted on each of them.',
+        'Run `kairos recover` again when this node runs, which prints the line for the other operators.',
+      ],
     })
   // The sender may have continued the chain alone, and a signer that followed it would lose its seat without a vote.
   // The other nodes of its cell get their epochs from that signer.

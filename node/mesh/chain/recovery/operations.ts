@@ -70,8 +70,8 @@ export class RecoveryOperations {
     const isStill = isStalled(this.#facts) || (this.#state.height <= (last?.after ?? 0) + 1 && this.#lacksQuorum)
     if (last !== undefined && accepted.length === 0 && isStill) return problems.leftBehind(last, this.#state, naming)
     const split = told.find((one) => recovery.splits.has(one) && naming.isConnected(one.by.key))
-    // A recovery waits in vain for a cell that has continued the chain without knowing of this operator.
-    if (split !== undefined && this.#waiting.some(({ kind, cell }) => kind === 'operator' && cell === split.by.cell))
+    // A recovery waits in vain for a cell with a node that has continued the chain without knowing of this operator.
+    if (split !== undefined && this.#waiting.some(({ cell }) => cell === split.by.cell))
       return problems.forgotten(split, naming)
     if (without !== undefined)
       return problems.recovering(

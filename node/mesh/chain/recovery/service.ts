@@ -18,6 +18,7 @@ import {
   isCurrent,
   isStalled,
   maySupply,
+  UNTIL_DIALLED_MS,
   type Told,
 } from '../../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
@@ -124,7 +125,29 @@ export class ChainRecovery {
   epochSources(): PeerId[] {
     const { state, facts } = this.#init.participant
     const told = this.#told
-    return epochSources(this.#init).filter((peer) => maySupply(state, facts, told, peer.toString()))
+    return epochSources(this.#init).filter(
+      (peer) =>
+        !this.#isSetAside(peer.toString()) &&
+        !this.recoverer.hasStrayed(peer.publicKey!.raw) &&
+        maySupply(state, facts, told, peer.toString()),
+    )
+  }
+
+  /**
+   * A node that returns to an operator whom its cell had forgotten takes no chain from that cell, whose other nodes still
+   * have the one that it has given up.
+   */
+  #isSetAside(peerId: string): boolean {
+    const { libp2p, localChain, membership, participant } = this.#init
+    const { height, operators } = localChain.state
+    if (operators.length > 1 || operators[0]!.cell !== this.#cell) return false
+    const senders = membership.verifier.carried.all.filter(
+      ({ cell, checkpoint = '' }) => cell !== this.#cell && Number.parseInt(checkpoint) > height,
+    )
+    if (senders.length === 0 || membership.member(peerId)?.cell !== this.#cell) return false
+    const { duty, startedMs } = participant.state
+    if (duty === 'starting' || participant.facts.nowMs - startedMs < UNTIL_DIALLED_MS) return true
+    return libp2p.getPeers().some((peer) => senders.some((one) => one.peerId === peer.toString()))
   }
 
   isAcross(peerId: string): boolean {
@@ -271,7 +294,8 @@ export class ChainRecovery {
       generation: () => cell && (generationOf(cell.tree)?.number ?? 0),
       isDue: () => facts.ownRecovery === 'due',
       speaksForCell: (peer) => this.#speaksForCell(peer),
-      isRevoked: (peer) => this.#init.membership.isRevoked(peerIdOf(peer.key), peer.cell),
+      isDistrusted: ({ key, cell }) =>
+        this.#init.membership.isRevoked(peerIdOf(key), cell) || this.#isSetAside(peerIdOf(key)),
       isStalled: () => isStalled(facts),
       isCurrent: (upTo) => this.#isCurrent(upTo),
       save: (memory) => writeMemory(directory, memory),

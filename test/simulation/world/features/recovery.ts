@@ -358,8 +358,8 @@ export function createFeature(world: World): Feature {
       {
         advice: /before this operator joined.*Have the line below accepted/,
         async follow({ node, text }) {
-          const cell = world.liveCells().find(({ name }) => text.includes(`of cell ${name} has continued`))
-          return cell && introduce(node, (await findLeader(cell)) ?? world.fullNodes(cell)[0])
+          const [named] = findNamed(text.toLowerCase(), /(\S+) of cell \S+ has continued/)
+          return named && introduce(node, named)
         },
       },
       {

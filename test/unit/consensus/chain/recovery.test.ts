@@ -243,7 +243,7 @@ describe('the statement of a recovery', () => {
   it('is no longer offered when the only node that has told of it is revoked', () => {
     const [thief, member] = mesh.cell('b')
     const revoked = new Set()
-    const recoverer = recovererOf(member, { isRevoked: (peer) => revoked.has(peer) })
+    const recoverer = recovererOf(member, { isDistrusted: (peer) => revoked.has(peer) })
     recoverer.hear(thief, { request: null, pledge: null, followed: [{ height: 10, after: 3, value: mesh.state.head }] })
     expect(recoverer.told).to.have.length(1)
     revoked.add(thief)

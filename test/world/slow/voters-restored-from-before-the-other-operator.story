@@ -1,0 +1,11 @@
+# Two voters still had the chain that their cell had continued alone, and led the third back onto it.
+seed 1
+ash founds a mesh
+ash makes a backup
+bay joins ash as a new operator
+30 s pass
+bay is switched off
+the voters around ash are lost, and a restore on cob is killed at call 3 and repeated
+60 s pass
+dew joins cob as a voter
+elm joins cob as a voter
