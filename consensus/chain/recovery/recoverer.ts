@@ -65,6 +65,8 @@ export interface RecovererPorts {
   speaksForCell(peer: RecoveryPeer): boolean
   /** A recovery that a peer has told of does not count if that peer is revoked, or has a chain that was given up here. */
   isDistrusted?(peer: RecoveryPeer): boolean
+  /** Whether a full node of the cell is connected, or has had no time yet to connect. */
+  mayBePresent?(cell: string): boolean
   /** Whether no epoch has become final here for longer than the slowest pace allows. */
   isStalled(): boolean
   /** Whether this node has the epochs that other nodes can give it, or those up to a height. */
@@ -91,6 +93,8 @@ interface PeerStatus {
   readonly peer: RecoveryPeer
   readonly standing: RecoveryStatus
   readonly at: number
+  /** A recovery that this peer has vouched for, and that forgot an operator. */
+  readonly straying: Statement | undefined
 }
 
 /**
@@ -103,8 +107,6 @@ export class Recoverer {
   obstacles: readonly Obstacle[] = []
   readonly #ports: RecovererPorts
   readonly #heard = new Map<string, PeerStatus>()
-  /** For each full node of this cell that follows one, the recovery that has forgotten an operator. */
-  readonly #strayed = new Map<string, Uint8Array>()
   #memory: RecoveryMemory
   #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
   /** The height of the log before the signature that is being written now. */
@@ -173,9 +175,10 @@ export class Recoverer {
 
   hear(peer: RecoveryPeer, standing: RecoveryStatus): void {
     const id = hex(peer.key)
+    const straying = this.#heard.get(id)?.straying
     this.#heard.delete(id)
     if (standing.request === null && standing.pledge === null && standing.followed.length === 0) return
-    this.#heard.set(id, { peer, standing, at: this.#ports.elapsed() })
+    this.#heard.set(id, { peer, standing, at: this.#ports.elapsed(), straying })
     if (this.#heard.size > MAX_HEARD) this.#heard.delete(this.#heard.keys().next().value!)
   }
 
@@ -298,7 +301,7 @@ export class Recoverer {
     if (recovery === undefined || !isGiven) return void this.#heard.delete(hex(by.key))
     if (this.#isTrusted(value)) await this.#follow(recovery)
     else if (statement.state.time > ports.now() + MAX_AHEAD_MS) this.#heard.delete(hex(by.key))
-    else if (this.#forgetsOperator(statement.state)) this.#strayed.set(hex(by.key), value)
+    else if (this.#forgetsOperator(statement.state)) this.#noteStraying(by, statement)
     else if (this.#mayFollowVouched(statement)) await this.#follow(recovery)
   }
 
@@ -310,16 +313,26 @@ export class Recoverer {
 
   /** Whether this node has found that the peer follows a recovery that forgets an operator. */
   hasStrayed(key: Uint8Array): boolean {
-    const value = this.#strayed.get(hex(key))
-    if (value === undefined || this.#isTrusted(value)) return false
-    return this.#heard.get(hex(key))?.standing.followed.some((one) => equalBytes(one.value, value)) === true
+    const { straying, standing } = this.#heard.get(hex(key)) ?? {}
+    if (straying === undefined || this.#isTrusted(straying.block.value) || !this.#forgetsOperator(straying.state))
+      return false
+    return standing!.followed.some(({ value }) => equalBytes(value, straying.block.value))
   }
 
-  /** A recovery from an old backup may neither keep nor remove an operator who has joined the chain here since. */
+  /**
+   * A recovery from an old backup may neither keep nor remove an operator who has joined the chain here since. An absent
+   * operator may be gone for good, and does not hold this node back.
+   */
   #forgetsOperator({ operators: kept, recovery }: MeshState): boolean {
     const { height, operators } = this.#ports.state()
     if (recovery === undefined || height <= recovery.after + 1) return false
-    return operators.some(({ cell }) => !recovery.removed.includes(cell) && kept.every((one) => one.cell !== cell))
+    const known = [...kept.map(({ cell }) => cell), ...recovery.removed]
+    return operators.some(({ cell }) => !known.includes(cell) && this.#ports.mayBePresent?.(cell))
+  }
+
+  #noteStraying({ key }: RecoveryPeer, straying: Statement): void {
+    const status = this.#heard.get(hex(key))
+    if (status !== undefined) this.#heard.set(hex(key), { ...status, straying })
   }
 
   #mayFollowVouched({ state: recovered }: Statement): boolean {

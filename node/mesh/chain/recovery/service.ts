@@ -138,16 +138,24 @@ export class ChainRecovery {
    * have the one that it has given up.
    */
   #isSetAside(peerId: string): boolean {
-    const { libp2p, localChain, membership, participant } = this.#init
+    const { localChain, membership } = this.#init
     const { height, operators } = localChain.state
     if (operators.length > 1 || operators[0]!.cell !== this.#cell) return false
-    const senders = membership.verifier.carried.all.filter(
-      ({ cell, checkpoint = '' }) => cell !== this.#cell && Number.parseInt(checkpoint) > height,
+    const isForgotten = (cell: string): boolean =>
+      cell !== this.#cell && !localChain.recoveries.some(({ statement }) => statement.record.removed.includes(cell))
+    const isReturning = membership.verifier.carried.all.some(
+      ({ cell, checkpoint = '' }) =>
+        Number.parseInt(checkpoint) > height && isForgotten(cell) && this.#mayBePresent(cell),
     )
-    if (senders.length === 0 || membership.member(peerId)?.cell !== this.#cell) return false
+    return isReturning && membership.member(peerId)?.cell === this.#cell
+  }
+
+  #mayBePresent(cell: string): boolean {
+    const { libp2p, membership, participant } = this.#init
     const { duty, startedMs } = participant.state
     if (duty === 'starting' || participant.facts.nowMs - startedMs < UNTIL_DIALLED_MS) return true
-    return libp2p.getPeers().some((peer) => senders.some((one) => one.peerId === peer.toString()))
+    const members = libp2p.getPeers().map((peer) => membership.member(peer))
+    return members.some((member) => member?.role === 'full' && member.cell === cell)
   }
 
   isAcross(peerId: string): boolean {
@@ -296,6 +304,8 @@ export class ChainRecovery {
       speaksForCell: (peer) => this.#speaksForCell(peer),
       isDistrusted: ({ key, cell }) =>
         this.#init.membership.isRevoked(peerIdOf(key), cell) || this.#isSetAside(peerIdOf(key)),
+      // A node that is no member of its cell signs nothing, so it goes wherever that cell goes.
+      ...(cell && { mayBePresent: (name: string) => this.#mayBePresent(name) }),
       isStalled: () => isStalled(facts),
       isCurrent: (upTo) => this.#isCurrent(upTo),
       save: (memory) => writeMemory(directory, memory),

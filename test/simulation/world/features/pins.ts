@@ -137,7 +137,9 @@ export function createFeature(world: World): Feature {
       const reserved = copies.filter(
         ({ peerId, sleeps }) => sleeps && world.nodes.findLast((one) => one.peerId === peerId)?.state === 'lost',
       )
-      if (holders.length === 0 || (isLarge(pin) && findHolders(pin).length + reserved.length < replicationMin))
+      const voters = world.fullNodes(at.cell).filter(({ kind }) => kind === 'voter')
+      const owed = Math.max(replicationMin - reserved.length, Math.min(replicationMin, voters.length))
+      if (holders.length === 0 || (isLarge(pin) && findHolders(pin).length < owed))
         return `${pin.name} wants ${replicationMin} copies, and has ${copies.map(({ name, status }) => `${name} ${status}`)}`
       const read = await world.ask(holders[0], `cat ${pin.cid} --timeout 30s`)
       return read.stdout !== pin.content && `${holders[0].id} cannot read ${pin.name}: ${explain(read)}`
