@@ -161,21 +161,12 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   const isShared = chain.operators.length - without.length > 1
   const line = isShared ? lineOf(meshId, termsOf(facts, without)) : null
   const problems = [isInFuture ? 'The time of the chain lies in the future.' : problem]
-  const needed = absent.filter((cell) => !without.includes(cell))
-  if (needed.length > 0) {
-    const away = needed.filter((cell) => !facts.refusals.some((one) => one.cell === cell && one.isKnown))
-    const advice =
-      away.length === 0
-        ? []
-        : [
-            `No node of ${someOf(away)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`,
-            'If such an operator has other machines now, it accepts the line of `kairos recover --line` from here.',
-          ]
+  if (absent.some((cell) => !without.includes(cell))) {
     // A line without terms would make the others stop voting, although the absent operators may return.
     const isDecided = without.length > 0 || isOwnAccident || underWay !== null
     return planOf({
       problems,
-      advice: [...advice, ...offerWithdrawal(underWay)],
+      advice: [...adviseOnAbsent(facts, without), ...offerWithdrawal(underWay)],
       line: isDecided ? line : null,
       outlook: 'wait',
     })
@@ -203,6 +194,19 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
   if ((isUnsure || isEnding) && request.isFollowUp)
     return stuck(problem, 'If this lasts, run `kairos recover` again.', 'wait')
   return { ...plan, problems, losses: [...plan.losses, ...(isUnsure ? [unknown] : [])], line }
+}
+
+/** @param apartFrom - the operators that are left out, or known to be at work */
+function adviseOnAbsent({ chain, refusals }: RunningFacts, apartFrom: readonly string[]): string[] {
+  const away = chain.operators
+    .filter(({ cell, isPresent }) => !isPresent && !apartFrom.includes(cell))
+    .map(({ cell }) => cell)
+    .filter((cell) => !refusals.some((one) => one.cell === cell && one.isKnown))
+  if (away.length === 0) return []
+  return [
+    `No node of ${someOf(away)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`,
+    'If such an operator has other machines now, it accepts the line of `kairos recover --line` from here.',
+  ]
 }
 
 function requireAbsent({ operators }: ChainFacts, without: readonly string[]): void {
@@ -387,7 +391,8 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
     const advice = late.map(({ cell }) => ({
       elsewhere: `The operator of ${cell} starts its node, and runs \`kairos recover\` again.`,
     }))
-    return { ...waiting, advice: [...advice, ...waiting.advice] }
+    const absences = adviseOnAbsent(facts, [...chain.underWay.without, ...accept.map(({ cell }) => cell)])
+    return { ...waiting, advice: [...advice, ...absences, ...waiting.advice] }
   }
   const needed = chain.operators.filter(({ cell, isPresent }) => !isPresent && !without.includes(cell))
   if (wanted.length === 0 && needed.length > 0)

@@ -386,6 +386,7 @@ export function createFeature(world: World): Feature {
       },
       {
         advice: /--lost CELL/,
+        heedsWarning: true,
         applies: (complaint) => findGoneCells(complaint).length > 0,
         follow: (complaint) => recover(complaint.node, '--lost', ...findGoneCells(complaint)),
       },
