@@ -46,6 +46,11 @@ async function connected(parts: Parts): Promise<Finding> {
   const last = refusals.ofThisNode().at(-1)
   const refusal = last === undefined ? '' : `; the last one said ${last.code}: ${last.message}`
   const alone = !expectsPeers(parts)
+  // A full node has a state to save, so `kairos recover` advises it.
+  const rejoin =
+    last?.code === 'E_CERT_REVOKED' && parts.membership.self.role !== 'full'
+      ? '; if your cell has revoked this node or its inviter, join with a new ticket in an empty directory'
+      : ''
   return finding(
     'peers',
     count > 0 || alone,
@@ -54,7 +59,7 @@ async function connected(parts: Parts): Promise<Finding> {
       : alone
         ? 'a mesh of one'
         : `no peer is connected${refusal}`,
-    `check that a member is running and that network.bootstrap has its address; kairos peer connect ADDR shows why a connection fails${IS_MAC ? `. ${LOCAL_NETWORK}` : ''}`,
+    `check that a member is running and that network.bootstrap has its address; kairos peer connect ADDR shows why a connection fails${rejoin}${IS_MAC ? `. ${LOCAL_NETWORK}` : ''}`,
   )
 }
 

@@ -202,6 +202,13 @@ export function createFeature(world: World): Feature {
     return answer
   }
 
+  /** A lost sleeper raises no alert, so only its operator can tell the cell. @returns the flags for `recover` */
+  async function nameLostMembers(node: Node): Promise<string[]> {
+    const { members = [] } = (await world.get(node, 'members?stale=true')) ?? {}
+    const lost = findLostNames({ node, source: 'members', text: members.map(({ name }) => name).join(' ') })
+    return lost.length > 0 ? ['--lost', ...lost] : []
+  }
+
   /** Each cell must be able to invite nodes, and the first cell operators, at the latest after `recover`. */
   async function checkRights(cell: Cell): Promise<void> {
     const wanted = cell === world.cells[0] ? ['issue', 'found'] : ['issue']
@@ -210,7 +217,7 @@ export function createFeature(world: World): Feature {
       const missing = wanted.find((right) => !ids.some((id) => id?.rights.includes(right)))
       // A member that leaves or is replaced passes its rights on.
       const voter = world.fullNodes(cell).find(({ kind }) => kind === 'voter')
-      if (missing && voter && bereft.has(cell)) await recover(voter)
+      if (missing && voter && bereft.has(cell)) await recover(voter, ...(await nameLostMembers(voter)))
       return missing && `no member of ${cell.name} has the right ${missing}`
     })
   }
@@ -293,13 +300,9 @@ export function createFeature(world: World): Feature {
           world.occupy([node], async () => {
             node.isOff = false
             await world.start(node)
-            const { members = [] } = (await world.get(node, 'members?stale=true')) ?? {}
-            const lost = findLostNames({ node, source: 'members', text: members.map(({ name }) => name).join(' ') })
+            const flags = await nameLostMembers(node)
             // The command refuses while the connection to a lost machine has not timed out.
-            await world.within(
-              60,
-              async () => (await recover(node, ...(lost.length > 0 ? ['--lost', ...lost] : []))).code !== REFUSED,
-            )
+            await world.within(60, async () => (await recover(node, ...flags)).code !== REFUSED)
           }),
       },
       '{node} runs recover, which is killed at call {1..3000}': {
@@ -365,6 +368,11 @@ export function createFeature(world: World): Feature {
       {
         advice: TOLD_REVOKED,
         applies: ({ node }) => !node.mayBeOut,
+        follow: ({ node }) => recover(node, '--new-key'),
+      },
+      {
+        advice: /If only this node has some work, `kairos recover --new-key`/,
+        applies: ({ node }) => world.fullNodes(node.cell).every((one) => one === node),
         follow: ({ node }) => recover(node, '--new-key'),
       },
       { advice: /To keep this history|into this history/, heedsWarning: true, follow: chooseHistory },
