@@ -205,7 +205,9 @@ export function createFeature(world: World): Feature {
   /** A lost sleeper raises no alert, so only its operator can tell the cell. @returns the flags for `recover` */
   async function nameLostMembers(node: Node): Promise<string[]> {
     const { members = [] } = (await world.get(node, 'members?stale=true')) ?? {}
-    const lost = findLostNames({ node, source: 'members', text: members.map(({ name }) => name).join(' ') })
+    // A node with a new key has the name of its former one.
+    const others = members.filter(({ isSelf }) => !isSelf).map(({ name }) => name)
+    const lost = findLostNames({ node, source: 'members', text: others.join(' ') })
     return lost.length > 0 ? ['--lost', ...lost] : []
   }
 
