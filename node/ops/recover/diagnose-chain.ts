@@ -119,8 +119,7 @@ function missingEpochsPlan(facts: RunningFacts, request: Request, problem: strin
   const isCutOff = chain.operators.length > 1 && chain.operators.filter(({ isPresent }) => isPresent).length === 1
   if (isCutOff && !isAway && chain.behind === 0) {
     // The other operators have those epochs, so they count as gone only if they are named.
-    const plan = haltedPlan(facts, { ...request, isAttended: false }, problem)
-    return { ...plan, losses: plan.losses.map((loss) => (loss === BREAK ? MISSING : loss)) }
+    return haltedPlan(facts, { ...request, isAttended: false }, problem, MISSING)
   }
   if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
     return stuck(
@@ -140,7 +139,7 @@ function missingEpochsPlan(facts: RunningFacts, request: Request, problem: strin
   })
 }
 
-function haltedPlan(facts: RunningFacts, request: Request, problem: string): Plan {
+function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss = BREAK): Plan {
   const { chain, meshId } = facts
   const { underWay, unaccepted, isInFuture } = chain
   requireAbsent(chain, request.without)
@@ -186,7 +185,7 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string): Pla
       elsewhere: `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`,
     })
   }
-  const plan = recoveryPlan(chain, without, [])
+  const plan = recoveryPlan(chain, without, [], loss)
   const unknown = 'If operators have joined in epochs that this node lacks, the mesh is split.'
   const isUnsure = chain.operators.length === 1 && chain.problem?.code === 'E_MESH_HALTED'
   // A single operator gets here after its own accident only if a person must decide.
@@ -218,7 +217,7 @@ function requireAbsent({ operators }: ChainFacts, without: readonly string[]): v
     )
 }
 
-function recoveryPlan({ operators }: ChainFacts, without: string[], accept: string[]): Plan {
+function recoveryPlan({ operators }: ChainFacts, without: string[], accept: string[], loss = BREAK): Plan {
   const power = (some: Operator[]): number => powerOf(some.flatMap(({ members }) => members))
   const isMinority = 2 * power(operators.filter(({ cell }) => !without.includes(cell))) <= power(operators)
   const terms = without.length === 0 ? '' : ` without ${without.join(', ')}`
@@ -226,7 +225,7 @@ function recoveryPlan({ operators }: ChainFacts, without: string[], accept: stri
   return planOf({
     steps: [{ kind: 'recover-chain', without, accept, text }],
     losses: [
-      BREAK,
+      loss,
       ...(without.length > 0
         ? [`The seat of ${without.join(', ')}. If they are only cut off and recover too, the mesh is split.`]
         : []),
