@@ -204,10 +204,9 @@ export class Recoverer {
   }
 
   /** Whether this node may skip to a state that lies beyond a recovery. If it can follow the recovery, it does that first. */
-  maySkipTo(state: MeshState, isNamedByPerson: boolean): boolean {
-    return (
-      this.accepted.length === 0 && (isNamedByPerson || !(this.#isSuperseded(state) || this.#forgetsOperator(state)))
-    )
+  maySkipTo(source: Uint8Array, state: MeshState, isNamedByPerson: boolean): boolean {
+    if (this.accepted.length > 0) return false
+    return isNamedByPerson || !(this.#isSuperseded(state) || this.#forgetsOperator(source, state))
   }
 
   /** Records that the operator has supplied the checkpoint of a recovery epoch. */
@@ -301,7 +300,7 @@ export class Recoverer {
     if (recovery === undefined || !isGiven) return void this.#heard.delete(hex(by.key))
     if (this.#isTrusted(value)) await this.#follow(recovery)
     else if (statement.state.time > ports.now() + MAX_AHEAD_MS) this.#heard.delete(hex(by.key))
-    else if (this.#forgetsOperator(statement.state)) this.#noteStraying(by, statement)
+    else if (this.#forgetsOperator(by.key, statement.state)) this.#noteStraying(by, statement)
     else if (this.#mayFollowVouched(statement)) await this.#follow(recovery)
   }
 
@@ -314,7 +313,7 @@ export class Recoverer {
   /** Whether this node has found that the peer follows a recovery that forgets an operator. */
   hasStrayed(key: Uint8Array): boolean {
     const { straying, standing } = this.#heard.get(hex(key)) ?? {}
-    if (straying === undefined || this.#isTrusted(straying.block.value) || !this.#forgetsOperator(straying.state))
+    if (straying === undefined || this.#isTrusted(straying.block.value) || !this.#forgetsOperator(key, straying.state))
       return false
     return standing!.followed.some(({ value }) => equalBytes(value, straying.block.value))
   }
@@ -323,9 +322,12 @@ export class Recoverer {
    * A recovery from an old backup may neither keep nor remove an operator who has joined the chain here since. An absent
    * operator may be gone for good, and does not hold this node back.
    */
-  #forgetsOperator({ operators: kept, recovery }: MeshState): boolean {
-    const { height, operators } = this.#ports.state()
-    if (recovery === undefined || height <= recovery.after + 1) return false
+  #forgetsOperator(source: Uint8Array, { operators: kept, recovery }: MeshState): boolean {
+    if (recovery === undefined) return false
+    const { height, operators, recovery: own } = this.#ports.state()
+    // The chains part at the source's first recovery that this node lacks, which may be an earlier one.
+    const first = this.#heard.get(hex(source))?.standing.followed.find((one) => one.height > (own?.height ?? 0))
+    if (height <= Math.min(recovery.after, first?.after ?? Infinity) + 1) return false
     const known = [...kept.map(({ cell }) => cell), ...recovery.removed]
     return operators.some(({ cell }) => !known.includes(cell) && this.#ports.mayBePresent?.(cell))
   }

@@ -257,7 +257,7 @@ export class ChainRecovery {
     await this.#wire.exchange(peer)
     const { participant, localChain } = this.#init
     const isGiven = (participant.state.given?.height ?? 0) > localChain.state.height
-    return this.recoverer.maySkipTo(state, restsOnCheckpoint && isGiven)
+    return this.recoverer.maySkipTo(strictKeyOf(peer), state, restsOnCheckpoint && isGiven)
   }
 
   /** Whether the peer is a full node of this node's cell. */

@@ -58,7 +58,7 @@ export function createFeature(world: World): Feature {
     const file = join(world.system.root, world.numbered('epoch'))
     // A node that has skipped epochs may know no path from the genesis.
     const needsCheckpoint =
-      recoveries.length > 0 || world.system.calendarMs > 0 || rows.every(({ height }) => height > 1)
+      before > 0 && (recoveries.length > 0 || world.system.calendarMs > 0 || rows.every(({ height }) => height > 1))
     await world.insist(at, `epoch export latest ${needsCheckpoint ? `--from ${before} ` : ''}-o ${file}`)
     const machine = world.system.machine('stranger')
     const stranger = { id: 'stranger', machine, path: machine.home, address: at.address } as Node

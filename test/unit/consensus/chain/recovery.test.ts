@@ -114,6 +114,29 @@ describe('the statement of a recovery', () => {
     }
   })
 
+  it('is not followed if it forgets an operator who is present, also behind an earlier recovery', async () => {
+    const [restored, member] = mesh.cell('b')
+    const operators = [{ ...mesh.operator('b'), members: [restored.key], validators: [restored.key] }]
+    // The member has passed the height of the earlier recovery on its own chain.
+    for (const earlier of [[], [{ height: 3, after: 0, value: mesh.state.head }]]) {
+      const record = { height: 20, after: earlier.length > 0 ? 10 : 0, removed: [], abandoned: [] }
+      const state = recoveredState(mesh.state, { ...record, operators, time: mesh.state.time })
+      const statement = statementOf(state, mesh.ports)
+      const signature = restored.sign(DOMAIN.vote, signedBody(statement))
+      const { bytes } = sealRecovery(statement, [{ validator: restored.key, signature }])
+      const told = { request: null, pledge: null, followed: [...earlier, { ...record, value: statement.block.value }] }
+      for (const isPresent of [true, false]) {
+        const followed = []
+        const ports = { isStalled: () => true, fetch: async () => bytes, follow: async (one) => followed.push(one) }
+        const recoverer = recovererOf(member, { ...ports, mayBePresent: () => isPresent })
+        recoverer.hear(restored, told)
+        await recoverer.step()
+        expect([followed.length, recoverer.hasStrayed(restored.key)]).to.deep.equal([isPresent ? 0 : 1, isPresent])
+        if (isPresent) expect(recoverer.maySkipTo(restored.key, state, false)).to.equal(false)
+      }
+    }
+  })
+
   /** A validator that is alone in its cell, and whose operator has asked for a recovery. */
   async function signerOf(cell: string, without: string[], clock = () => mesh.state.time) {
     const node = mesh.cell(cell)[0]!
