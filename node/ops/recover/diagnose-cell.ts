@@ -159,7 +159,7 @@ export function generationPlan(problem: string, cell: StoredCell, { lost, stolen
       VOID,
       ...(others.length > 0
         ? [
-            `The votes of ${namesIn(others)}. Their work is displaced if they have gone on or recovered the cell without this node, and you must then choose one history.`,
+            `The places of ${namesIn(others)} in the cell, until they rejoin. Their work is displaced if they have gone on or recovered the cell without this node, and you must then choose one history.`,
           ]
         : []),
       ...describeOrphans(cell, gone),

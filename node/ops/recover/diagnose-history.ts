@@ -83,18 +83,22 @@ function askForChoice({ self, chain }: RunningFacts, cell: CellFacts, rivals: re
   })
 }
 
-function yieldPlan({ chain }: RunningFacts, cell: CellFacts, { id, name }: Rival, { stolen }: Request): Plan {
+function yieldPlan({ chain, self }: RunningFacts, cell: CellFacts, kept: Rival, { stolen }: Request): Plan {
+  const { id, name, number } = kept
   const [only, ...others] = chain.operators
   // Each generation of a lone operator continues the chain by itself.
   const withEpochs = others.length === 0 && (cell.leader !== null || only!.generation > 0)
   const members = cell.rivals.filter((one) => one.id === id && !isAmong(stolen, one))
   const text = `Set this node’s copy of the cell’s state${withEpochs ? ' and its epochs' : ''} aside, and join the history of ${name}.`
   const behind = cell.members.filter((one) => /voter|learner/.test(one.seat) && !one.isSelf && !isAmong(members, one))
-  const isPledged = others.length > 0 && chain.underWay?.hasSigned === false
+  // A request holds for the whole cell, so a withdrawal would also end the one by which the kept history asks for its seat.
+  const awaitsSeat = chain.operators.some((one) => one.cell === self.cell && one.generation < number)
+  const isOwnRequest = chain.unaccepted?.type === 'cell-generation' || !awaitsSeat
+  const withdraws = others.length > 0 && chain.underWay?.hasSigned === false && isOwnRequest
   return planOf({
     problems: [describeSplit(cell, members)],
     steps: [
-      ...(isPledged ? [WITHDRAW] : []),
+      ...(withdraws ? [WITHDRAW] : []),
       { kind: 'rejoin', target: { generation: id, members: members.map(({ peerId }) => peerId), withEpochs }, text },
     ],
     losses: [

@@ -262,7 +262,9 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
     ],
     losses: [
       `Every change that the cell made without this node after ${cell.changed}.`,
-      ...(others.length > 0 ? [`The votes of ${namesIn(others)}, and their later work unless they export it.`] : []),
+      ...(others.length > 0
+        ? [`The places of ${namesIn(others)} in the cell, and their later work unless they export it.`]
+        : []),
       'This node’s part in folders that it does not own or that other cells keep.',
       VOID,
     ],

@@ -20,7 +20,7 @@ export async function adviceAbout(node: NodeContext, peerId: string): Promise<st
       .catch(() => undefined)
     if (!listing.has(id) && known?.document.members.some((member) => member.peerId === peerId) !== true) return []
     const name = known?.document.name ?? synced.find((folder) => folder.id === id)?.name ?? id
-    return `its key still opens the folder ${name}; run \`kairos folder unshare ${name} ${peerId}\` on a device that owns it`
+    return `The stolen key still opens the folder ${name}; run \`kairos folder unshare ${name} ${peerId}\` on a device that owns it.`
   })
   return (await Promise.all(advice)).flat()
 }

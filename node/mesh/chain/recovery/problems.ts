@@ -66,7 +66,7 @@ export function abstaining({ height, operators }: MeshState): CodedError {
 
 export function leftBehind(told: ReportedRecovery, { height }: MeshState, { named }: Naming): CodedError {
   const message =
-    `${named(told.by.key).name} of cell ${told.by.cell} follows a recovery of the chain after epoch ${told.after}, ` +
+    `the node ${named(told.by.key).name} of cell ${told.by.cell} follows a recovery of the chain after epoch ${told.after}, ` +
     'which this operator has not signed'
   const follow = height < told.height ? ` or \`kairos chain follow ${checkpointText(told)}\`` : ''
   return new CodedError('E_CHAIN_RECOVERED', message, {
@@ -75,7 +75,7 @@ export function leftBehind(told: ReportedRecovery, { height }: MeshState, { name
 }
 
 export function forgotten({ by, after }: ReportedRecovery, { named }: Naming): CodedError {
-  const message = `${named(by.key).name} of cell ${by.cell} has continued the chain from epoch ${after}, before this operator joined`
+  const message = `the node ${named(by.key).name} of cell ${by.cell} has continued the chain from epoch ${after}, before this operator joined`
   return new CodedError('E_CHAIN_RECOVERED', message, {
     hint: 'do not follow that chain; run `kairos recover` on a full node, which prints the line that brings that node back',
     details: { kind: 'operator-forgotten' },

@@ -130,7 +130,7 @@ describe('the diagnosis of kairos recover', () => {
     expect(actions(planFor(survivor()))).to.deep.equal([{ kind: 'generation', revoke: [] }])
     const plan = planFor(survivor(), { lost: ['one'] })
     expect(actions(plan)).to.deep.equal([{ kind: 'generation', revoke: ['one'] }])
-    expect(plan.losses.join()).to.include('after Monday').and.include('3 pins').and.include('votes of three')
+    expect(plan.losses.join()).to.include('after Monday').and.include('3 pins').and.include('places of three')
   })
 
   for (const [when, facts] of Object.entries({
@@ -194,6 +194,15 @@ describe('the diagnosis of kairos recover', () => {
     })
     expect(planFor(both, { keep: 'nine' })).to.deep.include({ steps: [], outlook: 'wait' })
     expect(kinds(planFor(stopped('E_CELL_SUPERSEDED'), { keep: 'two' }))).to.deep.equal(['generation'])
+  })
+
+  it('leaves the request for a recovery of the chain open when it joins the history that needs it', () => {
+    const chain = { problem: HALT, underWay: { without: [], hasSigned: false, waiting: [] } }
+    const cell = { leader: null, ...split({ isLater: true }) }
+    const facts = household({ away: ['one', 'three'], others: { beta: 1 }, cell, chain })
+    expect(kinds(planFor(facts))).to.deep.equal(['rejoin'])
+    facts.chain.operators[0].generation = 1
+    expect(kinds(planFor(facts))).to.deep.equal(['withdraw', 'rejoin'])
   })
 
   it('names the folders that lose their only owner, and the members that a stolen key has admitted', () => {
