@@ -107,7 +107,7 @@ function leadership(
     return bad(
       'cell',
       message,
-      `${caution}start a member of the cell, and check with kairos peers that this node reaches it`,
+      `${caution}start a member of the cell, and check with kairos peers that this node reaches it; if all are lost for good, run \`kairos recover\``,
     )
   return bad(
     'cell',

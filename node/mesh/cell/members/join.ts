@@ -47,6 +47,6 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
 
 function nobody(): CodedError {
   return new CodedError('E_NO_QUORUM', 'no other member of the cell is connected, so this one cannot join it', {
-    hint: 'start a member of the cell, or connect to one with `kairos peer connect`',
+    hint: 'start a member of the cell, or connect to one with `kairos peer connect`; if all are lost for good, run `kairos recover`',
   })
 }
