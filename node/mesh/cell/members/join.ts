@@ -5,6 +5,7 @@ import { rest } from '../../../../protocols/shared/pause.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 
 const RETRY_MS = 500
+const IF_LOST = 'if all are lost for good, run `kairos recover`'
 
 export interface JoinInit {
   incarnation: Uint8Array
@@ -33,7 +34,8 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
       try {
         const answer = await requestJoin(init.open, peer, incarnation, { signal, timeoutMs: 5000 })
         if (answer.type === 'joined') return answer.raftId
-        init.onProblem(new CodedError(answer.code, `the cell does not let this node in: ${answer.message}`))
+        const hint = answer.code === 'E_NO_QUORUM' ? `start the voters of the cell; ${IF_LOST}` : undefined
+        init.onProblem(new CodedError(answer.code, `the cell does not let this node in: ${answer.message}`, { hint }))
       } catch (error) {
         if (signal.aborted) return undefined
         log.debug('a member did not answer the request to join', { peer: peer.toString(), reason: messageOf(error) })
@@ -47,6 +49,6 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
 
 function nobody(): CodedError {
   return new CodedError('E_NO_QUORUM', 'no other member of the cell is connected, so this one cannot join it', {
-    hint: 'start a member of the cell, or connect to one with `kairos peer connect`; if all are lost for good, run `kairos recover`',
+    hint: `start a member of the cell, or connect to one with \`kairos peer connect\`; ${IF_LOST}`,
   })
 }

@@ -21,6 +21,8 @@ export function createFeature(world: World): Feature {
   const bereft = new Set<Cell>()
   /** The highest generation of each cell that another operator has accepted, and what each node first saw on the chain. */
   const [accepted, firstSeen] = [new Map<string, number>(), new Map<string, number>()]
+  /** The members whose last `recover` said that they have no copy of their cell's state. */
+  const stateless = new Set<Node>()
   /** The commands on each node since the faults ended; undefined while they last. */
   let commands: Map<Node, number> | undefined
 
@@ -49,6 +51,7 @@ export function createFeature(world: World): Feature {
   async function typeRecover(node: Node, flags: string[]): Promise<Answer> {
     const answer = await world.type(node, ['recover', ...flags, '--yes'])
     const { done = [], advice = [], line, introduction } = answer.json
+    stateless[explain(answer).includes('has no copy of its cell’s state') ? 'add' : 'delete'](node)
     if (answer.code === null || /generation/.test(String(done))) node.cell.isRecovered = true
     if (/state.* aside/.test(String(done)) && node.cell.isRecovered) world.ledger.yieldHistory(node)
     await world.start(node)
@@ -186,6 +189,7 @@ export function createFeature(world: World): Feature {
 
   async function restore(node: Node, backup: Backup, command: string, onSpawn?): Promise<Answer> {
     node.cell.isRecovered = node.cell.hadAccident = true
+    stateless.delete(node)
     const answer = await world.type(node, `${command} ${backup.file} --yes`, { onSpawn })
     if (answer.ok || answer.code === null) world.ledger.restore(backup, node)
     return answer
@@ -434,7 +438,7 @@ export function createFeature(world: World): Feature {
         applies: ({ node }) =>
           isFull(node) &&
           node.cell.backups.length > 0 &&
-          !world.fullNodes(node.cell).some((one) => one !== node && !one.isDamaged),
+          world.fullNodes(node.cell).every((one) => one === node || one.isDamaged || stateless.has(one)),
         follow: ({ node }) => restore(node, node.cell.backups.at(-1)!, 'recover --backup'),
       },
       {
@@ -477,6 +481,7 @@ export function createFeature(world: World): Feature {
         await checkRights(cell)
       }
       lines.clear()
+      stateless.clear()
       bereft.clear()
     },
   }
