@@ -126,6 +126,7 @@ export const eraseReadings = defineRoute({
       otherSites: z
         .array(z.string())
         .describe('The absent members that have never handed in this signal, and have erased nothing'),
+      isPartial: z.boolean().describe('One of `otherSites` should have answered, so the erasure must be repeated'),
     }),
   },
 })

@@ -1,10 +1,11 @@
 import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { examples, longFlag } from '../../base/cli/program.ts'
-import { counted, printable } from '../../base/cli/text.ts'
+import { counted, printable, someOf } from '../../base/cli/text.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { timeText, whereText } from './past/text.ts'
 import { eraseReadings, listSeries } from './read-routes.ts'
@@ -39,6 +40,14 @@ export function registerErase(signal: Command, io: Io): void {
         await confirm(io, printable(`The cell deletes the readings of ${name}${whereText(where)} ${span}, of ${site}.`))
       const document = await createClient(io).ask(eraseReadings, { ...flags, name })
       await io.document(document, () => erasedText(document))
+      if (document.isPartial)
+        throw new CodedError(
+          'E_READINGS_PARTIAL',
+          `the erasure did not reach ${printable(someOf(document.otherSites))}, where readings of ${name} may remain`,
+          {
+            hint: 'repeat the command when all members are back; with --site, it concerns only that site',
+          },
+        )
     })
   examples(command, 'kairos signal erase home --from 2h --to 1h --where room=kitchen --yes')
 }

@@ -1,4 +1,4 @@
-import { roster } from '../../../../consensus/cell-state/index.ts'
+import { roster, sleeps } from '../../../../consensus/cell-state/index.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -58,9 +58,10 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       await node.cellState!.read()
       const all = records.keys(node.cellState!.tree, `${name}/`).map((key) => key.slice(name.length + 1))
       const peerIds = site === undefined ? [...all] : [await peerIdOf(ports, name, site, signal)]
-      const otherSites = unrecorded
-        .filter((one) => !answers[asked.indexOf(one)] && !peerIds.includes(one.peerId))
-        .map((one) => one.name)
+      const missed = unrecorded.filter((one) => !answers[asked.indexOf(one)] && !peerIds.includes(one.peerId))
+      const otherSites = missed.map((one) => one.name)
+      // A member that sleeps is expected to be away, so it counts only if it is connected or was heard with this signal.
+      const isPartial = missed.some(({ peerId, isNear }) => isNear || !sleeps(node.cellState!.tree, peerId))
       // Each site that is away costs a wait, so these waits run together.
       const prepare = (peerId: string) =>
         turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal, params.to === undefined))
@@ -74,7 +75,7 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       const cells = site === undefined ? [...known.map(({ root }) => root.cell), ...silentCells] : []
       const otherCells = [...new Set(cells)].filter((cell) => cell !== node.membership.self.cell)
       if (sites.some(({ readings, isPending }) => readings > 0 || isPending))
-        return { name, sites, otherCells, otherSites }
+        return { name, sites, otherCells, otherSites, isPartial }
       const later =
         otherSites.length > 0
           ? `, or try again when ${otherSites.slice(0, SITES_AT_ONCE).join(', ')} can hand in readings`

@@ -112,9 +112,11 @@ describe('an erasure while its site is away', () => {
     ports.reader.handIn = ({ site }) => (site === 'light' ? hooks.open() : away())
     const [{ answer }] = amendingHandlers(ports, () => server.amender)
     const erase = () => answer({ params: { name: 'heat', to: 1 }, caller: OWNER, signal: NEVER })
-    assert.deepEqual((await erase()).otherSites, ['light'])
+    const missed = await erase()
+    assert.deepEqual([missed.otherSites, missed.isPartial], [['light'], true])
     hooks.open = async () => null
-    assert.deepEqual((await erase()).otherSites, [])
+    const whole = await erase()
+    assert.deepEqual([whole.otherSites, whole.isPartial], [[], false])
   })
 
   it('tells apart unacknowledged readings that are written together', async () => {
