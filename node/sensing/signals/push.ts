@@ -5,6 +5,7 @@ import { errorBody, kindOf } from '../../base/host/errors.ts'
 import { awaitMeshTime } from '../../base/host/mesh-time.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { json } from '../../base/http/answer.ts'
+import { bearerOf, type Admit } from '../../base/http/caller.ts'
 import { Reply } from '../../base/http/reply.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
@@ -24,6 +25,8 @@ const MAX_BODY_BYTES = 16 * 2 ** 20
 /** With thousands of series, a push names each only once or twice, so the next push reuses their parsing. */
 const caches = new WeakMap<NamedSignal['settings'], SeriesCache>()
 const MAX_CACHE_BYTES = 16 * 2 ** 20
+
+const READINGS_URL = new RegExp(`^${pushReadings.path.replace('{name}', '[^/?#]+')}$`)
 
 /** This release of InfluxDB takes writes at both paths. */
 const INFLUX_VERSION = '1.8.10'
@@ -82,6 +85,22 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
       return take(signal, { values, times: times?.map((ms) => ms / 1000) ?? [] })
     }),
   ]
+}
+
+/** Accepts a signal's secret for `pushReadings`, and for no other route. Unlike a token, it is checked without the cell. */
+export function admitSecrets(registry: Registry): Admit {
+  return ({ method, url = '', headers }) => {
+    if (method !== 'POST' || !READINGS_URL.test(url)) return undefined
+    const secret = bearerOf(headers.authorization)
+    if (!secret?.startsWith(SECRET_PREFIX)) return undefined
+    const name = registry.nameOfSecret(secret)
+    if (name === undefined) return undefined
+    return {
+      name: `the secret of the signal ${name}`,
+      right: 'admin',
+      may: (action, resource) => action === pushReadings.action && resource === name,
+    }
+  }
 }
 
 async function requireMeshTime({ meshTime }: NodeContext): Promise<void> {

@@ -17,7 +17,7 @@ import { authorNames, hearSlots, hurrySlots, sendSlots, lockStatusOf, TICK_MS } 
 import { traceFrequency } from './frequency.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { NamedSignal } from './own-signal.ts'
-import { pushHandlers } from './push.ts'
+import { admitSecrets, pushHandlers } from './push.ts'
 import { MeshReference } from './reference/reference.ts'
 import { WARM_UP_SLOTS } from './reference/rules.ts'
 import { noSignal, Registry } from './registry.ts'
@@ -58,6 +58,7 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
     (...added) => acting.attach(...added),
     (...found) => acting.disturb(...found),
   )
+  node.admit(admitSecrets(registry))
   const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
   const reference: MeshReference = new MeshReference(node, registry.own, peers)
   node.compareWithMesh(reference)

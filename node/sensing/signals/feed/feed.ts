@@ -13,8 +13,15 @@ import { decimate, paceSamples } from './samples.ts'
 const [LEAST_RATE_HZ, LEAST_PER_CYCLE] = [1000, 16]
 /** So many samples fit into one request. If more wait for the node, the oldest are lost. */
 const MAX_WAITING = 32_768
-/** The errors of a node that restarts. */
-const PASSING = ['E_NODE_UNREACHABLE', 'E_NODE_NOT_RUNNING', 'E_STOPPING', 'E_SIGNAL_TIME']
+/** The errors of a node that restarts, and of a light node that cannot ask its cell about a token. */
+const PASSING = [
+  'E_NODE_UNREACHABLE',
+  'E_NODE_NOT_RUNNING',
+  'E_STOPPING',
+  'E_SIGNAL_TIME',
+  'E_NO_QUORUM',
+  'E_CELL_BUSY',
+]
 
 export interface FeedFlags {
   channel: string
@@ -53,7 +60,8 @@ async function feedWav(io: Io, name: string, wav: Wav, channel: number): Promise
     throw new CodedError('E_INPUT_SYNTAX', `the recorder has stopped at the size limit of WAV; ${fed}`, {
       hint: `raw samples have no limit: \`arecord -t raw -f S16_LE -r 8000 | kairos signal feed ${name} --raw 8000\``,
     })
-  if (lost > 0) throw new CodedError('E_NODE_UNREACHABLE', `${fed}, but lost ${span(lost)} while the node was away`)
+  if (lost > 0)
+    throw new CodedError('E_NODE_UNREACHABLE', `${fed}, but lost ${span(lost)} that the node could not take`)
   if (readings === 0) throw new CodedError('E_INPUT_EMPTY', `${wav.name} holds no samples`)
   await io.document({ name, input: wav.header.text, readings, rateHz }, () => fed)
 }
@@ -91,7 +99,7 @@ async function sendBatches(
         isAway = false
       } catch (error) {
         if (io.signal.aborted || !PASSING.includes(codeOf(error))) failure = error
-        else if (!isAway) io.note(printable(`Samples are lost until the node is back: ${messageOf(error)}`))
+        else if (!isAway) io.note(printable(`Samples are lost until the node takes them again: ${messageOf(error)}`))
         // The node may come back on another port.
         ;[client, isAway] = [createClient(io), true]
       }
