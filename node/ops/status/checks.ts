@@ -105,7 +105,7 @@ function signal({ coherence }: Parts): Finding {
   if (state === 'running' && reason !== undefined)
     return warning('signal', reason, "set the sensor's clock, or run `kairos config set signal.times count`")
   if (coherence.isStalled)
-    return warning('signal', 'stalled: the source is open, but sends no samples', 'check the sensor and its connection')
+    return warning('signal', 'stalled: the source sends no samples', 'check the sensor and its connection')
   const texts = {
     none: 'no signal feeds the chain',
     running: 'the signal runs',

@@ -293,7 +293,7 @@ function noteKeepProblem(io: Io, problem: string | undefined): void {
 }
 
 async function add(io: Io, name: string, flags: AddFlags): Promise<void> {
-  const [client, { keep, rate }] = [createClient(io), flags]
+  const [client, { keep }] = [createClient(io), flags]
   const added = await client.ask(addSignal, settingsOf(name, flags))
   const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
   const head = flags.oscillator
@@ -310,19 +310,25 @@ async function add(io: Io, name: string, flags: AddFlags): Promise<void> {
     if (io.flags.quiet) return added.token ?? ''
     return url === null ? head : head + access()
   })
-  if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
+  if (url !== null)
+    io.note(
+      'Send line protocol with "Authorization: Token TOKEN", or give it to `kairos signal feed`. The token is shown only once.',
+    )
   else if (flags.oscillator) io.note(`\`kairos signal watch ${name} --beats\` shows its lock and its beats.`)
   else if (flags.series) io.note(`\`kairos signal series ${name}\` lists the series that have arrived.`)
   else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
-  if (keep !== undefined) io.note(keepText(keep, rate))
+  if (keep !== undefined) io.note(keepText(keep, flags))
   noteKeepProblem(io, added.keepProblem)
 }
 
-function keepText(keepS: number, rateHz: number | undefined): string {
-  const [least, most] = [2, 10].map((bytes) => humanSize(Math.ceil(bytes * keepS * (rateHz ?? 1))))
+function keepText(keepS: number, { rate, pmu, rhythm }: AddFlags): string {
+  // A PMU usually sends a frame in each cycle, and `signal feed` about 1000 samples a second.
+  const isFast = [rhythm ?? 0].flat().some((hz) => hz >= 10)
+  const rateHz = rate ?? (pmu !== undefined ? 50 : isFast ? 1000 : 1)
+  const [least, most] = [2, 10].map((bytes) => humanSize(Math.ceil(bytes * keepS * rateHz)))
   return (
     'Every member of the mesh that is not limited can read the kept readings. ' +
-    `At ${rateHz === undefined ? 'one a second' : 'this rate'} they take ${least} to ${most} on each of up to three full nodes.`
+    `At ${rate === undefined ? `${rateHz} a second` : 'this rate'} they take ${least} to ${most} on each of up to three full nodes.`
   )
 }
 

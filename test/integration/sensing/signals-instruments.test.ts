@@ -1,7 +1,9 @@
+import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
+import { createServer, type AddressInfo } from 'node:net'
 import { expect } from 'chai'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { startPmu, STATION } from '../../helpers/sensing/pmu.ts'
+import { makeConfiguration, startPmu, STATION } from '../../helpers/sensing/pmu.ts'
 import { makeWav } from '../../helpers/sensing/wav.ts'
 
 describe('signals from instruments', () => {
@@ -73,6 +75,38 @@ describe('signals from instruments', () => {
     const raw = await stage.json('one', ['signal', 'feed', 'hum', stage.path('raw'), '--raw', '1000'])
     expect(raw).to.include({ readings: 49, rateHz: 1000 })
     expect((await signal('feed', 'hum', await saveWav('slow', makeWav({ rate: 80 })))).stderr).to.include('cannot show')
+  })
+
+  it('lets a secret feed its own signal and no other, until the signal is removed', async () => {
+    const { token } = await stage.json('one', ['signal', 'add', 'card', '--push', '--rhythm', '50Hz'])
+    await signal('add', 'card2', '--push', '--rhythm', '50Hz')
+    const file = await saveWav('short', Buffer.alloc(100))
+    const feed = (name: string) => signal('feed', name, file, '--raw', '1000', '--token', token)
+    expect((await feed('card')).code).to.equal(0)
+    expect((await feed('card2')).stderr).to.include('E_FORBIDDEN')
+    expect((await signal('rm', 'card', '--token', token)).stderr).to.include('E_UNAUTHORIZED')
+    await signal('rm', 'card')
+    expect((await feed('card')).stderr).to.include('E_UNAUTHORIZED')
+  })
+
+  it('does not blame the ID code when a PMU that has answered hangs up', async () => {
+    let connections = 0
+    const server = createServer((socket) =>
+      socket
+        .on('error', () => undefined)
+        .resume()
+        .end(connections++ === 0 ? makeConfiguration([STATION]) : ''),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    try {
+      const url = `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`
+      await signal('add', 'flaky', '--pmu', url, '--rhythm', '50Hz')
+      await eventually('the node has tried again', async () => connections > 2)
+      expect((await signal('flaky')).stdout).to.include('has closed the connection')
+      await signal('rm', 'flaky')
+    } finally {
+      server.close()
+    }
   })
 
   it('still shows signals that are named feed or events', async () => {

@@ -19,6 +19,8 @@ interface Link {
   stop: AbortSignal
   /** Mesh time in milliseconds, with which commands are stamped. */
   now(): number
+  /** The PMU has answered to this ID code before, so a failure is not blamed on the code. */
+  hasAnswered?: boolean
 }
 
 /** Feeds a signal from its PMU, and reconnects for as long as that is away. @returns a function that disconnects */
@@ -31,10 +33,12 @@ export function readPmu(signal: NamedSignal): () => void {
 
 async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void> {
   const { settings, learned } = signal
+  let hasAnswered = false
   while (!stop.aborted) {
     const session = new PmuSession(settings, learned.facts.source)
     try {
-      await converse(settings.pmu!, session, { stop, now: () => signal.meshTimeMs }, ({ batch, problems, hasData }) => {
+      const link = { stop, now: () => signal.meshTimeMs, hasAnswered }
+      await converse(settings.pmu!, session, link, ({ batch, problems, hasData }) => {
         if (problems.length > 0) signal.noteBad(problems.at(-1)!, problems.length)
         if (hasData) signal.connectionProblem = undefined
         if (batch.values.length === 0) return
@@ -46,6 +50,7 @@ async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void
     } catch (error) {
       signal.connectionProblem = describeFailure(settings.pmu!, error)
     }
+    hasAnswered ||= session.choice !== undefined
     await rest(RETRY_MS, stop)
   }
 }
@@ -72,7 +77,7 @@ function describeFailure(address: string, error: unknown): string {
 async function converse(
   address: string,
   session: PmuSession,
-  { stop, now }: Link,
+  { stop, now, hasAnswered }: Link,
   take: (received: Received) => boolean | void,
 ): Promise<void> {
   const socket = addAbortSignal(stop, connect({ ...parsePmuAddress(address), noDelay: true }))
@@ -81,7 +86,7 @@ async function converse(
     if (socket.connecting) return new Error('the host does not answer')
     if (session.isHolding && !problem) return new Error('the PMU has not sent its changed configuration')
     const unanswered = `the PMU sends no configuration for the stream ${session.streamId}; give its ID code with --pmu-id`
-    return new Error(problem ?? (session.choice === undefined ? unanswered : otherwise))
+    return new Error(problem ?? (session.choice === undefined && !hasAnswered ? unanswered : otherwise))
   }
   const timer = setTimeout(() => socket.destroy(explain('the PMU sends no data')), SILENCE_MS)
   const send = (command: number): void => {
