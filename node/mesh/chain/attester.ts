@@ -115,8 +115,8 @@ export class Attester implements Service {
    *
    * @returns as {@link release}
    */
-  release(peerId: string, signal: AbortSignal): Promise<boolean> {
-    return release(this.#init, peerId, signal)
+  release(peerId: string, signal: AbortSignal, isPatient: boolean): Promise<boolean> {
+    return release(this.#init, peerId, signal, isPatient)
   }
 
   /** Handles an attestation that another member has signed. */

@@ -1,4 +1,4 @@
-import { hasVeto, type MeshState } from '../../../consensus/chain/index.ts'
+import { hasVeto, powerOf, type MeshState } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -22,18 +22,30 @@ export interface ReleaseInit {
  * Prepares the chain for a member's departure. If the chain needs the member's signature or vote, the cell first
  * attests a membership without it. In a cell of two, both must sign; with three validators, all must vote.
  *
+ * @param isPatient - whether the member also stays while it has any power, because another operator may drop a validator too
  * @returns whether the chain can continue without the member; false if the signal aborted first
  * @throws {CodedError} if the cell cannot commit the command
  */
-export async function release(init: ReleaseInit, peerId: string, signal: AbortSignal): Promise<boolean> {
+export async function release(
+  init: ReleaseInit,
+  peerId: string,
+  signal: AbortSignal,
+  isPatient: boolean,
+): Promise<boolean> {
   const { name, cell, chain } = init
   const key = strictKeyFrom(peerId)
   // A voter that has just joined, or is still catching up, is not on the chain yet. Only this member can put it there.
   const hasHeir = currentMembers(cell.tree).some((one) => one.status === 'voter' && one.peerId !== peerId)
   if (hasHeir && !(await reaches(chain, (state) => !isOnlyMember(name, state, key), signal))) return false
-  if (!isNeeded(name, chain.state, key)) return true
+  const isFree = (state: MeshState): boolean =>
+    !isNeeded(name, state, key) && !(isPatient && hasHeir && sharesPower(state, key))
+  if (isFree(chain.state)) return true
   await cell.submit({ type: 'member-leaving', peerId, until: chain.state.height + LEAVING_EPOCHS })
-  return reaches(chain, (state) => !isNeeded(name, state, key), signal)
+  return (await reaches(chain, isFree, signal)) || !isNeeded(name, chain.state, key)
+}
+
+function sharesPower({ operators, validators, nextValidators }: MeshState, key: Uint8Array): boolean {
+  return operators.length > 1 && powerOf(validators, key) + powerOf(nextValidators, key) > 0
 }
 
 /** @returns true when the chain's state is as wanted; false if the signal aborts first */

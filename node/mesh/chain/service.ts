@@ -340,9 +340,10 @@ export class NodeChain implements ChainService {
     const lacksQuorum = this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined
     // If the chain is not advancing, waiting would not help.
     const isAdvancing = this.#problem === undefined && !lacksQuorum
-    const isReleased = isAdvancing && ((await this.#attester?.release(peerId, signal)) ?? true)
+    const isPatient = isRequired || peerId === self.peerId
+    const isReleased = isAdvancing && ((await this.#attester?.release(peerId, signal, isPatient)) ?? true)
     const name = peerId === self.peerId ? 'this node' : (this.#init.membership.member(peerId)?.name ?? peerId)
-    if (!isReleased && (isRequired || peerId === self.peerId)) requireReleased(self.cell, this.state, peerId, name)
+    if (!isReleased && isPatient) requireReleased(self.cell, this.state, peerId, name)
     return isReleased
   }
 

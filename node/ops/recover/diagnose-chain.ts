@@ -173,13 +173,9 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss
   if (underWay !== null && isDeepStrictEqual(underWay.without, without)) return waitingPlan(underWay, line)
   const missing = missingValidators(facts)
   const isAbstaining = chain.problem?.code === 'E_MESH_WAL_AHEAD'
-  if (
-    without.length === 0 &&
-    !isOwnAccident &&
-    !isAbstaining &&
-    underWay === null &&
-    (isShared || missing.length > 0)
-  ) {
+  // A validator keeps its power for an epoch after its operator has dropped it. Nobody can start or remove such a node.
+  const mayReturn = missing.length > 0 || (isShared && chain.lacksUnlisted !== true)
+  if (without.length === 0 && !isOwnAccident && !isAbstaining && underWay === null && mayReturn) {
     const who = missing.length === 0 ? 'The validators that are missing' : `The validators ${namesIn(missing)}`
     return stuck(problem, {
       elsewhere: `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`,

@@ -164,6 +164,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
   const pledged = chain.recovery.listPledged()
   const motions = await operations.mesh.motions()
   const { state } = chain
+  const listed = new Set(state.operators.flatMap(({ members }) => members.map(peerIdOf)))
   const hasVoted = (id: string): boolean =>
     state.motions.some((one) => Buffer.from(one.id).toString('hex') === id && one.yes.map(peerIdOf).includes(self))
   // A line alone must not lead a signer onto a chain that its sender has continued without the other operators.
@@ -202,6 +203,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     offered: told === undefined ? null : { height: told.height, checkpoint: told.checkpoint, by: told.by.name },
     recoveredAt: recoveries.at(-1)?.height ?? 0,
     isContradicted: (await chain.trust.confidence()) === 'contradicted',
+    lacksUnlisted: state.validators.some(({ key }) => !listed.has(peerIdOf(key)) && isAway(node, peerIdOf(key))),
     isAbandoned: isAbandoned(node),
     revoked: state.revoked.map((one) => ({ peerId: peerIdOf(one.subject), cell: one.cell })),
     isInFuture: state.time > clock.system() + TOLERATED_AHEAD_MS,

@@ -89,6 +89,7 @@ const chain = z.object({
   offered: z.object({ height: count, checkpoint: z.string(), by: z.string() }).nullable(),
   recoveredAt: count.describe('The height of the last recovery; 0 if there was none'),
   isContradicted: z.boolean().describe('Whether this node’s cell has other epochs than this node'),
+  lacksUnlisted: z.boolean().optional().describe('Whether a validator is away that no operator lists any more'),
   isAbandoned: z.boolean().describe('Whether this node follows a recovery that the full nodes of its cell do not'),
   revoked: z.array(z.object({ peerId: z.string(), cell: z.string() })),
   isInFuture: z.boolean().describe('Whether the time of the last epoch lies in the future'),

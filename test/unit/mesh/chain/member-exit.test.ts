@@ -63,6 +63,18 @@ describe('mesh: before a member of a cell goes', () => {
     expect(cell.state.validators).to.have.length(4)
   })
 
+  it('one that leaves in order beside another operator stays until it has no power', async () => {
+    cell = await AttestingCell.of(3)
+    for (let epochs = 0; epochs < 3; epochs++) await cell.next()
+    const { person, attester } = cell.members[2]
+    const listKeys = () => cell.state.validators.map(({ key }) => key)
+    expect(listKeys()).to.deep.include(person.raw)
+    const released = attester.release(person.peerId.toString(), new AbortController().signal, true).then(listKeys)
+    await settled()
+    for (let epochs = 0; epochs < 3; epochs++) await cell.next()
+    expect(await released).not.to.deep.include(person.raw)
+  })
+
   it('nothing is waited for where the others suffice, or where it is the last', async () => {
     cell = await AttestingCell.of(3)
     expect(await leave(cell.members[2]!)).to.equal(true)

@@ -260,6 +260,11 @@ describe('the diagnosis of kairos recover', () => {
       expect(() => planFor(halted, { lost: ['beta'] })).to.throw('beta is connected')
     })
 
+    it('recovers a chain that lacks only validators whom their operators have dropped', () => {
+      expect(kinds(planFor(mesh({ chain: { problem: HALT } })))).to.deep.equal([])
+      expect(kinds(planFor(mesh({ chain: { problem: HALT, lacksUnlisted: true } })))).to.deep.equal(['recover-chain'])
+    })
+
     it('takes no absent operator for lost under --yes, unless it is named', () => {
       const halted = mesh({ away: ['gamma'], chain: { problem: HALT } })
       const plan = planFor(halted, { yes: true })
