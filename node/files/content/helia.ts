@@ -1,5 +1,5 @@
 import { withBitswap } from '@helia/bitswap'
-import type { BlockBroker, Helia, Router } from 'helia'
+import type { BlockBroker, Helia, Router } from '@helia/interface'
 import type { ComponentLogger, Libp2p } from '@libp2p/interface'
 import type { Blockstore } from 'interface-blockstore'
 import type { Datastore } from 'interface-datastore'

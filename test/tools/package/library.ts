@@ -59,7 +59,7 @@ function checkTypes(app: string): void {
     )
   writeFileSync(join(app, 'mistakes.ts'), MISTAKES)
   tsc('--lib', 'es2024,dom,esnext.disposable', 'client.ts', 'mistakes.ts', 'coherence.ts', 'verify.ts')
-  tsc('--skipLibCheck', '--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node', 'node.ts')
+  tsc('--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node', 'node.ts')
 }
 
 function inNode(app: string, { file, meshId }: Exported): string {

@@ -1,5 +1,5 @@
 import { peerIdFromCID } from '@libp2p/peer-id'
-import type { Helia, ProviderOptions } from 'helia'
+import type { Helia, ProviderOptions } from '@helia/interface'
 import type { InputPair, Pair } from 'interface-blockstore'
 import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'

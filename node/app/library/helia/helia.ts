@@ -1,6 +1,6 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagJson from '@ipld/dag-json'
-import type { GCOptions, Helia } from 'helia'
+import type { GCOptions, Helia } from '@helia/interface'
 import type { CID } from 'multiformats/cid'
 import * as json from 'multiformats/codecs/json'
 import { sha512 } from 'multiformats/hashes/sha2'

@@ -1,4 +1,4 @@
-import type { AddOptions, Helia } from 'helia'
+import type { AddOptions, Helia } from '@helia/interface'
 import { CID } from 'multiformats/cid'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'

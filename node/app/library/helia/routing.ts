@@ -1,6 +1,6 @@
 import type { ContentRouting, PeerInfo, PeerRouting, RoutingOptions } from '@libp2p/interface'
 import { peerIdFromCID } from '@libp2p/peer-id'
-import type { Peer, Router } from 'helia'
+import type { Peer, Router } from '@helia/interface'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import type { Helia } from 'helia'
+import type { Helia } from '@helia/interface'
 import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { BlocksClient } from '../../../../protocols/blocks/index.ts'

@@ -1,4 +1,4 @@
-import type { Router } from 'helia'
+import type { Router } from '@helia/interface'
 import type { ContentRouting, PeerId, PeerStore } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 

@@ -1,4 +1,4 @@
-import type { Helia } from 'helia'
+import type { Helia } from '@helia/interface'
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
