@@ -19,7 +19,7 @@ export const register: Register = (program, io) => {
       await io.document(tenant, () => allowedText(tenant))
       if (io.flags.json !== undefined) return
       for (const line of tenant.warnings ?? []) io.note(line)
-      advise(io, `${cell} can now use --with in \`pin add\` and \`folder add\``)
+      advise(io, `${cell} can now use --with in \`pin add\`, \`folder add\` and \`memory keep\``)
     })
   spelled(allow, { spaceBytes: '--space', retainSeconds: '--retain' })
   examples(allow, 'kairos host allow alpha --space 100GiB', 'kairos host allow alpha --space 1TiB --retain 90d')

@@ -111,9 +111,10 @@ function registerRecover(memory: Command, io: Io): void {
     .requiredOption(...KEY_FILE)
     .action(async ({ keyFile }: { keyFile: string }) => {
       const document = await createClient(io).ask(recoverMemory, { key: await loadKey(io, keyFile) })
-      const { stretches, nodes, problems, silent, reason } = document
+      const { stretches, snapshots, nodes, problems, silent, reason } = document
       const lines = [
         `Verified ${reason === null ? 'and pinned ' : ''}${counted(stretches, 'part')} of the journals of ${someOf(nodes) || 'no node'}.`,
+        ...(snapshots > 0 ? [`Verified and pinned ${counted(snapshots, 'snapshot')}.`] : []),
         ...problems,
       ]
       if (reason !== null)
@@ -122,6 +123,8 @@ function registerRecover(memory: Command, io: Io): void {
       if (problems.length > 0) io.exitCode = EXIT.unhealthy
       await io.document(document, () => lines.map((line) => printable(line)).join('\n'))
       advise(io, '`kairos memory TIME --peer NODE` reads it')
+      if (reason === null)
+        advise(io, 'A new cell has no copy at a host until you run `kairos memory keep --with CELL --key-file FILE`.')
     })
   examples(command, 'kairos memory recover --key-file memory.key')
 }

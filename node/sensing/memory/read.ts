@@ -11,7 +11,7 @@ import { parseIdentities, type Identity } from '../../files/folders/index.ts'
 import { namesOf } from '../../mesh/cell/index.ts'
 import { findWriter, keyOfOrigin, refuseStretch, valuesOf } from '../journal/index.ts'
 import { openRoot, openStretch, phasesCodec, SNAPSHOT_DOMAIN, type Get, type SnapshotBlock } from './format.ts'
-import { createGet, listCellKeys, listRoots, readBlock } from './roots.ts'
+import { createGet, isOpen, listCellKeys, listRoots, readBlock } from './roots.ts'
 import type { MemoryContent, readMemory } from './routes.ts'
 
 type Row = MemoryContent['stretches'][number]
@@ -27,14 +27,20 @@ export async function readContent(
   if (!isCid(cid)) throw new CodedError('E_CID_INVALID', `"${cid}" is not a CID`, { hint: 'copy all of it' })
   const [link, get] = [parseCid(cid), createGet(node, [], signal)]
   const block = await readBlock(link, get)
-  if (block.kind === 'snapshot')
-    return { cid, signers: nameSigners(node, [block]), ...readSnapshot(block, cid), name: nameSigner(node, block) }
+  if (block.kind === 'snapshot') {
+    const [snapshot, signers] = [readSnapshot(block, cid), await nameSigners(node, [block], signal)]
+    return { cid, signers, ...snapshot, name: signers[findWriter(block)] ?? findWriter(block) }
+  }
   const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
-  const listers = block.kind === 'root' ? [block] : (await listRoots(node, signal)).flatMap((root) => root.block ?? [])
-  for (const root of listers)
-    if (root === block || root.stretches.some(({ stretch }) => link.equals(stretch)))
-      keys.push(...(openRoot(root, keys) ?? []))
   const listed = block.kind === 'root' ? block.stretches : [{ ...block, stretch: link }]
+  const wanted = new Set(listed.map(({ stretch }) => `${stretch}`))
+  // A root of a lost cell does not open, but a recovery has listed its stretches in roots that do.
+  const listers =
+    block.kind === 'root' && openRoot(block, keys)
+      ? [block]
+      : (await listRoots(node, signal)).flatMap((root) => root.block ?? [])
+  for (const root of listers)
+    if (root.stretches.some(({ stretch }) => wanted.has(`${stretch}`))) keys.push(...(openRoot(root, keys) ?? []))
   const stretches: Row[] = []
   for (const { stretch, times } of listed)
     if (at === undefined || (times[0] <= at && at <= times[1]))
@@ -48,7 +54,7 @@ export async function readContent(
   const [{ origin, name, state }] = stretches as [Row]
   return {
     cid,
-    signers: nameSigners(node, stretches),
+    signers: await nameSigners(node, stretches, signal),
     kind: block.kind,
     verified,
     ...(block.kind === 'stretch' && { origin, name, ...state }),
@@ -56,23 +62,32 @@ export async function readContent(
   }
 }
 
-/** Anybody can sign a block with a new key and any name, so the names that count come from the mesh. */
-function nameSigners(node: NodeContext, signed: { origin: string }[]): MemoryContent['signers'] {
+/** Anybody can sign a block with a new key and any name, so the names that count come from the mesh or this cell's roots. */
+async function nameSigners(
+  node: NodeContext,
+  signed: { origin: string }[],
+  signal: AbortSignal,
+): Promise<MemoryContent['signers']> {
   const { self } = node.membership
   const find = (peerId: string): string => (peerId === self.peerId ? self.name : namesOf(node)(peerId))
-  return Object.fromEntries(
+  const signers = Object.fromEntries(
     signed.map(findWriter).map((peerId) => [peerId, find(peerId) === peerId ? null : find(peerId)]),
   )
+  if (!Object.values(signers).includes(null)) return signers
+  for (const { block } of (await listRoots(node, signal)).filter(isOpen))
+    for (const listed of block.stretches)
+      if (signers[findWriter(listed)] === null) signers[findWriter(listed)] = listed.name || null
+  return signers
 }
 
-function nameSigner(node: NodeContext, signed: { origin: string }): string {
-  return nameSigners(node, [signed])[findWriter(signed)] ?? findWriter(signed)
+export function isSigned({ signature, ...body }: SnapshotBlock): boolean {
+  const key = keyOfOrigin(body.origin, 'plain')
+  return key !== undefined && verify(key.publicKey, SNAPSHOT_DOMAIN, encode(body), signature)
 }
 
-function readSnapshot({ signature, ...body }: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid' | 'signers'> {
-  const { kind, origin, index, phase, note } = body
-  const key = keyOfOrigin(origin, 'plain')
-  if (key === undefined || !verify(key.publicKey, SNAPSHOT_DOMAIN, encode(body), signature))
+function readSnapshot(block: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid' | 'signers'> {
+  const { kind, origin, index, phase, note } = block
+  if (!isSigned(block))
     throw new CodedError('E_JOURNAL_TAMPERED', `the snapshot ${cid} does not match the signature of its node`, {
       hint: 'do not rely on it',
     })

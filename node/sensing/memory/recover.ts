@@ -1,22 +1,27 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { z } from 'zod'
+import { cidOf } from '../../../consensus/chain/index.ts'
+import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { parseIdentities } from '../../files/folders/index.ts'
 import { holds } from '../../files/hosting/index.ts'
+import { claimsOn } from '../../files/pins/index.ts'
 import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
-import { journal } from '../journal/index.ts'
+import { findWriter, journal } from '../journal/index.ts'
 import { memorySet } from './commands.ts'
-import { blockCodec, locate, openRoot, type Get, type Listed } from './format.ts'
+import { blockCodec, locate, openRoot, type Get, type Listed, type SnapshotBlock } from './format.ts'
 import { findFloor, listDistinct } from './plan.ts'
+import { isSigned } from './read.ts'
 import {
   createGet,
   isOpen,
   listRoots,
   openListed,
+  pinMemory,
   pinRoot,
   readBlock,
   readJournalKeepMs,
@@ -29,21 +34,37 @@ import type { recoverMemory } from './routes.ts'
 const MAX_MISSES = 4
 const hostedRow = z.object({ root: z.string().regex(/^bafyrei[a-z2-7]{52}$/) })
 
-/** Finds the roots of memory that this node stores for tenants. It reads each block once, and needs no quorum. */
+/** What a hosted block is to the search. Other content has neither field. */
+interface Hosted {
+  locator?: string
+  isSnapshot?: true
+}
+
+/**
+ * Finds the roots of memory that this node stores for tenants, and then the snapshots of the same tenants, which have no locator.
+ * It reads each block once, and needs no quorum.
+ */
 export function createHostedSearch({ cellState, content }: NodeContext): (locator: unknown) => Promise<string[]> {
-  let known = new Map<string, string>()
+  let known = new Map<string, Hosted>()
+  const inspect = async (cid: CID): Promise<Hosted | undefined> => {
+    const bytes = cid.code === dagCbor.code ? await content.stored(cid).catch(() => undefined) : undefined
+    if (bytes === undefined) return undefined
+    const block = orUndefined(() => blockCodec.decode(bytes))
+    if (block?.kind === 'snapshot') return { isSnapshot: true }
+    return block?.kind === 'root' ? { locator: block.locator } : {}
+  }
   return async (locator) => {
-    const found = new Map<string, string>()
+    const found: { tenant: string; root: string; hosted: Hosted }[] = []
     for (const key of cellState ? holds.keys(cellState.tree).toArray() : []) {
-      const [, subject, root] = key.split('/') as [string, string, string]
-      if (known.has(root)) found.set(root, known.get(root)!)
-      if (known.has(root) || subject !== root || CID.parse(root).code !== dagCbor.code) continue
-      const bytes = await content.stored(CID.parse(root)).catch(() => undefined)
-      const block = bytes && orUndefined(() => blockCodec.decode(bytes))
-      if (bytes !== undefined) found.set(root, block?.kind === 'root' ? block.locator : '')
+      const [tenant, subject, root] = key.split('/') as [string, string, string]
+      const hosted = subject === root && (known.get(root) ?? (await inspect(CID.parse(root))))
+      if (hosted) found.push({ tenant, root, hosted })
     }
-    known = found
-    return [...found].flatMap(([root, its]) => (its !== '' && its === locator ? root : []))
+    known = new Map(found.map(({ root, hosted }) => [root, hosted]))
+    const roots = found.filter(({ hosted }) => hosted.locator && hosted.locator === locator)
+    const tenants = new Set(roots.map(({ tenant }) => tenant))
+    const snapshots = found.filter(({ tenant, hosted }) => hosted.isSnapshot && tenants.has(tenant))
+    return [...new Set([...roots, ...snapshots].map(({ root }) => root))]
   }
 }
 
@@ -96,6 +117,7 @@ export async function recover(
   const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
   const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
   const misses = new Map<string, number>()
+  const offered: SnapshotBlock[] = []
   for (const [cid, holders] of offers)
     await withBlocks(node, async (_, lease) => {
       const fetch = createGet(node, holders, signal)
@@ -105,6 +127,7 @@ export async function recover(
       if (missed >= MAX_MISSES) return note(cid)('its holders have failed too often')
       const block = await readBlock(CID.parse(cid), get).catch(note(cid))
       if (block === undefined) misses.set(holders.join(), missed + 1)
+      if (block?.kind === 'snapshot' && isSigned(block)) offered.push(block)
       const keys = block?.kind === 'root' && openRoot(block, given)
       if (!keys) return
       const stretches: Listed[] = []
@@ -123,7 +146,9 @@ export async function recover(
     throw new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
       hint: `check the key${silent.length === 0 ? '' : `; these cells are away, or need an upgrade to 0.7.0: ${silent.join(', ')}`}`,
     })
-  const [all, problems] = [[...found.values()], [...lost.values()].slice(0, 100)]
+  const all = [...found.values()]
+  const { snapshots, refusals } = await pinSnapshots(node, reason === null ? offered : [], all, signal)
+  const problems = [...lost.values(), ...refusals].slice(0, 100)
   const floor = await predictFloor(node, reason === null, signal)
   const kept = all.filter(({ times }) => times[1] >= floor)
   if (kept.length < all.length)
@@ -133,7 +158,37 @@ export async function recover(
         : 'this node has not kept what is older than its journal.keep_s',
     )
   const stored = reason === null ? all : kept
-  return { stretches: stored.length, nodes: [...new Set(stored.map(({ name }) => name))], problems, silent, reason }
+  const nodes = [...new Set(stored.map(({ name }) => name))]
+  return { stretches: stored.length, snapshots, nodes, problems, silent, reason }
+}
+
+/** A host can offer anything, so only the snapshots count whose signers have written a recovered stretch. */
+async function pinSnapshots(
+  node: NodeContext,
+  offered: SnapshotBlock[],
+  stretches: Listed[],
+  signal: AbortSignal,
+): Promise<{ snapshots: number; refusals: string[] }> {
+  const [writers, pinned, refusals] = [new Set(stretches.map(findWriter)), new Set<string>(), [] as string[]]
+  for (const block of offered) {
+    // Encoding it again drops whatever was added beside the signed fields.
+    const bytes = blockCodec.encode(block)
+    const cid = CID.decode(cidOf(bytes))
+    const { tree } = node.cellState!
+    const pin = pinOf(tree, `${cid}`)
+    // If this cell is the host, its claim for the lost tenant ends with `host rm`.
+    const isPinned = pin !== undefined && claimsOn(tree, pin).some(({ by }) => !by.startsWith('host:'))
+    if (!isPinned && !writers.has(findWriter(block))) {
+      refusals.push(
+        `a snapshot was not pinned, because its signer has no recovered journal; \`kairos pin add ${cid}\` keeps it`,
+      )
+      continue
+    }
+    if (!isPinned)
+      await withBlocks(node, async (put) => pinMemory(node, await put(cid.code, bytes), 'snapshot', signal))
+    pinned.add(`${cid}`)
+  }
+  return { snapshots: pinned.size, refusals }
 }
 
 /** Returns the time before which stretches do not stay. The agreed floor rises only at the next tidying. */

@@ -4,6 +4,9 @@ import { count, isoTime, nothing } from '../../base/http/shapes.ts'
 import { cellName } from '../../files/pins/index.ts'
 import { memoryDocument } from '../journal/index.ts'
 
+/** A light node that floods its journal must not push the memory of others out at once. Its rest waits for later rounds. */
+export const SITE_ROUND_BYTES = 16_777_216
+
 const state = memoryDocument.omit({ index: true, note: true, origin: true, cid: true, isPinned: true, reason: true })
 const key = z.string().max(4096).describe('A recovery key')
 const verified = z
@@ -138,6 +141,7 @@ export const recoverMemory = defineRoute({
   answers: {
     document: z.object({
       stretches: count,
+      snapshots: count.describe('How many snapshots from the hosts this cell now pins'),
       nodes: z.array(z.string()),
       problems: z.array(z.string()).describe('What was not recovered, and why'),
       reason: z.string().nullable().describe('Why it is only on this node; null if it is pinned'),

@@ -22,10 +22,9 @@ import {
   withBlocks,
   type OpenRoot,
 } from './roots.ts'
+import { SITE_ROUND_BYTES } from './routes.ts'
 
 const DAY_MS = 86_400_000
-/** A light node that floods its journal must not push the memory of others out at once. Its rest waits for later rounds. */
-const SITE_ROUND_BYTES = 16_777_216
 const QUOTA_SHARE = 0.1
 /** Each snapshot takes one of the roots that a host allows. Its entry is in a stretch in any case. */
 const MAX_HOSTED_SNAPSHOTS = 1024

@@ -1,6 +1,6 @@
 import { counted, humanDuration, humanSize, list, printable, someOf, table } from '../../base/cli/text.ts'
 import type { MemoryDocument } from '../journal/index.ts'
-import type { KeptMemory, MemoryContent } from './routes.ts'
+import { SITE_ROUND_BYTES, type KeptMemory, type MemoryContent } from './routes.ts'
 
 type Line = [label: string, text: string | false | undefined]
 
@@ -84,7 +84,12 @@ export function formatKept(kept: KeptMemory): string {
     ['space', `${humanSize(bytes)}${spaceBytes === null ? '' : ` of ${humanSize(spaceBytes)}`}`],
     ['hosts', hosts.join(', ') || 'none'],
     ['recovery key', hasRecoveryKey ? 'yes' : 'none'],
-    ['waiting', waiting && `the entries of ${someOf(waiting)} beyond 16 MiB; run \`kairos memory seal\` again`],
+    ['snapshots', '`kairos pin ls --metadata kind=memory` lists them'],
+    [
+      'waiting',
+      waiting &&
+        `the entries of ${someOf(waiting)} beyond ${humanSize(SITE_ROUND_BYTES)}; run \`kairos memory seal\` again`,
+    ],
   ])
   const rows = roots.map((root) => [
     root.cid,
