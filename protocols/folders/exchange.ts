@@ -36,6 +36,7 @@ const request = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('history'), id, until: time, limit: z.int().min(1).max(MAX_HISTORY_ROWS) }),
   z.strictObject({ op: z.literal('copies'), id }),
   z.strictObject({ op: z.literal('hosts'), id, hosts }),
+  z.strictObject({ op: z.literal('merged'), id, host: cell, version }),
   z.strictObject({ op: z.literal('remove'), id }),
   z.strictObject({ op: z.literal('list') }),
   z.strictObject({ op: z.literal('link'), id, root: version, label, lifetimeMs: z.int().min(1).max(MAX_LINK_MS) }),
@@ -71,6 +72,7 @@ const answers = {
       damaged: damaged.optional(),
       restoredAt: time.optional(),
       isBehindHost: z.boolean().optional(),
+      awaitsMerges: z.boolean().optional(),
     })
     .nullable(),
   watch: z.boolean(),
@@ -82,6 +84,7 @@ const answers = {
     history: past.optional(),
   }),
   hosts: z.null(),
+  merged: z.null(),
   remove: z.null(),
   list: z.array(z.object({ id, version })).max(MAX_FOLDERS),
   link: z.object({ origin: z.string().regex(/^https:\/\/[\w.:[\]-]{1,300}$/), ...period }),

@@ -143,6 +143,36 @@ describe('folders whose home cell is restored from a backup', function () {
     assert.deepEqual([anew.code, anew.files], [0, filesIn('forked')], anew.stderr)
   })
 
+  it('merge what only the host has after they have overtaken it, but leave a removed writer’s files to a person', async () => {
+    const names = ['shared', 'edited', 'unshared']
+    const files = { thesis: 'first draft', notes: 'only at the host' }
+    for (const name of names) await add(name, ' --with friend')
+    await did('desk', 'folder share unshared friend --as writer')
+    await did('friend', `folder join unshared ${path('removed')} --cell desk`)
+    for (const name of names) await held(name)
+    await backUp('--secrets --content')
+    for (const name of ['shared', 'edited', 'removed']) await writeFile(path(`${name}/notes`), files.notes)
+    await has('unshared', files)
+    for (const name of names) await held(name)
+    const friend = JSON.parse(await did('friend', 'id --json')).peerId
+    await mesh.end('friend')
+    await restore(() => Promise.all([loseNode(), ...names.map((name) => rm(path(`${name}/notes`)))]))
+    await writeFile(path('edited/thesis'), 'second draft')
+    await says('desk', 'folder status edited --wait', /in sync/)
+    await did('desk', 'folder key add shared')
+    await did('desk', `folder unshare unshared ${friend}`)
+    await mesh.run('friend')
+    await has('shared', files)
+    await eventually('the notes are back', () => readdirSync(path('edited')).includes('notes'))
+    await says('desk', 'folder status unshared --wait', /friend: refused .*copy the missing ones/)
+    for (const name of ['shared', 'edited']) await held(name)
+    assert.deepEqual(filesIn('edited'), { ...files, thesis: 'second draft' })
+    assert.deepEqual((await recover('unshared.key')).files, files)
+    assert.deepEqual(filesIn('unshared'), { thesis: 'first draft' })
+    await writeFile(path('unshared/notes'), files.notes)
+    await held('unshared')
+  })
+
   it('get their content from the host if the backup has none, and one that is lost blocks no other', async () => {
     await add('lost')
     await says('desk', 'folder status lost --wait', /in sync/)

@@ -5,6 +5,7 @@ import { generationOf, requestOf } from '../../../consensus/cell-state/index.ts'
 import type { AnswerTo } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { hasOlderFolders } from '../../base/host/version.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
@@ -103,6 +104,8 @@ export class CopyReconciler {
     let holding = await askHost(this.#node, host, { op: 'status', subject, roots }, signal)
     this.#compare(visit, holding)
     if (!isComplete(holding, wanted)) {
+      if (holding.head !== null && (await wanted.mustMerge?.(holding.head)))
+        return ['refused', `${host} ${STALE_HEAD}: it has a version that this cell has not merged`]
       try {
         holding = await askHost(this.#node, host, { op: 'hold', subject, roots, head }, signal)
         this.#compare(visit, holding)

@@ -11,6 +11,8 @@ export interface Wanted {
   head?: HostedHead | undefined
   /** Returns the head that the roots up to this one make whole, for a host that has no room for the others. */
   headAt?(root: string): Promise<HostedHead>
+  /** Tells whether the host's head has changes that this cell lacks. The host is then sent nothing. */
+  mustMerge?(kept: KeptHead): Promise<boolean>
 }
 
 export interface FoundHeads {

@@ -1,6 +1,7 @@
 /**
  * A restored home cell is behind its hosts, which then refuse its versions. An owner mends that with one commit. It takes
  * over the files and the access lists that only a host has, and adds a list, which outranks every earlier version.
+ * If the cell has overtaken the host meanwhile (home/overtaken.ts), only the files are missing.
  */
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { hosting } from '../../hosting/index.ts'
@@ -13,6 +14,7 @@ import {
   Tree,
   writeAccess,
   type Blocks,
+  type Keyring,
   type TreeChange,
   type Version,
 } from '../format/index.ts'
@@ -62,6 +64,7 @@ async function lostChanges(
     .toArray()
   const paths = differing.map(({ path }) => path)
   const { traces } = await tracesOf(vault, paths, signal)
+  const present = new Set(ours.entries().map(([, entry]) => entry.kind === 'file' && entry.hash))
   const put = (path: string, file: StoredFile): TreeChange => ({ path, entry: { ...file, pieces: piecesOf(file) } })
   return differing.flatMap(({ path, file, own }) => {
     const { hashes, since } = traces.get(path)!
@@ -69,12 +72,54 @@ async function lostChanges(
     if (hashes.has(file.hash)) return []
     if (own?.kind === 'file' && own.mtimeMs < file.mtimeMs)
       return [put(conflictPath(path, host, own.hash, 0), own), put(path, file)]
+    // A second host, or a merge that is repeated, must not make another conflict copy.
+    if (own !== undefined && present.has(file.hash)) return []
     const taken = own === undefined ? upFrom(path).find((above) => ours.get(above)?.kind === 'file') : path
     return put(taken === undefined ? path : conflictPath(taken, host, file.hash, 0) + path.slice(taken.length), file)
   })
 }
 
-/** Does nothing unless a host is ahead, and this node is an owner both in the head and in the host's version. */
+/** Adds the files of the hosts' versions that the head has overtaken. @returns false if another device committed first */
+async function mergeOvertaken({ node, home }: Device, vault: Vault, signal: AbortSignal): Promise<boolean> {
+  const { address } = vault
+  const search = anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
+  const { heads } = await (await node.load(hosting)).find(vault.opened!.version.access.recoveryKey, search)
+  for (const { host, state, version: merged } of (await home.copies(address, signal)).hosts) {
+    const kept = heads.find((one) => one.host === host && one.cell === address.cell)
+    if (state !== 'refused' || kept === undefined || kept.version === merged) continue
+    const { version: head, keyring } = vault.opened!
+    const get = hostBlocks(node, [host], signal)
+    const newer = await readVersion(get, kept.version, head.id).catch(() => undefined)
+    if (newer === undefined || !continuesAccess(newer, head)) continue
+    const reader = readerOf(
+      () => get,
+      () => keyring,
+    )
+    const [ours, theirs] = [await pathsOf(vault, head, signal), await pathsOf(reader, newer, signal)]
+    dropLinks(theirs, keyring)
+    const changes = await lostChanges(vault, { host, newer, ours, theirs }, signal)
+    if (changes.length > 0) {
+      // A removed writer can still sign versions under the older list, so a person must judge its files.
+      if ((roleOf(head.access, newer.writer) ?? 'reader') === 'reader') continue
+      const draft = async (blocks: Blocks) => ({
+        access: head.access,
+        tree: await new Tree(blocks, keyring).change(head.tree, changes),
+      })
+      if ((await vault.amend(head, draft, signal)) === undefined) return false
+    }
+    await home.confirmMerge(address, host, newer.cid, signal)
+  }
+  return true
+}
+
+/** If links were turned off on one side, they must leave the other, or every device would skip them for good. */
+function dropLinks(paths: Paths<RemoteEntry>, { syncsLinks }: Keyring): TreeChange[] {
+  const links = syncsLinks ? [] : Array.from(paths.entries().filter(([, entry]) => isLink(entry)))
+  for (const [path] of links) paths.set(path, undefined)
+  return links.map(([path]) => ({ path, entry: undefined }))
+}
+
+/** Does nothing unless a host has a version that the cell lacks, and this node is an owner in the later access list too. */
 export async function catchUpWithHosts(device: Device, address: FolderAddress, signal: AbortSignal): Promise<void> {
   const { privateKey, membership } = device.node
   const isOwner = ({ access }: Version): boolean => roleOf(access, membership.self.peerId) === 'owner'
@@ -82,7 +127,10 @@ export async function catchUpWithHosts(device: Device, address: FolderAddress, s
   const vault = new Vault(device, address)
   for (;;) {
     const { version: head } = await vault.open(signal)
-    const ahead = isOwner(head) ? await aheadOf(device, address, head, signal) : undefined
+    if (!isOwner(head)) return
+    const { isBehindHost, awaitsMerges } = vault.answered!
+    const ahead = await aheadOf(device, address, head, signal)
+    if (ahead === undefined && isBehindHost && awaitsMerges && !(await mergeOvertaken(device, vault, signal))) continue
     if (ahead === undefined || !isOwner(ahead.newer)) return
     const { host, get, newer } = ahead
     const keyring = await openAsNode(get, newer.access, privateKey)
@@ -91,17 +139,13 @@ export async function catchUpWithHosts(device: Device, address: FolderAddress, s
       () => keyring,
     )
     const [ours, theirs] = [await pathsOf(vault, head, signal), await pathsOf(reader, newer, signal)]
-    // If links were turned off after the backup, they must leave again, or every device would skip them for good.
-    const links = keyring.syncsLinks ? [] : Array.from(ours.entries().filter(([, entry]) => isLink(entry)))
-    for (const [path] of links) ours.set(path, undefined)
-    const changes = [
-      ...links.map(([path]) => ({ path, entry: undefined })),
-      ...(await lostChanges(vault, { host, newer, ours, theirs }, signal)),
-    ]
+    const changes = [...dropLinks(ours, keyring), ...(await lostChanges(vault, { host, newer, ours, theirs }, signal))]
     const draft = async (blocks: Blocks) => ({
       access: await writeAccess(blocks.put, privateKey, newer.access, newer.access.members, keyring),
       tree: await new Tree(blocks, keyring).change(head.tree, changes),
     })
-    if ((await vault.amend(head, draft, signal)) !== undefined) return
+    if ((await vault.amend(head, draft, signal)) === undefined) continue
+    if (awaitsMerges) await device.home.confirmMerge(address, host, newer.cid, signal)
+    return
   }
 }

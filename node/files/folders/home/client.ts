@@ -140,6 +140,9 @@ export function createClient(
     async setHosts({ id, cell }, hosts, signal) {
       await home.ask(cell, { op: 'hosts', id, hosts: [...hosts] }, signal)
     },
+    async confirmMerge({ id, cell }, host, version, signal) {
+      await home.ask(cell, { op: 'merged', id, host, version }, signal)
+    },
     async remove({ id, cell }, signal) {
       await home.ask(cell, { op: 'remove', id }, signal)
     },

@@ -132,6 +132,13 @@ export async function changeFolder(
   }
 }
 
+/** Records the newest version that a host has whole. The cell has its files, and so may replace it there. */
+export async function noteHostVersion(proposer: Proposer, id: string, host: string, version: string): Promise<void> {
+  await changeFolder(proposer, id, (now) => {
+    return now && { folder: { ...now, hosts: now.hosts.map((one) => (one.host === host ? { host, version } : one)) } }
+  })
+}
+
 function claimEditOf(tree: Tree, id: string, { claim = [], release = [], keepUntil }: Change, self: string): ClaimEdit {
   const [edit, by] = [new ClaimEdit(tree), subjectOf(id)]
   const previous = folders.get(tree, id)?.chain?.tip

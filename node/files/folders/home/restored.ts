@@ -12,7 +12,8 @@ export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, 
 
 export const adviceWhenBehind = (id: string): string =>
   `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. ` +
-  `If this lasts, access was also changed after the restore: get the host's files with "kairos folder recover", run ` +
+  `If this lasts, access was also changed after the restore: get the host's files with "kairos folder recover", and copy ` +
+  `the missing ones into the folder. If the host still refuses, run ` +
   `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
 /** Returns the folders whose owners have all left, are revoked, or are gone since a restore. */

@@ -20,6 +20,7 @@ import { roomOf } from './room.ts'
 import {
   changeFolder,
   foldersOf,
+  noteHostVersion,
   retentionOf,
   roleOf,
   rootsOf,
@@ -31,7 +32,7 @@ import { holdersOf } from './upkeep.ts'
 
 type RequestOf<Op> = Extract<FolderRequest, { op: Op }>
 
-const FOR_OWNERS: readonly FolderRequest['op'][] = ['hosts', 'remove', 'link', 'unlink']
+const FOR_OWNERS: readonly FolderRequest['op'][] = ['hosts', 'merged', 'remove', 'link', 'unlink']
 
 /** Answers the requests of devices on a full node of the home cell. */
 export class HomeServer {
@@ -73,6 +74,8 @@ export class HomeServer {
     if (request.op === 'history') return { history: await this.#history(request, signal) }
     if (request.op === 'copies') return { copies: await this.#copies(request.id, folder, signal) }
     if (request.op === 'hosts') return { hosts: await this.#setHosts(request, folder, signal) }
+    if (request.op === 'merged')
+      return noteHostVersion(this.#proposer, request.id, request.host, request.version).then(() => ({ merged: null }))
     if (request.op === 'links') return { links: this.#links.list(request.id) }
     if (request.op === 'link') return { link: await this.#links.add(request, peerId, signal) }
     if (request.op === 'unlink') return this.#links.revoke(request.id, request.cid).then(() => ({ unlink: null }))
@@ -103,7 +106,7 @@ export class HomeServer {
       hosts: hosts.map(({ host }) => host),
       freeBytes: await roomOf(this.#node),
       damaged: await this.#damage.of(id, version),
-      ...(restoredAt !== undefined && { restoredAt }),
+      ...(restoredAt !== undefined && { restoredAt, awaitsMerges: true }),
       ...(isBehindHost(this.#cell.tree, id) && { isBehindHost: true }),
     }
   }

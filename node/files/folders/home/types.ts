@@ -20,6 +20,8 @@ export interface HomeHead {
   restoredAt?: number | undefined
   /** Whether a host refuses the head, because it has a later one. */
   isBehindHost?: boolean | undefined
+  /** Whether the node must be told when a host's version is merged. A node before 0.7.0 cannot decode that request. */
+  awaitsMerges?: boolean | undefined
   /** The pieces and other blocks of this version that the node lacks. A node before 0.6.0 does not tell them. */
   damaged?: string[] | undefined
   /** The full node that answered, from which the version's blocks can be fetched. */
@@ -57,6 +59,8 @@ export interface FolderHome {
   /** Gives this device's report to the full nodes that are connected. With null, it returns each one's reports. */
   devices(folder: FolderAddress, report: DeviceReport | null, signal: AbortSignal): Promise<FolderAnswers['devices'][]>
   setHosts(folder: FolderAddress, hosts: readonly string[], signal: AbortSignal): Promise<void>
+  /** Tells a restored cell that the head has the files of a host's version, which it may now replace there. */
+  confirmMerge(folder: FolderAddress, host: string, version: string, signal: AbortSignal): Promise<void>
   /** Ends the folder for all devices. The cell and the hosts keep its blocks for 30 days. */
   remove(folder: FolderAddress, signal: AbortSignal): Promise<void>
   /** Has the cell hold and serve a link. The caller keeps the root and the manifest in its store until this has ended. */

@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { MAX_PINS_AT_ONCE, pinOf, sleeps } from '../../../../consensus/cell-state/index.ts'
+import type { KeptHead } from '../../../../protocols/host/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
@@ -10,7 +11,17 @@ import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
 import { versionOfRoot } from './hosted.ts'
-import { changeFolder, RETENTION_MS, retentionOf, rootsOf, subjectOf, tipsOf, type Proposer } from './records.ts'
+import {
+  changeFolder,
+  noteHostVersion,
+  RETENTION_MS,
+  retentionOf,
+  rootsOf,
+  subjectOf,
+  tipsOf,
+  type Proposer,
+} from './records.ts'
+import { isOvertaken } from './overtaken.ts'
 import { checkpointOf, releasesOf, type Release } from './retention.ts'
 
 const SETTLED_PAUSE_MS = 60_000
@@ -179,6 +190,7 @@ export class Upkeep {
     const folder = folders.get(tree, id)
     if (folder === undefined) return true
     const { version, hosts } = folder
+    const roots = rootsOf(tree, id)
     await this.#releaseHosts(id, hosts, signal)
     if (hosts.length === 0) return true
     const get = getterOf(this.#node, id, signal)
@@ -194,13 +206,10 @@ export class Upkeep {
     }
     const hosted = await this.#node.load(hosting)
     const states = hosts.map(async ({ host, version: had }) => {
-      const { state } = await hosted.keep(host, wanted, signal)
-      if (state === 'held' && had !== version)
-        await changeFolder(this.#proposer, id, (now) => {
-          return (
-            now && { folder: { ...now, hosts: now.hosts.map((one) => (one.host === host ? { host, version } : one)) } }
-          )
-        })
+      const mustMerge = async (kept: KeptHead): Promise<boolean> =>
+        kept.version !== had && isOvertaken(this.#node, { id, version, roots }, kept, get)
+      const { state } = await hosted.keep(host, { ...wanted, mustMerge }, signal)
+      if (state === 'held' && had !== version) await noteHostVersion(this.#proposer, id, host, version)
       return state
     })
     return !(await Promise.all(states)).includes('fetching')

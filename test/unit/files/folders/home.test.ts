@@ -506,6 +506,7 @@ describe('the links of a home cell', () => {
     const first = await ask(request)
     home.now += 1000
     expect(await ask(request)).to.deep.equal(first)
+    expect(await failureOf(ask({ op: 'merged', host: 'beta', version: cid }, WRITER))).to.equal('E_FOLDER_DENIED')
     expect(await failureOf(ask({ op: 'unlink', cid }, WRITER))).to.equal('E_FOLDER_DENIED')
     expect(await failureOf(ask({ op: 'links' }, STRANGER))).to.equal('E_FOLDER_DENIED')
     await home.links.revoke('f'.repeat(64), cid)
