@@ -112,7 +112,9 @@ async function showHelp(program: Command, words: string[]): Promise<void> {
 
 /** A verb of Kubo, IPFS Cluster or etcdctl that has another name here, with or without its arguments. */
 function calledElsewhere(words: readonly string[], { code }: CommanderError): CodedError | undefined {
-  if (loaderOf(words[0] ?? '') !== undefined && code === 'commander.unknownOption') return undefined
+  // `status` and `recover` are also our own verbs, and a mistake in their flags must be told as it is.
+  if (loaderOf(words[0] ?? '') !== undefined && !/^commander\.(unknownCommand|excessArguments|help)$/.test(code))
+    return undefined
   const otherNames = declaredTable('otherNames')
   for (let count = words.length; count > 0; count--) {
     const name = words.slice(0, count).join(' ')

@@ -41,6 +41,8 @@ describe('what a person typed', () => {
 
   it('may be a verb of another program: ours is named', async () => {
     const hint = async (line: string) => (await kairosHere(line.split(' '))).stderr.split('\n')[1]?.trim()
+    for (const line of ['recover --lost', 'recover --new-key --stolen laptop'])
+      expect(await hint(line)).not.to.include('pin recover')
     expect(await hint('swarm peers')).to.equal('Run `kairos peers`.')
     expect(await hint('help swarm peers')).to.equal('Run `kairos peers`.')
     expect(await hint('daemon --init')).to.equal('Run `kairos run`.')
