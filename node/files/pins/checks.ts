@@ -66,8 +66,9 @@ function checkCopies(census: Census | undefined): Finding {
       '`kairos stable` counts all',
     )
   if (worst === undefined) return good('pin copies', `every pin has enough copies${among}`)
-  const { cid, name, wants, has, gap, holders } = worst
-  const message = `too few copies of ${counted(lacking.length)}${among}; ${cid}${name && ` (${name})`} wants ${wants} and has ${has}`
+  const { cid, name, wants, has, gap, holders, sleepers } = worst
+  const uncounted = has === 0 && sleepers ? ` (not counting ${sleepers.join(', ')}, which may sleep)` : ''
+  const message = `too few copies of ${counted(lacking.length)}${among}; ${cid}${name && ` (${name})`} wants ${wants} and has ${has}${uncounted}`
   const names = holders.join(', ')
   if (gap === 'fetching') return good('pin copies', `${message}, and is being copied to ${names}`)
   if (gap === 'seeking')
@@ -77,7 +78,8 @@ function checkCopies(census: Census | undefined): Finding {
   if (gap === 'silent')
     return warning('pin copies', `${message}, with no answer from ${names}`, `start ${names}; ${plan}`)
   // The finding `pins` names this way out too, but not while the fetch is tried again.
-  const exit = has === 0 ? `; if the content is gone for good: kairos pin rm ${cid} --all-claims` : ''
+  const exit =
+    has === 0 && sleepers === undefined ? `; if the content is gone for good: kairos pin rm ${cid} --all-claims` : ''
   return bad(
     'pin copies',
     `${message}, because it failed on ${names}`,
@@ -90,10 +92,11 @@ function checkHolders({ agreed, short: { count, looked, first }, away }: CellPin
   const isPart = looked < agreed
   if (first === undefined) return undefined
   const of = isPart ? `the first ${looked} pins` : counted(agreed)
+  const uncounted = first.has === 0 ? ' on the connected members that are always on' : ''
   const gone = away.length === 0 ? '' : ` (away: ${away.join(', ')})`
   return bad(
     'pin copies',
-    `${count} of ${of} cannot have min copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}`,
+    `${count} of ${of} cannot have min copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}${uncounted}`,
     'start the members that are offline, add one (kairos invite --role full), or ask for fewer copies: kairos pin add CID --rmin N',
   )
 }

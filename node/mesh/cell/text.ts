@@ -25,7 +25,8 @@ export function summaryText(cell: CellSummary): string {
   const quorum = hasQuorum ? '' : ', no quorum seen'
   const applied = `term ${term}, applied ${appliedIndex} of ${commitIndex}`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})`
-  return `${cell.name}, ${role}, ${led} (${counted(voters.length, 'voter')}${catchingUp}${sleeping}${quorum}; ${applied})${trouble}`
+  if (role === 'none' && voters.length === 0) return `${cell.name}, not started on this node${trouble}`
+  return `${cell.name}, ${role === 'none' ? 'not a member' : role}, ${led} (${counted(voters.length, 'voter')}${catchingUp}${sleeping}${quorum}; ${applied})${trouble}`
 }
 
 export function cellText(cell: CellDocument, width?: number): string {

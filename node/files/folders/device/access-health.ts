@@ -37,10 +37,13 @@ export async function accessStatus(
   )
   const removed = members.filter(({ peerId }) => node.membership.isRevoked(peerId, undefined))
   const olderDevices = members.filter((one) => !removed.includes(one) && home.releases.of(one.peerId) === 'older')
+  const adviceOn = (peerId: string): string =>
+    members.some((one) => one.role === 'owner' && !removed.includes(one))
+      ? `run \`kairos folder unshare ${vault.address.id.slice(0, 12)} ${peerId}\` on a device that owns it`
+      : 'no owner is left to unshare it, so begin a new folder, as `kairos doctor` explains on a full node of the home cell'
   const warnings = [
     ...removed.map(
-      ({ peerId }) =>
-        `a node that was removed from the mesh still has the folder's key; run \`kairos folder unshare ${vault.address.id.slice(0, 12)} ${peerId}\` on a device that owns it`,
+      ({ peerId }) => `a node that was removed from the mesh still has the folder's key; ${adviceOn(peerId)}`,
     ),
     ...olderDevices.map(({ name, peerId }) => `upgrade ${name ?? peerId}: ${WHY_UPGRADE}`),
     ...checkKeys(vault).map(({ message, remedy }) => `${message}; ${remedy}`),

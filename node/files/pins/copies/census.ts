@@ -38,6 +38,8 @@ export interface LackingPin extends PinShort {
   gap: (typeof GAPS)[number] | 'unplaced'
   /** The names of the holders that have this gap. */
   holders: string[]
+  /** The names of the holders that sleep, and have a whole copy or cannot be asked. */
+  sleepers?: string[]
 }
 
 export interface Census {
@@ -143,7 +145,10 @@ function tally(
     const awake = holders.filter(({ sleeps }) => !sleeps)
     const gap = GAPS.find((one) => awake.some(({ state }) => state === one)) ?? 'unplaced'
     const names = awake.filter(({ state }) => state === gap).map(({ peerId }) => mesh.nameOf(peerId))
-    census.lacking.push({ cid, name, ...count, gap, holders: names })
+    const sleepers = holders
+      .filter(({ sleeps, state }) => sleeps && (state === 'whole' || state === 'silent'))
+      .map(({ peerId }) => mesh.nameOf(peerId))
+    census.lacking.push({ cid, name, ...count, gap, holders: names, ...(sleepers.length > 0 && { sleepers }) })
   }
   // A member that is asleep cannot be asked, so its last audit speaks for it.
   const having = holders.filter(

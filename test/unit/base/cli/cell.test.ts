@@ -17,6 +17,7 @@ describe('the cell in text', () => {
     const well: CellSummary = { ...common, leader: 'alpha-1', voters: ['alpha-1'], learners: [], hasQuorum: true }
     expect(summaryText(well)).to.equal('alpha, leader, led by alpha-1 (1 voter; term 4, applied 19 of 20)')
     const ill: CellSummary = { ...well, role: 'candidate', leader: null, learners: ['b'], hasQuorum: false, problem }
+    expect(summaryText({ ...ill, role: 'none', voters: [] })).to.match(/^alpha, not started on this node; the log/)
     expect(summaryText(ill)).to.equal(
       'alpha, candidate, no leader (1 voter, 1 catching up, no quorum seen; term 4, applied 19 of 20); ' +
         'the log is damaged (E_CELL_LOG_CORRUPT)',

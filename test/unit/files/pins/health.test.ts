@@ -150,6 +150,14 @@ describe('doctor on pins', () => {
       /gone for good: kairos pin rm baf/,
     ],
     [
+      'a pin whose other copy is on a member that sleeps',
+      'pin copies',
+      { census: { lacking: [{ ...first, has: 0, gap: 'failed', holders: ['bob'], sleepers: ['laptop'] }] } as never },
+      {},
+      /has 0 \(not counting laptop, which may sleep\), because it failed on bob$/,
+      /what repair will do$/,
+    ],
+    [
       'repair off at the leader',
       'pin repair',
       {},
