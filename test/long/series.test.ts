@@ -155,7 +155,7 @@ describe('300 series from one broker, while their site and its cell are killed',
       'the cell has a leader',
       async () => (await cell.stage.kairos('a', ['kv', 'put', 'k', 'v'])).code === 0,
     )
-    await cell.stage.did('a', ['signal', 'erase', 'home', '--where', 'topic=rooms/7', '--site', 'site', '--yes'])
+    await cell.stage.did('a', ['signal', 'erase', 'home', '--where', 'topic=rooms/7', '--yes'])
     for (const field of FIELDS) sent.delete(`field=${field},topic=rooms/7`)
     expect(await exported('b', '--partial')).to.deep.equal(sent)
   })

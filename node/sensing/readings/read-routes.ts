@@ -126,7 +126,9 @@ export const eraseReadings = defineRoute({
       otherSites: z
         .array(z.string())
         .describe('The absent members that have never handed in this signal, and have erased nothing'),
-      isPartial: z.boolean().describe('One of `otherSites` should have answered, so the erasure must be repeated'),
+      isPartial: z
+        .boolean()
+        .describe('One of `otherSites` was heard with this signal, so the erasure must be repeated'),
     }),
   },
 })

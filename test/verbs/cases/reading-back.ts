@@ -31,7 +31,7 @@ export const CASES: Cases = {
   'signal export': { args: saving, says: /^saved /, has: 'bytes' },
   'signal series': { args: async (s) => [await filled(s)], says: /READINGS/, has: 'series' },
   'signal erase': {
-    args: async (s) => [await filled(s), '--to', '2025-01-31T12:30Z', '--site', s.node, '--yes'],
+    args: async (s) => [await filled(s), '--to', '2025-01-31T12:30Z', '--yes'],
     says: /^erased 1 reading of/,
     has: 'sites',
   },

@@ -1,4 +1,4 @@
-import { roster, sleeps } from '../../../../consensus/cell-state/index.ts'
+import { roster } from '../../../../consensus/cell-state/index.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -51,6 +51,7 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
         Promise.all(peerIds.map((one) => turns.run(() => own.askSite({ signal: name, site: one }, signal))))
       await node.cellState!.read()
       const unrecorded = findUnrecorded(ports, name).filter((one) => [undefined, one.name, one.peerId].includes(site))
+      const heard = new Set(node.sitesOfSignal(name))
       // A large cell must not wait for each of its absent members.
       const asked = unrecorded.filter(({ isNear }) => isNear || unrecorded.length <= SITES_AT_ONCE)
       const answers = await askSites(asked.map(({ peerId }) => peerId))
@@ -60,8 +61,8 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       const peerIds = site === undefined ? [...all] : [await peerIdOf(ports, name, site, signal)]
       const missed = unrecorded.filter((one) => !answers[asked.indexOf(one)] && !peerIds.includes(one.peerId))
       const otherSites = missed.map((one) => one.name)
-      // A member that sleeps is expected to be away, so it counts only if it is connected or was heard with this signal.
-      const isPartial = missed.some(({ peerId, isNear }) => isNear || !sleeps(node.cellState!.tree, peerId))
+      // Most members never had this signal, and their absence must not fail every erasure.
+      const isPartial = missed.some(({ peerId }) => heard.has(peerId))
       // Each site that is away costs a wait, so these waits run together.
       const prepare = (peerId: string) =>
         turns.run(() => own.prepare({ signal: name, site: peerId }, erasing, signal, params.to === undefined))

@@ -113,7 +113,9 @@ describe('an erasure while its site is away', () => {
     const [{ answer }] = amendingHandlers(ports, () => server.amender)
     const erase = () => answer({ params: { name: 'heat', to: 1 }, caller: OWNER, signal: NEVER })
     const missed = await erase()
-    assert.deepEqual([missed.otherSites, missed.isPartial], [['light'], true])
+    assert.deepEqual([missed.otherSites, missed.isPartial], [['light'], false])
+    ports.node.sitesOfSignal = () => ['light']
+    assert.equal((await erase()).isPartial, true)
     hooks.open = async () => null
     const whole = await erase()
     assert.deepEqual([whole.otherSites, whole.isPartial], [[], false])
