@@ -32,6 +32,8 @@ export interface BlocksHandlerInit {
   filterFor?(peer: PeerId): ((cid: CID) => Promise<boolean>) | undefined
   /** A new lease for the blocks of one push. */
   lease(): Lease
+  /** Whether a pin holds the block. */
+  isPinned?: ((cid: CID) => Promise<boolean>) | undefined
   /** The rate limit on answers to each peer; BYTES_PER_SECOND_PER_PEER by default. */
   bytesPerSecondPerPeer?: number
   /** Blocks were sent to a peer that wanted them; for counting. */
@@ -72,7 +74,7 @@ class Handler implements BlocksHandler {
   constructor(init: BlocksHandlerInit) {
     this.#init = init
     this.#pace = createPace(init.bytesPerSecondPerPeer ?? limits.BYTES_PER_SECOND_PER_PEER)
-    this.#leases = new Leases(() => init.lease())
+    this.#leases = new Leases(() => init.lease(), init.isPinned)
   }
 
   async start(): Promise<void> {

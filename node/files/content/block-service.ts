@@ -53,6 +53,7 @@ export function createBlockService(init: {
   libp2p: Libp2p
   store: BlockStore
   members: MemberPorts | undefined
+  isPinned: (cid: CID) => Promise<boolean>
   onServed?: (bytes: number) => void
   log: ComponentLogger
 }): BlockService {
@@ -84,6 +85,7 @@ export function createBlockService(init: {
     authorize: (peer, wish) => members.authorize?.(peer, wish),
     filterFor: (peer) => members.filterFor?.(peer),
     lease: () => members.lease(),
+    isPinned: init.isPinned,
     served(blocks, bytes) {
       init.onServed?.(bytes)
       members.transferred?.('served', blocks, bytes)

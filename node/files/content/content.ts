@@ -146,6 +146,7 @@ class ContentService implements Content {
     const blocks = createBlockService({
       libp2p,
       store: this.#store,
+      isPinned: (cid) => this.local.isPinned(cid),
       onServed: (bytes) => (this.servedBytes += bytes),
       members: members && { ...members, lease: () => this.local.hold() },
       log,

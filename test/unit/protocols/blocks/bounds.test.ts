@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { CID } from 'multiformats/cid'
 import { ByteBudget } from '../../../../protocols/blocks/byte-budget.ts'
 import { answerCodec, requestCodec } from '../../../../protocols/blocks/codec.ts'
 import { MAX_BLOCK_BYTES, MAX_LEASES_PER_PEER, MAX_WANTS } from '../../../../protocols/blocks/constants.ts'
@@ -96,6 +97,29 @@ describe('the leases of pushes', () => {
     expect(open).to.equal(MAX_LEASES_PER_PEER + 1)
     leases.stop()
     expect(open).to.equal(0)
+  })
+
+  it('end with the pin of a root that was pushed under a CID of version 0', async () => {
+    let released = 0
+    const leases = new Leases(() => ({ add: () => undefined, release: () => void released++ }))
+    const root = CID.parse('QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn')
+    await leases.run('a', async () => root)
+    leases.settled(root.toV1())
+    expect(released).to.equal(1)
+  })
+
+  it('make room at the limit, oldest first, if their roots were pinned before the push', async () => {
+    const [fresh, pinned] = (await randomBlocks(2, 10)).map(({ cid }) => cid)
+    const released: number[] = []
+    let opened = 0
+    const open = (at = opened++) => ({ add: () => undefined, release: () => void released.push(at) })
+    const leases = new Leases(open, async (cid) => cid.equals(pinned))
+    await leases.run('b', async () => pinned)
+    await leases.run('a', async () => fresh)
+    for (let i = 1; i < MAX_LEASES_PER_PEER; i++) await leases.run('a', async () => pinned)
+    await Promise.all([1, 2].map(() => leases.run('a', async () => fresh)))
+    expect(released).to.eql([2, 3])
+    leases.stop()
   })
 
   it('end when what was pushed is pinned: who pushes and pins is never kept waiting', async () => {
