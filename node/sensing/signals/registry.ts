@@ -5,7 +5,6 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { isOnTrial } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Disturbance, Finding } from '../coherence/index.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
@@ -17,6 +16,7 @@ import { endSession, subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
 import { addImpliedSettings, brokerOf, changedSettings, checkSettings } from './settings.ts'
+import { requireReadableAfterRollback } from './trial.ts'
 import type { SlotEvent } from './types.ts'
 import { readings } from './optional.ts'
 
@@ -215,16 +215,7 @@ export class Registry {
   #check(settings: SignalSettings): void {
     checkSettings(settings)
     checkHosts(this.#node, settings)
-    // After a rollback, 0.5.0 would misread a backlog of series, and would take an oscillator for a sensor.
-    // 0.6.0 would not read a PMU.
-    if (isOnTrial() && (settings.series === true || settings.oscillator === true || settings.pmu !== undefined))
-      throw new CodedError(
-        'E_MEMBER_OUTDATED',
-        'PMUs, series and oscillators are not used while a release is on trial',
-        {
-          hint: 'try again when `kairos update status` shows that the release is confirmed',
-        },
-      )
+    requireReadableAfterRollback(settings)
     // An oscillator that cannot hear the others would only pull them away.
     if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], settings.name)
   }
