@@ -18,7 +18,16 @@ const DEVICES = ['a', 'b']
 
 let building: Promise<string> | undefined
 
-/** Takes minutes, so the variable `TEST_RELEASE` can name an earlier result. @returns a directory with `keys` and `release` */
+/**
+ * Takes minutes, so the variable `TEST_RELEASE` can name an earlier result. It rewrites `dist`, so only one file of a tier
+ * may call it.
+ *
+ * @returns a directory with `keys` and `release`
+ */
+export async function buildReleaseOnce(): Promise<string> {
+  return process.env['TEST_RELEASE'] ?? (await (building ??= buildRelease()))
+}
+
 async function buildRelease(): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'kairos-signed-'))
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
@@ -52,7 +61,7 @@ export class UpdateMesh {
   }
 
   async found(options: UpdateCellOptions): Promise<void> {
-    this.#built = process.env['TEST_RELEASE'] ?? (await (building ??= buildRelease()))
+    this.#built = await buildReleaseOnce()
     const prepare = (stage: Stage) => this.#foundBeta(stage)
     this.cell = await UpdateCell.open(this.#env, { ...options, bin: this.#bin, prepare })
     await this.stage.keeping(async () => {

@@ -1,72 +1,234 @@
-import type { Writable } from 'node:stream'
-import { setTimeout as delay } from 'node:timers/promises'
+import { appendFileSync, existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect } from 'chai'
+import { makeWavePhase } from '../../bootstrap/recording/britain.ts'
 import type { EpochDocument, ValidatorsDocument } from '../../node/app/start/operations.ts'
 import { version } from '../../node/base/host/version.ts'
 import { readLaunchState } from '../../node/ops/update/launch-state.ts'
+import type { UpdateDocument } from '../../node/ops/update/routes.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { Checkout } from '../helpers/checkout.ts'
 import { document, eventually, LONG_WORK, LONGEST_START_MS, type Stage } from '../helpers/processes.ts'
 import { pushLines } from '../helpers/sensing/kept-readings.ts'
 import { MainsSensors } from '../helpers/sensing/mains-sensors.ts'
-import { UpdateMesh } from '../helpers/update-mesh.ts'
+import { PushedWaves } from '../helpers/sensing/pushed-waves.ts'
+import { UpdateLoad } from '../helpers/update-load.ts'
+import { buildReleaseOnce, UpdateMesh } from '../helpers/update-mesh.ts'
+import { Meters, METERS, sense, SENSOR } from '../helpers/update-sensors.ts'
 
 const KEPT_EPOCHS = 16
 const SWITCH = ['validator', 'move', 'policy', 'reference=auto']
 const KEPT = ['--push', '--level', '--keep', '30d']
-const METERS = ['a', 'b', 'host']
-/** The signal `default`, as the tutorial of that release sets it up. */
-const SENSOR = {
-  KAIROS_SIGNAL_SOURCE: 'stdin',
-  KAIROS_SIGNAL_COLUMN: 'volts',
-  KAIROS_SIGNAL_TIME_COLUMN: 'time',
-  KAIROS_SIGNAL_RATE_HZ: '50',
-  KAIROS_SIGNAL_PERIOD_S: '0.2',
-  KAIROS_SIGNAL_BLOCK: '10',
-  KAIROS_EMISSARY_TAU_MAX: '8',
-  KAIROS_MASTER_TAU_MAX: '20',
-}
-
-/** Prints a wave of 5 Hz as CSV. The line with the names of the columns comes once, however often the node restarts. */
-function sense(output: Writable): void {
-  let ms = Date.now()
-  output.write('time,volts\n')
-  const timer = setInterval(() => {
-    let lines = ''
-    for (; ms < Date.now(); ms += 20) lines += `${ms},${Math.cos((2 * Math.PI * (ms % 200)) / 200).toFixed(3)}\n`
-    output.write(lines)
-  }, 200).unref()
-  output.on('error', () => clearInterval(timer))
-}
-
-/** Pushes a reading to each site's signal `power` every second. No two readings have the same value. */
-class Meters {
-  readonly acknowledged: number[] = []
-  readonly #loops: Promise<void>[]
-  #count = 0
-  #isOver = false
-
-  constructor(stage: Stage) {
-    this.#loops = METERS.map((site) => this.#push(stage, site))
-  }
-
-  async stop(): Promise<void> {
-    this.#isOver = true
-    await Promise.all(this.#loops)
-  }
-
-  async #push(stage: Stage, site: string): Promise<void> {
-    for (; !this.#isOver; await delay(1000)) {
-      const value = this.#count++
-      const answer = await pushLines(stage, site, 'power', [[1000 * Date.now(), value]]).catch(() => undefined)
-      if (answer?.status === 204) this.acknowledged.push(value)
-    }
-  }
-}
 
 function valuesIn(csv: string): number[] {
   const [, ...rows] = csv.trim().split('\n')
   return rows.map((row) => Number(row.split(',')[2]))
 }
+
+describe('a mesh of release 0ff44b8 with small blocks and series that updates itself to this checkout under load', function () {
+  this.timeout(LONG_WORK.timeoutMs)
+  const NODES = ['alpha', 'beta', 'laptop']
+  const ENV = { KAIROS_UPDATE_METHOD: 'launcher', KAIROS_SIGNAL_SOURCE: 'none', KAIROS_PHASE_STALE_PERIODS: '8' }
+  const EVENTS = 'validator move policy events=on'
+  /** More than the small blocks with which a node begins its packs. */
+  const BULK_BYTES = 9e6
+  const [origin, dip] = [Date.now() / 1000, makeWavePhase([0, -0.6, -0.6, 0])]
+  const loads = new Map<string, UpdateLoad>()
+  let dipAt = origin + 1e6
+  let old: Checkout | undefined
+  let mesh: Operators
+  let stage: Stage
+  let waves: PushedWaves
+  let cid: string
+  /** What 0.6.0 has proved: an epoch, and one series up to a time. */
+  let proved: { epoch: EpochDocument; to: string; checkpoint: string; csv: string }
+
+  /** Runs a command with the installed program, which is the old one. A failed test leaves all output in `commands.log`. */
+  async function installed(node: string, line: string, ...paths: string[]): Promise<string> {
+    const { code, stdout, stderr } = await stage.kairos(node, [...line.split(' '), ...paths], { bin: old!.bin })
+    const record = `${new Date().toISOString()} ${node}$ kairos ${line}\n${stderr}${stdout}\n`
+    appendFileSync(stage.path('commands.log'), record)
+    expect(code, record).to.equal(0)
+    return stdout
+  }
+  /** Repeats a command that fails while a busy node is late. */
+  const soon: typeof installed = (...args) =>
+    eventually(args[1], () => installed(...args).catch(() => undefined)).catch(() => installed(...args))
+  const run = (node: string) => mesh.runApart(node, ENV, old!.bin)
+  const hasPacks = (): boolean => existsSync(stage.path('alpha', 'blocks', 'packs'))
+  const loadGoesOn = (nodes = NODES) => Promise.all(nodes.map((node) => loads.get(node)!.goesOn()))
+  const prove = (node: string, file: string, to: string) =>
+    soon(node, `signal prove home --where room=hall --to ${to} --json -o`, stage.path(file))
+  const verifyWithOld = (file: string) => installed('beta', 'signal verify -o -', stage.path(file))
+
+  async function waitFor<T>(node: string, route: string, holds: (answer: T) => unknown): Promise<T> {
+    let last: T | undefined
+    const look = async () => (last = await document<T>(stage.path(node), route)) && Boolean(holds(last)) && last
+    return eventually<T>(route, look, 4 * LONGEST_START_MS).catch(() =>
+      expect.fail(`${route} of ${node} is still ${JSON.stringify(last)}`),
+    )
+  }
+  const runs = (node: string, release: string, isOnTrial = false) =>
+    waitFor<UpdateDocument>(
+      node,
+      'update',
+      ({ running }) => running.version === release && running.isOnTrial === isOnTrial,
+    )
+
+  async function nextLockedEpoch(): Promise<EpochDocument> {
+    const { height } = (await mesh.chain('alpha'))!
+    const isLocked = (one: EpochDocument) => one.height > height + 1 && one.reference === 'mesh' && one.collapsed
+    return waitFor('alpha', 'epochs/show', isLocked)
+  }
+
+  async function expectEventsRefused(node: string, named: string): Promise<void> {
+    let refusal = ''
+    await eventually(`${node} names ${named}`, async () => {
+      const { code, stderr } = await stage.kairos(node, EVENTS.split(' '))
+      refusal = stderr.replaceAll(/\s+/g, ' ')
+      return code === 0 || refusal.includes(`read this motion: ${named}`)
+    }).finally(() => expect(refusal, refusal).to.include(`read this motion: ${named}`))
+  }
+
+  async function expectNothingLost(): Promise<void> {
+    await Promise.all(NODES.map((node) => loads.get(node)!.expectNothingLost(node === 'laptop' ? 'alpha' : node)))
+  }
+
+  async function found(): Promise<void> {
+    for (const node of NODES) stage.programs.set(node, { bin: old!.bin })
+    await mesh.found(['alpha', 'beta'], 1000, [], '--idle-epoch', '5s')
+    await Promise.all(['alpha', 'beta'].map(run))
+    await mesh.reach(1, ['alpha', 'beta'])
+    await mesh.join('laptop', 'alpha', 'full', '--sleeps')
+    await run('laptop')
+    stage.programs.clear()
+    for (const node of NODES) {
+      await stage.did(node, ['signal', 'add', 'home', '--push', '--series', '--keep', '30d'])
+      await stage.did(node, ['signal', 'add', 'power', ...KEPT])
+    }
+    const wave = (time: number) => 325 * Math.cos(2 * Math.PI * 50 * (time - origin) + dip(time - dipAt))
+    waves = new PushedWaves(stage, 200)
+    await waves.start({ alpha: wave, beta: wave })
+    for (const node of NODES) loads.set(node, new UpdateLoad(stage, node))
+    await loads.get('alpha')!.addBlocks(1e6)
+  }
+
+  async function proveWithOld(): Promise<void> {
+    const epoch = await nextLockedEpoch()
+    await installed('alpha', `epoch export ${epoch.height} -o`, stage.path('before.epoch'))
+    const to = new Date().toISOString()
+    await loadGoesOn()
+    const { checkpoint } = JSON.parse(await prove('alpha', 'before.proof', to))
+    proved = { epoch, to, checkpoint, csv: await verifyWithOld('before.proof') }
+    for (const node of NODES) expect(proved.csv).to.include(`,"${node}",`)
+  }
+
+  before(async function () {
+    old = await Checkout.of('0ff44b8')
+    if (old === undefined) return this.skip()
+    const built = await buildReleaseOnce()
+    mesh = await Operators.open()
+    stage = mesh.stage
+    await stage.keeping(async () => {
+      await found()
+      await proveWithOld()
+      await installed('alpha', 'backup --secrets --content -o', stage.path('before.backup'))
+      await Promise.all(NODES.map((node) => installed(node, 'update trust', join(built, 'keys/root.json'))))
+      cid = (await installed('alpha', 'add -r -Q', join(built, 'release'))).trim()
+    })
+  })
+  afterEach(function () {
+    stage?.tested(this.currentTest)
+  })
+  after(async () => {
+    await Promise.all([waves?.stop(), ...loads.values().map((load) => load.stop())])
+    await mesh?.close()
+    await old?.remove()
+  })
+
+  it('tries the release, and writes only what 0.6.0 can read', async () => {
+    await installed('alpha', `update apply ${cid} --trial 1h`)
+    await runs('alpha', version().version, true)
+    await loads.get('alpha')!.addBlocks(BULK_BYTES)
+    await installed('alpha', 'signal set home --keep 60d')
+    const { stderr } = await stage.kairos('alpha', ['signal', 'set', 'home', '--exclude', 'room=hall'])
+    expect(stderr).to.include('E_MEMBER_OUTDATED')
+    await nextLockedEpoch()
+    // The proof makes the release hand in its readings, and the further load leaves it a backlog.
+    await prove('alpha', 'trial.proof', new Date().toISOString())
+    expect((await verifyWithOld('trial.proof')).split('\n')).to.include.members(proved.csv.split('\n'))
+    await loadGoesOn()
+    expect(hasPacks()).to.equal(false)
+  })
+
+  it('goes back to 0.6.0, which has all that was acknowledged', async () => {
+    await installed('alpha', 'update rollback')
+    await runs('alpha', '0.6.0')
+    await nextLockedEpoch()
+    await expectNothingLost()
+  })
+
+  it('confirms the release at one operator after the other, and refuses events while a member sleeps', async () => {
+    await mesh.end('laptop')
+    await installed('alpha', `update apply ${cid}`)
+    await expectEventsRefused('alpha', 'beta')
+    await installed('beta', `update apply ${cid}`)
+    await expectEventsRefused('alpha', 'laptop')
+    await expectEventsRefused('beta', 'a member of the cell alpha')
+    await loads.get('alpha')!.addBlocks(BULK_BYTES)
+    await loadGoesOn(['alpha', 'beta'])
+    expect(hasPacks()).to.equal(true)
+  })
+
+  it('updates the sleeping member when it returns', async () => {
+    await run('laptop')
+    for (const node of NODES) await runs(node, version().version)
+    await installed('alpha', 'stable --wait')
+    expect(await soon('alpha', 'doctor')).to.include('events=on')
+  })
+
+  it('signs an event after the motion of its operators', async () => {
+    type Listed = { isSigning: boolean; events: { end?: string; height: number }[] }
+    const { id } = JSON.parse(await installed('alpha', `${EVENTS} --json`))
+    await soon('beta', `validator vote ${id}`)
+    for (const node of NODES) await waitFor<Listed>(node, 'signals/mains/events', ({ isSigning }) => isSigning)
+    await nextLockedEpoch()
+    dipAt = Date.now() / 1000
+    const { events } = await waitFor<Listed>('laptop', 'signals/mains/events', (listed) => listed.events[0]?.end)
+    expect(await installed('beta', 'signal events mains')).to.match(/ 49\.(39|40)\d Hz/)
+    await installed('laptop', `epoch export ${events[0]!.height} -o`, stage.path('event.epoch'))
+    const { meshId } = await stage.json<{ meshId: string }>('alpha', ['id'])
+    const verify = ['epoch', 'verify', stage.path('event.epoch'), '--genesis', meshId]
+    const { epoch } = await stage.json<{ epoch: EpochDocument }>('stranger', verify)
+    expect([{ ...epoch.event, height: epoch.height }]).to.eql(events)
+  })
+
+  it('verifies the proofs and the backup from before, and proves the same epoch and series again', async () => {
+    const { epoch, to, checkpoint, csv } = proved
+    const { meshId } = await stage.json<{ meshId: string }>('alpha', ['id'])
+    await installed('beta', `epoch export ${epoch.height} -o`, stage.path('after.epoch'))
+    await prove('beta', 'after.proof', to)
+    for (const when of ['before', 'after']) {
+      for (const [node, ...trust] of [['alpha'], ['laptop'], ['stranger', '--genesis', meshId]] as const) {
+        const verify = (kind: string): string[] => ['verify', stage.path(`${when}.${kind}`), ...trust]
+        expect(await stage.json(node, ['epoch', ...verify('epoch')])).to.nested.include({ 'epoch.cid': epoch.cid })
+        expect(await stage.did(node, ['signal', ...verify('proof'), '-o', '-'])).to.equal(csv)
+      }
+      await installed('stranger', `epoch verify --genesis ${meshId}`, stage.path(`${when}.epoch`))
+    }
+    await stage.did('stranger', ['signal', 'verify', stage.path('before.proof'), '--checkpoint', checkpoint])
+    await stage.did('stranger', ['backup', 'verify', stage.path('before.backup')])
+  })
+
+  it('has lost no acknowledged key, block or reading, also after a restart with the installed program', async () => {
+    await mesh.end('alpha')
+    await run('alpha')
+    await nextLockedEpoch()
+    await expectNothingLost()
+    await loads.get('laptop')!.expectNothingLost('laptop')
+    await Promise.all(NODES.map((node) => soon(node, 'doctor')))
+  })
+})
 
 describe('a mesh of release 0d9f658 that updates itself to this checkout under load, while a member sleeps', function () {
   this.timeout(LONG_WORK.timeoutMs)
