@@ -128,8 +128,9 @@ class ContentService implements Content {
     await this.local.open()
     await this.#store.checkIfNew(async () => {
       const broken = await this.local.recheck()
-      if (broken > 0)
-        log.forComponent('kairos:content').error('%d pins have lost blocks, which are fetched again', broken)
+      if (broken === 0) return
+      this.health.damage.noteIndexLost('the index of the block store was lost or damaged, and pinned blocks with it')
+      log.forComponent('kairos:content').error('%d pins have lost blocks, which are fetched again', broken)
     })
     const findProviders = this.#init.findProviders ?? routedProviders.bind(undefined, libp2p.contentRouting)
     const exchange = await createBlockExchange({

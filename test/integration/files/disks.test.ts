@@ -47,6 +47,17 @@ describe('a cell with a disk that half works', function () {
     assert.equal((await findCheck(nodes, 'b', 'block health')).remedy, undefined)
   })
 
+  it('warns of a lost index, also when its blocks have been fetched again', async () => {
+    const cid = await nodes.add('a', randomBytes(200))
+    await nodes.pin('a', cid, { replicationMin: 3, replicationMax: 3 })
+    await nodes.held('a', cid, 3)
+    await cell.end('b')
+    await rm(cell.stage.path('b', 'blocks', 'index'), { recursive: true })
+    await cell.run('b')
+    await nodes.held('a', cid, 3)
+    assert.match((await findCheck(nodes, 'b', 'block health')).message, /index of the block store was lost/)
+  })
+
   it('repairs the blocks that nobody reads when their directories or the whole store have gone', async () => {
     const pins = [await pinAt('a', 'b'), await pinAt('a', 'b')]
     for (const gone of [pins.map(({ file }) => dirname(file)), [cell.stage.path('b', 'blocks')]]) {

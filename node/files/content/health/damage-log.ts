@@ -64,6 +64,13 @@ export class DamageLog {
     this.#save()
   }
 
+  /** The small blocks lie in the index, so nothing is left to tell how many have gone with it. */
+  noteIndexLost(lastCause: string): void {
+    if (this.recent === undefined) this.#blocks.clear()
+    this.#recent = { found: 0, healed: 0, ...this.recent, lastAtMs: this.#now(), lastCause }
+    this.#save()
+  }
+
   noteStored({ multihash }: CID): void {
     if (this.#blocks.size === 0 || !this.#blocks.delete(keyOf(multihash.bytes))) return
     if (this.#recent !== undefined) this.#recent.healed += 1

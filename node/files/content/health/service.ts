@@ -88,9 +88,10 @@ export class HealthService {
     const { recent } = this.#health.damage
     if (recent === undefined) return good('block health', 'no bad block was found in the last week')
     const { found, healed, lastAtMs, lastCause } = recent
+    const counts = found === 0 ? '' : `the node found ${counted(found, 'damaged block')} and repaired ${healed}; `
     return warning(
       'block health',
-      `the node found ${counted(found, 'damaged block')} and repaired ${healed}; at ${new Date(lastAtMs).toISOString()}, ${lastCause}`,
+      `${counts}at ${new Date(lastAtMs).toISOString()}, ${lastCause}`,
       'the disk may be failing, so look at its SMART data and the system log; `kairos repo verify --clear` ends this warning',
     )
   }
