@@ -174,7 +174,7 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss
   const missing = missingValidators(facts)
   const isAbstaining = chain.problem?.code === 'E_MESH_WAL_AHEAD'
   // A validator keeps its power for an epoch after its operator has dropped it. Nobody can start or remove such a node.
-  const mayReturn = missing.length > 0 || (isShared && chain.lacksUnlisted !== true)
+  const mayReturn = missing.length > 0 || (isShared && !(chain.lacksUnlisted && isValidator(chain)))
   if (without.length === 0 && !isOwnAccident && !isAbstaining && underWay === null && mayReturn) {
     const who = missing.length === 0 ? 'The validators that are missing' : `The validators ${namesIn(missing)}`
     return stuck(problem, {

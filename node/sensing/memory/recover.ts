@@ -184,8 +184,14 @@ async function pinSnapshots(
       )
       continue
     }
-    if (!isPinned)
-      await withBlocks(node, async (put) => pinMemory(node, await put(cid.code, bytes), 'snapshot', signal))
+    try {
+      if (!isPinned)
+        await withBlocks(node, async (put) => pinMemory(node, await put(cid.code, bytes), 'snapshot', signal))
+    } catch (error) {
+      signal.throwIfAborted()
+      refusals.unshift(`not all snapshots were pinned, so repeat the command: ${messageOf(error)}`)
+      break
+    }
     pinned.add(`${cid}`)
   }
   return { snapshots: pinned.size, refusals }

@@ -92,7 +92,7 @@ export class HealthService {
     return warning(
       'block health',
       `${counts}at ${new Date(lastAtMs).toISOString()}, ${lastCause}`,
-      'the disk may be failing, so look at its SMART data and the system log; `kairos repo verify --clear` ends this warning',
+      `${found === 0 ? 'unless this node was restored without its content, ' : ''}the disk may be failing, so look at its SMART data and the system log; \`kairos repo verify --clear\` ends this warning`,
     )
   }
 

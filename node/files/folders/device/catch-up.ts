@@ -64,7 +64,6 @@ async function lostChanges(
     .toArray()
   const paths = differing.map(({ path }) => path)
   const { traces } = await tracesOf(vault, paths, signal)
-  const present = new Set(ours.entries().map(([, entry]) => entry.kind === 'file' && entry.hash))
   const put = (path: string, file: StoredFile): TreeChange => ({ path, entry: { ...file, pieces: piecesOf(file) } })
   return differing.flatMap(({ path, file, own }) => {
     const { hashes, since } = traces.get(path)!
@@ -73,7 +72,7 @@ async function lostChanges(
     if (own?.kind === 'file' && own.mtimeMs < file.mtimeMs)
       return [put(conflictPath(path, host, own.hash, 0), own), put(path, file)]
     // A second host, or a merge that is repeated, must not make another conflict copy.
-    if (own !== undefined && present.has(file.hash)) return []
+    if (vault.answered!.hosts.some((one) => ours.get(conflictPath(path, one, file.hash, 0)))) return []
     const taken = own === undefined ? upFrom(path).find((above) => ours.get(above)?.kind === 'file') : path
     return put(taken === undefined ? path : conflictPath(taken, host, file.hash, 0) + path.slice(taken.length), file)
   })
@@ -95,7 +94,10 @@ async function mergeOvertaken({ node, home }: Device, vault: Vault, signal: Abor
       () => get,
       () => keyring,
     )
-    const [ours, theirs] = [await pathsOf(vault, head, signal), await pathsOf(reader, newer, signal)]
+    // A host that has lost a directory stays refused, and must not hold up the others.
+    const theirs = await pathsOf(reader, newer, signal).catch(() => undefined)
+    if (theirs === undefined) continue
+    const ours = await pathsOf(vault, head, signal)
     dropLinks(theirs, keyring)
     const changes = await lostChanges(vault, { host, newer, ours, theirs }, signal)
     if (changes.length > 0) {

@@ -10,9 +10,14 @@ import { subjectOf } from './records.ts'
 
 export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, subjectOf(id)).some(reportsStaleHead)
 
-export const adviceWhenBehind = (id: string): string =>
+export function adviceWhenBehind(node: NodeContext, id: string): string {
+  const isOrphan = orphansOf(node).some((orphan) => orphan.id === id)
+  return isOrphan ? `no owner is left to merge the host's version; ${adviceOnOrphan(id)}` : adviceWhileMerging(id)
+}
+
+const adviceWhileMerging = (id: string): string =>
   `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. ` +
-  `If this lasts, access was also changed after the restore: get the host's files with "kairos folder recover", and copy ` +
+  `If this lasts, access was also changed after the restore, or a device was replaced: get the host's files with "kairos folder recover", and copy ` +
   `the missing ones into the folder. If the host still refuses, run ` +
   `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 

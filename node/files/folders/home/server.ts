@@ -195,7 +195,7 @@ export class HomeServer {
     const hosts = folder.hosts.map(({ host, version }) => {
       const { state = 'fetching', message: own, fault } = copies[subject]?.find((copy) => copy.host === host) ?? {}
       const said = own || (fault ? `at ${fault.at}, ${fault.message}` : '')
-      const message = reportsStaleHead({ state, message: said }) ? `${said}; ${adviceWhenBehind(id)}` : said
+      const message = reportsStaleHead({ state, message: said }) ? `${said}; ${adviceWhenBehind(this.#node, id)}` : said
       const isBehind = state === 'held' && version !== folder.version
       return { host, state: isBehind ? ('fetching' as const) : state, message: message.slice(0, 2048), version }
     })
