@@ -14,7 +14,7 @@ import {
   WITHDRAW,
 } from './plan.ts'
 import type { Advice, Change, Plan, Request, Step } from './plan.ts'
-import type { RunningFacts, StoredCell } from './routes.ts'
+import type { ChainFacts, RunningFacts, StoredCell } from './routes.ts'
 
 export const CAUTION =
   'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
@@ -141,13 +141,17 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
   })
 }
 
-/** Whether this cell may have gone back to before that operator joined, and no operator that it knows can tell. */
+type KnownOperator = Pick<ChainFacts['operators'][number], 'cell' | 'isPresent' | 'isOutOfReach'>
+
+/** Whether this cell may have gone back to before that operator joined, and no operator that it knows can prove that. */
 export function mayHaveJoinedSince(
-  { operators, unaccepted }: { operators: { cell: string; isPresent: boolean }[]; unaccepted: Change | null },
+  { operators, unaccepted }: { operators: KnownOperator[]; unaccepted: Change | null },
   cell: string,
 ): boolean {
   if (unaccepted?.type !== 'cell-generation') return false
-  return operators.every((one) => one.cell !== cell && (one.cell === unaccepted.cell || !one.isPresent))
+  return operators.every(
+    (one) => one.cell !== cell && (one.cell === unaccepted.cell || !one.isPresent || one.isOutOfReach),
+  )
 }
 
 /** Any other node takes from a line only who its sender is. */

@@ -91,14 +91,18 @@ function listOwnAddresses({ network, membership }: NodeContext): string[] {
 
 /** Each history of a cell may recover the chain, and this node may have followed one that has yielded since. */
 function isAbandoned(node: NodeContext): boolean {
-  const { chain, cell, membership, network } = node
+  const { chain, cell, membership } = node
   const { recovery } = chain.state
   const fellows = connectedFullNodes(node, membership.self.cell).filter((peerId) => peerId !== membership.self.peerId)
   const sources = fellows.filter((peerId) => cell === undefined || peerId === cell.status.leader)
   const lacksRecovery = (peerId: string): boolean =>
-    Number.parseInt(network.status(peerId)?.heads['mesh'] ?? '') < (recovery?.height ?? 0) ||
-    chain.recovery.hasDiverged(peerId)
+    readHeight(node, peerId) < (recovery?.height ?? 0) || chain.recovery.hasDiverged(peerId)
   return chain.recovery.mayBeAbandoned && sources.length > 0 && sources.every(lacksRecovery)
+}
+
+/** @returns the height that a peer announces, or NaN */
+function readHeight({ network }: NodeContext, peerId: string): number {
+  return Number.parseInt(network.status(peerId)?.heads['mesh'] ?? '')
 }
 
 function named(node: NodeContext, peerId: string): { peerId: string; name: string } {
@@ -183,6 +187,9 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
       generation: state.operators.find((operator) => operator.cell === one.cell)?.generation ?? 0,
       hasStopped: pledged.some((by) => by.cell === one.cell),
       isPresent: one.isPresent,
+      isOutOfReach:
+        chain.participation.state.isStuck &&
+        connectedFullNodes(node, one.cell).some((peerId) => readHeight(node, peerId) > height),
       members: one.members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => {
         return {
           peerId,

@@ -67,6 +67,7 @@ const chain = z.object({
     z.object({
       cell: z.string(),
       generation: count,
+      isOutOfReach: z.boolean().optional().describe('Whether it has later epochs, to which this node finds no path'),
       hasStopped: z.boolean().describe('Whether the cell has stopped voting, because it has asked for a recovery'),
       isPresent: z.boolean().describe('Whether a full node of the cell is connected'),
       members: z.array(
