@@ -399,6 +399,11 @@ export function createFeature(world: World): Feature {
         follow: giveUpLost,
       },
       {
+        advice: /does not take part: start it, upgrade it, or remove it with `kairos member rm`/,
+        applies: (complaint) => isFull(complaint.node) && findLostNames(complaint).length > 0,
+        follow: (complaint) => world.type(complaint.node, `member rm ${findLostNames(complaint)[0]}`),
+      },
+      {
         advice: /--lost CELL/,
         heedsWarning: true,
         applies: (complaint) => findGoneCells(complaint).length > 0,
