@@ -24,6 +24,8 @@ interface Pin {
 
 export function createFeature(world: World): Feature {
   const pins = new Set<Pin>()
+  /** The CIDs that the operators have unpinned on the advice of `doctor`. */
+  const givenUp = new Set<string>()
   let losses = 0
   const isLarge = ({ content }: Pin): boolean => content.length === SIZES.large
   const pinsAt = ({ cell }: Node): Pin[] =>
@@ -216,6 +218,7 @@ export function createFeature(world: World): Feature {
           findCid(complaint) && !pinsAt(complaint.node).some((pin) => pin.cid === findCid(complaint) && !pin.mayBeLost),
         follow(complaint) {
           for (const pin of pins) if (pin.cid === findCid(complaint)) pins.delete(pin)
+          givenUp.add(findCid(complaint))
           return world.type(complaint.node, `pin rm ${findCid(complaint)} --all-claims`)
         },
       },
@@ -225,6 +228,8 @@ export function createFeature(world: World): Feature {
         follow: async ({ node }) => void (await addMember(world, world.numbered('new'), node, 'voter')),
       },
     ],
+    // The manual says that this check fails for a day after the owner has removed the pin of a feature.
+    accepts: (complaint) => complaint.source.startsWith('removed pins') && givenUp.has(findCid(complaint)),
     onLoss,
     async checkDuringFaults() {
       const asked = world.fullNodes().filter(isRunning)
