@@ -1,4 +1,5 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
+import { reportsStaleHead } from '../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { isFolder, isoOf, wantedCopies, type CopyRow } from '../pins/index.ts'
@@ -6,6 +7,8 @@ import { tenants } from './commands.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
+const MERGE =
+  'An owner of the folder must merge the host’s version. Start its device, and see `kairos folder status` there. If no owner is left, follow the finding “folder owners”.'
 
 export interface HostProblem {
   host: string
@@ -42,6 +45,7 @@ function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): HostProble
   const copy = `the copy of ${subject} at ${host}`
   const age = humanDuration(Math.max(0, now - since) / 1000)
   if (state === 'full') return trouble(true, message, 'allow more space')
+  if (reportsStaleHead(row)) return { host, isBad: true, message, remedy: MERGE }
   if (state === 'refused') return trouble(true, message, 'check `kairos host ls`')
   if (state === 'failed') return trouble(true, `${copy} has failed: ${message}`, 'run `kairos repo verify --repair`')
   if (fault !== null && now - fault.at < DAY_MS)

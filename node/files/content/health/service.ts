@@ -106,7 +106,7 @@ export class HealthService {
       return [warning('lost blocks', message, '`kairos pin status --local` shows the progress')]
     }
     const remedy =
-      'start a node that has the content, or add the files again; `kairos repo verify` lists them; ' +
+      'check that this disk takes writes; start a node that has the content, or add the files again; `kairos repo verify` lists them; ' +
       'if the content is gone for good: kairos pin rm CID --all-claims'
     return [bad('lost blocks', `blocks are damaged or missing in ${someOf(lost)}`.slice(0, MAX_MESSAGE), remedy)]
   }

@@ -247,6 +247,14 @@ export function createFeature(world: World): Feature {
         follow: ({ node }) => mend(node.replaces!),
       },
       {
+        advice: /follow the finding “folder owners”/,
+        async follow({ node }) {
+          for (const { check, remedy } of (await world.get(node, 'doctor'))?.findings ?? [])
+            for (const old of [folder ?? [], ended].flat())
+              if (check === 'folder owners' && remedy.includes(old.id?.slice(0, 12))) await end(old)
+        },
+      },
+      {
         // The cell pins the lost versions of a folder again for as long as the folder exists.
         advice: /folder rm \S+ --everywhere|cannot maintain folder|kairos pin rm/,
         applies: () => findShaken().length > 0,
