@@ -16,6 +16,9 @@ export interface VerifyInit {
 
 type State = { state: 'good'; bytes: number } | { state: 'damaged' | 'missing'; message: string }
 
+/** The search for a block that nobody has ends only by its timeout. */
+const REPAIRS_AT_ONCE = 16
+
 const STATES: ReadonlyMap<string, 'damaged' | 'missing'> = new Map([
   ['E_BLOCK_CORRUPT', 'damaged'],
   ['E_BLOCK_UNREADABLE', 'damaged'],
@@ -30,6 +33,7 @@ export async function* verifyBlocks(
 ): AsyncGenerator<VerifyRow> {
   const seen = { blocks: 0, bytes: 0 }
   for await (const page of pages) {
+    const repairs: (() => Promise<VerifyRow[]>)[] = []
     for (const cid of page) {
       options.signal.throwIfAborted()
       const state = await stateOf(cid, init.store)
@@ -42,9 +46,12 @@ export async function* verifyBlocks(
         if (!(await init.isPinned(cid))) continue
         init.onMissing(cid)
       }
-      yield { type: state.state, cid: cid.toString(), message: state.message, ...seen }
-      if (options.repair) yield { ...(await repair(cid, init, options)), cid: cid.toString(), ...seen }
+      const where = { cid: cid.toString(), ...seen }
+      const fault = { type: state.state, message: state.message, ...where }
+      if (options.repair) repairs.push(async () => [fault, { ...(await repair(cid, init, options)), ...where }])
+      else yield fault
     }
+    while (repairs.length > 0) yield* (await Promise.all(repairs.splice(0, REPAIRS_AT_ONCE).map((run) => run()))).flat()
     yield { type: 'progress', ...seen }
   }
   yield { type: 'end', ...seen }

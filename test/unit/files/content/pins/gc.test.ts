@@ -251,6 +251,18 @@ describe('verify', () => {
     expect(after.map(({ type }) => type)).to.deep.equal(['progress', 'end'])
   })
 
+  it('asks for several missing blocks at once', async () => {
+    const { pins, store, mesh } = await opened()
+    for (const { cid } of [a, b]) store.blocks.delete(nameOf(cid))
+    const [asked, both] = [[], Promise.withResolvers()]
+    const get = (cid, signal) => {
+      if (asked.push(cid) === 2) both.resolve()
+      return both.promise.then(() => mesh.fetch(cid, signal))
+    }
+    const rows = await collect(pins.verify(undefined, { repair: true, get, signal: NEVER }))
+    expect(rows.flatMap(({ type, cid }) => (cid ? type : []))).to.eql(['missing', 'repaired', 'missing', 'repaired'])
+  })
+
   it('refuses what is not pinned', async () => {
     const { pins } = await opened()
     const rows = collect(pins.verify(c.cid, { repair: false, signal: NEVER }))
