@@ -75,7 +75,16 @@ export class Site {
   }
 
   async handInAll(signal: AbortSignal): Promise<void> {
-    for (const kept of this.signals.values()) if (kept.readings > 0) await kept.handInNow(signal)
+    for (const [name, kept] of this.signals)
+      try {
+        if (kept.readings > 0) await kept.handInNow(signal)
+      } catch (cause) {
+        if (codeOf(cause) !== 'E_CONTENT_NOT_FOUND') throw cause
+        // A successor sees only the message, so the way out is part of it.
+        const forget = `kairos signal forget ${name} ${this.#ports.node.membership.self.peerId}`
+        const advice = `start the members that are away; if it is lost, \`${forget}\` deletes all that the cell holds of them`
+        throw new CodedError('E_CONTENT_NOT_FOUND', `a block of the kept readings is missing; ${advice}`, { cause })
+      }
   }
 
   async handInAndLeave(leave: () => Promise<void>, signal: AbortSignal): Promise<void> {

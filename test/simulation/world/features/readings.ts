@@ -279,6 +279,16 @@ export function createFeature(world: World): Feature {
     },
     remedies: [
       {
+        advice: /kept readings is missing.*`kairos signal forget/,
+        async follow({ node, text }) {
+          const [command, name] = /signal forget (\S+) \w+/.exec(text)!
+          const { mayLackBlocks, readings } = signals.get(name)!
+          if (!mayLackBlocks) return undefined
+          for (const one of readings) one.fate = 'open'
+          return world.type(node, `${command} --yes`)
+        },
+      },
+      {
         // The disk works again by now, and the site notices that with the sensor's next reading.
         advice: /new readings are not kept/,
         async follow({ node }) {
