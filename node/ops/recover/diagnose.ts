@@ -216,7 +216,7 @@ function withAbsences(plan: Plan, { cell, refusals, self }: RunningFacts): Plan 
   return { ...plan, advice }
 }
 
-function diagnoseClock({ clock }: RunningFacts, request: Request): Plan | undefined {
+function diagnoseClock({ clock, cell }: RunningFacts, request: Request): Plan | undefined {
   // Revoking a key cannot wait for a clock, and the chain's part of a reset comes later.
   if (request.isFollowUp || !namesNobody(request)) return undefined
   const jump = `The clock has jumped ahead to ${clock.system}, or this node was off for a long time.`
@@ -229,7 +229,8 @@ function diagnoseClock({ clock }: RunningFacts, request: Request): Plan | undefi
       steps: [{ kind: 'trust-time', text: 'Confirm that this time is right. If it is not, say no and set the clock.' }],
       losses: ['Pins, tickets and tokens that have expired by that time.'],
     })
-  if (!clock.isBehindRecords) return undefined
+  // The reset is a command of the cell, so a cell without a leader is recovered first.
+  if (!clock.isBehindRecords || cell?.leader === null) return undefined
   return planOf({
     problems: [`The cell or the chain has recorded a time that lies in the future. This clock shows ${clock.system}.`],
     steps: [{ kind: 'reset-time', text: 'Take the recorded times back. The clocks of all members must be right.' }],

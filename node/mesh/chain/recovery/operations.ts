@@ -173,7 +173,7 @@ export class RecoveryOperations {
     const reasons = waiting.map(({ text }) => `; ${text}`).join('')
     throw refusal(
       `the time of the chain is still ${span} ahead${reasons}`,
-      'start all validators with the right time, and run `kairos time reset` again',
+      'start all validators with the right time, and run `kairos time reset` again; `kairos recover --lost NAME` removes one that is lost',
     )
   }
 

@@ -242,6 +242,8 @@ describe('the diagnosis of kairos recover', () => {
 
   it('takes future times back, and lets only a person vouch for a clock that has jumped', () => {
     expect(kinds(planFor(household({ clock: { isBehindRecords: true } })))).to.deep.equal(['reset-time'])
+    const leaderless = { ...survivor(), clock: { isBehindRecords: true } }
+    expect(kinds(planFor(leaderless))).to.deep.equal(['generation'])
     const jumped = household({ clock: { isUnconfirmed: true } })
     expect(planFor(jumped, { yes: true })).to.deep.include({ steps: [], outlook: 'stuck' })
     expect(kinds(planFor(jumped))).to.deep.equal(['trust-time'])
