@@ -9,6 +9,10 @@ import { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
 import { spanText } from './span-text.ts'
 import { aheadText, unconfirmedClockOf, RESET_REMEDY } from './verdicts.ts'
 
+/** `time reset` cannot take back the time of a chain that has several operators. */
+const SHARED_REMEDY =
+  'Set the clock of this machine. If it is right already, a clock was once ahead: run `kairos recover` on a full node, which prints a line for the other operators.'
+
 /** Reports an unconfirmed clock, lets other members end it, and prepares `time reset`. */
 export function watchJumps(node: EarlyContext): void {
   const { clock, metrics } = node
@@ -109,5 +113,8 @@ export function checkJump(node: EarlyContext): Finding {
   const problem = unconfirmedClockOf(node.clock)
   if (problem !== undefined) return bad('clock', problem.message, problem.hint)
   const ahead = recordedAhead(node)
-  return ahead === undefined ? good('clock', 'has not jumped') : bad('clock', ahead, RESET_REMEDY)
+  if (ahead === undefined) return good('clock', 'has not jumped')
+  const isShared = node.chain.state.operators.length > 1
+  const isCellAhead = recordedTimes(node).cell - node.clock.earliest() > TOLERATED_AHEAD_MS
+  return bad('clock', ahead, isShared && !isCellAhead ? SHARED_REMEDY : RESET_REMEDY)
 }
