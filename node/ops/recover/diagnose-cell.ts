@@ -42,9 +42,16 @@ function votersOf({ members }: StoredCell): Member[] {
   return members.filter(({ seat }) => seat === 'voter')
 }
 
-/** A voter that has gone over to another generation is connected, but does not vote. */
+/** Only a leader can give the vote back to a voter that has lost its log. */
+function listEmptyVoters(cell: CellFacts): Member[] {
+  const joining = cell.fellows.filter(({ isJoining }) => isJoining)
+  return votersOf(cell).filter((one) => isAmong(joining, one))
+}
+
+/** A voter that has gone over to another generation, or has lost its log, is connected but does not vote. */
 function listPresentVoters(cell: CellFacts, { stolen }: Request): Member[] {
-  return votersOf(cell).filter((one) => one.isConnected && !isAmong([...stolen, ...cell.rivals], one))
+  const silent = [...stolen, ...cell.rivals, ...listEmptyVoters(cell)]
+  return votersOf(cell).filter((one) => one.isConnected && !isAmong(silent, one))
 }
 
 function leaderAnswers(name: string): Error {
@@ -100,9 +107,11 @@ function withoutLeader(facts: RunningFacts, cell: CellFacts, request: Request): 
       },
       'wait',
     )
-  const away = voters.filter((one) => !present.includes(one))
+  const empty = listEmptyVoters(cell)
+  const away = voters.filter((one) => !present.includes(one) && !empty.includes(one))
   const missing = away.length === 0 ? '' : `, because these voters are missing: ${namesIn(away)}`
-  return takeOver(`The cell has no quorum${missing}.`, cell, request)
+  const emptied = empty.length === 0 ? '' : ` These voters have lost their log, and cannot vote: ${namesIn(empty)}.`
+  return takeOver(`The cell has no quorum${missing}.${emptied}`, cell, request)
 }
 
 /** A new generation starts only on the survivor that has the most. */
@@ -123,7 +132,10 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
       'Follow the finding “known members” of `kairos doctor`. If the cell is lost all the same, name its voters with --lost.',
     )
   if (request.backup !== undefined) return restorePlan(problem, request.backup, request, cell)
-  if (namesNobody(request) && !mayPresume(request))
+  const empty = listEmptyVoters(cell)
+  const isNobodyMissing =
+    empty.length > 0 && empty.length + listPresentVoters(cell, request).length === votersOf(cell).length
+  if (namesNobody(request) && !mayPresume(request) && !isNobodyMissing)
     return planOf({
       problems: [problem],
       advice: votersOf(cell).every(({ isConnected }) => isConnected)

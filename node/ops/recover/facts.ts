@@ -15,9 +15,10 @@ import { storedCell } from './stored-cell.ts'
 import { listUnfinished } from './unfinished-facts.ts'
 
 const ASK_TIMEOUT_MS = 5_000
-const fellowStatus = z.object({
-  cells: z.array(z.object({ leader: z.string().max(128).nullable(), appliedIndex: z.int().min(0) })),
-})
+const fellowCell = z
+  .object({ leader: z.string().max(128).nullable(), appliedIndex: z.int().min(0), role: z.string() })
+  .transform(({ role, ...view }) => ({ ...view, isJoining: role === 'none' && view.appliedIndex === 0 }))
+const fellowStatus = z.object({ cells: z.array(fellowCell) })
 
 export async function gatherFacts(
   node: NodeContext,

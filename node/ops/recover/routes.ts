@@ -36,6 +36,7 @@ const cell = storedCell.extend({
         leader: z.string().nullable().describe('The name of the leader that it follows'),
         appliedIndex: count,
         isOfLaterGeneration: z.boolean(),
+        isJoining: z.boolean().exactOptional().describe('It has no log, and waits for a leader to let it in'),
       }),
     )
     .describe('The connected full nodes of the cell. They are asked only while this node has no leader'),

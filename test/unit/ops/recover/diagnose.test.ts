@@ -99,6 +99,14 @@ describe('the diagnosis of kairos recover', () => {
     expect(plan.steps[0].change).to.include({ type: 'resolution', name: 'found.home' })
   })
 
+  it('expects no vote from a connected voter that has lost its log', () => {
+    const empty = (name) => fellow(name, { appliedIndex: 0, isJoining: true })
+    const plan = (fellows, away = []) => planFor(household({ away, cell: { leader: null, fellows } }), { yes: true })
+    expect(actions(plan([empty('one'), empty('three')]))).to.deep.equal([{ kind: 'generation', revoke: [] }])
+    expect(plan([empty('one'), fellow('three')])).to.deep.include({ steps: [], outlook: 'wait' })
+    expect(plan([empty('one')], ['three'])).to.deep.include({ steps: [], outlook: 'stuck' })
+  })
+
   it('gives up on no absent member under --yes, unless one is named', () => {
     for (const facts of [household({ away: ['one'], cell: { leader: named('two') } }), survivor()]) {
       const plan = planFor(facts, { yes: true })
