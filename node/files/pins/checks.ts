@@ -1,5 +1,7 @@
+import { pinOf, storedClaims, type Tree } from '../../../consensus/cell-state/index.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
+import { claimantOf } from './claims/claims.ts'
 import type { Census } from './copies/census.ts'
 import type { CellPinHealth, PinHealth } from './health.ts'
 
@@ -7,15 +9,15 @@ import type { CellPinHealth, PinHealth } from './health.ts'
 const LONGEST_IDLE_MS = 300_000
 
 /** Known bad states of the pins; nothing where this node keeps none. */
-export async function checkPins({ pins }: Pick<Parts, 'pins'>): Promise<Finding[]> {
+export async function checkPins({ pins, cellState }: Pick<Parts, 'pins' | 'cellState'>): Promise<Finding[]> {
   if (pins === undefined) return []
   const health = await pins.health()
-  const own = [failed(health), queue(health), ...handover(health)]
+  const own = [failed(health, cellState?.tree), queue(health), ...handover(health)]
   const { cell } = health
   if (cell === undefined) return own
   return [
     ...own,
-    checkHolders(cell) ?? checkCopies(health.census),
+    checkHolders(cell) ?? checkCopies(health.census, cellState?.tree),
     repair(cell),
     proofs(cell),
     space(cell),
@@ -25,14 +27,30 @@ export async function checkPins({ pins }: Pick<Parts, 'pins'>): Promise<Finding[
 
 const counted = (count: number, noun = 'pin'): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
-function failed({ failed: { count, first } }: PinHealth): Finding {
+/** `pin rm` alone does not end the loss of a folder's version or of kept readings. */
+function adviseOnClaims(tree: Tree | undefined, cid: string): string {
+  const pin = tree && pinOf(tree, cid)
+  const claimants = pin ? storedClaims(tree, pin).map(({ by, expires }) => ({ ...claimantOf(by), expires })) : []
+  const record = claimants.find(({ kind }) => kind === 'readings')?.id
+  if (record !== undefined)
+    return `; \`kairos signal forget ${record.replace('/', ' ')}\` deletes all kept readings of that signal and site, also the whole ones`
+  // The claims of a removed folder expire, and are not renewed.
+  const id = claimants.find(({ kind, expires }) => kind === 'folder' && !expires)?.id?.slice(0, 12)
+  if (id === undefined) return ''
+  return (
+    `; the folder ${id} would pin it again, so first run \`kairos folder status ${id} --verify\` on a device and ` +
+    `\`kairos folder prune ${id}\` here, or give the folder up with \`kairos folder rm ${id} --everywhere\``
+  )
+}
+
+function failed({ failed: { count, first } }: PinHealth, tree: Tree | undefined): Finding {
   if (first === undefined) return good('pins', 'no pin has failed here')
   const why = first.reason === null ? '' : `: ${first.reason.message || first.reason.code}`
   return bad(
     'pins',
     `${counted(count)} failed here; the first one is ${first.cid}${why}`,
     'kairos pin status --local --filter pin_error lists them; when the cause is mended: kairos pin recover --local; ' +
-      'if the content is gone for good: kairos pin rm CID --all-claims',
+      `if the content is gone for good: kairos pin rm CID --all-claims${adviseOnClaims(tree, first.cid)}`,
   )
 }
 
@@ -54,7 +72,7 @@ function handover({ withheld = [] }: PinHealth): Finding[] {
   return [warning('pin handover', `${message}: ${first.reason}`, remedy)]
 }
 
-function checkCopies(census: Census | undefined): Finding {
+function checkCopies(census: Census | undefined, tree: Tree | undefined): Finding {
   const { lacking = [], isPartial, looked } = census ?? {}
   const among = isPartial ? `, among the first ${looked} pins` : ''
   const worst =
@@ -79,7 +97,9 @@ function checkCopies(census: Census | undefined): Finding {
     return warning('pin copies', `${message}, with no answer from ${names}`, `start ${names}; ${plan}`)
   // The finding `pins` names this way out too, but not while the fetch is tried again.
   const exit =
-    has === 0 && sleepers === undefined ? `; if the content is gone for good: kairos pin rm ${cid} --all-claims` : ''
+    has === 0 && sleepers === undefined
+      ? `; if the content is gone for good: kairos pin rm ${cid} --all-claims${adviseOnClaims(tree, cid)}`
+      : ''
   return bad(
     'pin copies',
     `${message}, because it failed on ${names}`,

@@ -1,6 +1,7 @@
 /** Files are pinned and unpinned, and their copies rot. The model counts the whole copies on the disks themselves. */
 import { readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { DAMAGES, damageFile, listFiles } from '../files.ts'
 import { addMember } from '../joining.ts'
 import type { Complaint, Feature, Node, Receipt } from '../types.ts'
@@ -9,6 +10,8 @@ import { canWrite, explain, isFull, isRunning, REPAIR_GRACE_S, SCRUB_PERIOD_S, t
 const PIN = '{node} pins a large file with {1|2|2} copies and waits'
 /** A large file is one block in a file of its own. A small one lies in a database, where the model cannot see it. */
 const SIZES = { small: 100, large: 150_000 }
+/** A pin that has just been added has its first copy within this time. */
+const FETCH_MS = 5000
 
 interface Pin {
   name: string
@@ -31,7 +34,8 @@ export function createFeature(world: World): Feature {
   const pinsAt = ({ cell }: Node): Pin[] =>
     [...pins].filter((pin) => pin.receipt.cell === cell && !pin.isRemoved && world.ledger.owes(pin.receipt))
   const hasSoundDisk = ({ machine: { disk } }: Node): boolean => !disk.faultyPaths && !disk.unreadable
-  const findCid = ({ text }: Complaint) => /baf\w+/.exec(text)?.[0]
+  // The id of a folder can contain these letters too.
+  const findCid = ({ text }: Complaint) => /\bbaf[ky]\w+/.exec(text)?.[0]
 
   function findCopy(node: Node, { content }: Pin): string | undefined {
     const files = listFiles(join(node.path, 'blocks')).filter(
@@ -148,6 +152,27 @@ export function createFeature(world: World): Feature {
     })
   }
 
+  const isOwed = (node: Node, cid: string): boolean => pinsAt(node).some((pin) => pin.cid === cid && !pin.mayBeLost)
+
+  /** @returns the pins whose holders all answer that they have no copy */
+  async function listUnheld(node: Node): Promise<Set<string>> {
+    const { statuses = [] } = (await world.get(node, 'pins/statuses')) ?? {}
+    const lacks = ({ status }): boolean => /^(pin_error|pinning|pin_queued)$/.test(status)
+    return new Set(statuses.filter(({ copies }) => copies.length > 0 && copies.every(lacks)).map(({ cid }) => cid))
+  }
+
+  /** One damaged store can cost dozens of pins, and a person removes them with one command. */
+  async function giveUpLost(complaint: Complaint) {
+    const [{ node }, named] = [complaint, findCid(complaint)!]
+    const before = await listUnheld(node)
+    await delay(FETCH_MS)
+    const unheld = before.intersection(await listUnheld(node))
+    const cids = unheld.has(named) ? [...unheld].filter((cid) => !isOwed(node, cid)) : [named]
+    for (const pin of pins) if (cids.includes(pin.cid)) pins.delete(pin)
+    for (const cid of cids) givenUp.add(cid)
+    return world.type(node, ['pin', 'rm', ...cids, '--all-claims'])
+  }
+
   return {
     work: { pins: 5 },
     actions: {
@@ -214,13 +239,8 @@ export function createFeature(world: World): Feature {
       },
       {
         advice: /kairos pin rm (CID|baf)/,
-        applies: (complaint) =>
-          findCid(complaint) && !pinsAt(complaint.node).some((pin) => pin.cid === findCid(complaint) && !pin.mayBeLost),
-        follow(complaint) {
-          for (const pin of pins) if (pin.cid === findCid(complaint)) pins.delete(pin)
-          givenUp.add(findCid(complaint))
-          return world.type(complaint.node, `pin rm ${findCid(complaint)} --all-claims`)
-        },
+        applies: (complaint) => findCid(complaint) && !isOwed(complaint.node, findCid(complaint)!),
+        follow: giveUpLost,
       },
       {
         advice: /add one \(kairos invite/,

@@ -7,6 +7,7 @@ import { follows } from '../../../../node/files/pins/follow-commands.ts'
 import { Follower } from '../../../../node/files/names/follower.ts'
 import { OwnNames } from '../../../../node/files/names/own-names.ts'
 import { expireClaims } from '../../../../node/files/pins/claims/agreed-claims.ts'
+import { checkPins } from '../../../../node/files/pins/checks.ts'
 import { readPinLines } from '../../../../node/files/pins/import/import-lines.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
 import { LightClientPins } from '../../../../node/files/pins/remote-pins.ts'
@@ -274,6 +275,19 @@ for (const isHalfUpgraded of [false, true]) {
 }
 
 describe('claims in a cell', () => {
+  it('let doctor name the command that gives up the lost content of a folder or a signal', async () => {
+    const cell = new Cell()
+    const advise = async (cid: string, by: string, expires?: number): Promise<string> => {
+      await claimUntil({ cell, self: SELF }, [cid], { by, name: '', expires })
+      const health = async () => ({ failed: { count: 1, first: { cid, reason: null } }, underWay: { count: 0 } })
+      return (await checkPins({ pins: { health }, cellState: cell }))[0].remedy
+    }
+    const folder = `folder:${'a'.repeat(64)}`
+    expect(await advise(V1, folder)).to.include('`kairos folder rm aaaaaaaaaaaa --everywhere`')
+    expect(await advise(V2, folder, LATER())).to.match(/--all-claims$/)
+    expect(await advise(V3, `readings:heat/${SELF}`, LATER())).to.include(`\`kairos signal forget heat ${SELF}\``)
+  })
+
   it('drop the label of a job when the owner pins the content, and keep the owner’s name when a job uses it', async () => {
     const cell = new Cell()
     await cell.pins.add(V2, { name: 'mine' }, NEVER)
