@@ -44,6 +44,8 @@ interface Signal {
   isAdded?: boolean
   /** The cell has always been able to keep two copies of each block. */
   isRedundant: boolean
+  /** The full nodes that have lost data since the last checks, and since the signal began. */
+  lostHolders: Set<Node>
   mayLackBlocks?: boolean
 }
 
@@ -69,7 +71,14 @@ export function createFeature(world: World): Feature {
   function openSignal(site: Node, noun: string): Signal {
     const name = `${noun}-${site.id}`
     if (!signals.has(name))
-      signals.set(name, { ...SIGNALS[noun], name, site, readings: [], isRedundant: hasTwoHolders(site) })
+      signals.set(name, {
+        ...SIGNALS[noun],
+        name,
+        site,
+        readings: [],
+        lostHolders: new Set(),
+        isRedundant: hasTwoHolders(site),
+      })
     return signals.get(name)!
   }
 
@@ -139,11 +148,12 @@ export function createFeature(world: World): Feature {
   }
 
   function onLoss(node: Node): void {
-    const isNew = !doomed.has(node)
     doomed.add(node)
     for (const one of signalsAt(node).flatMap(findBacklog)) one.fate = 'open'
     for (const signal of signals.values()) {
-      if (signal.site.cell !== node.cell || !isFull(node) || !isNew) continue
+      if (signal.site.cell !== node.cell || !isFull(node)) continue
+      if (signal.lostHolders.has(node)) continue
+      signal.lostHolders.add(node)
       signal.mayLackBlocks ||= !signal.isRedundant
       signal.isRedundant = false
     }
@@ -304,6 +314,7 @@ export function createFeature(world: World): Feature {
     },
     async check() {
       for (const signal of signals.values()) if (!signal.site.cell.isGone) await checkSignal(signal)
+      for (const { lostHolders } of signals.values()) lostHolders.clear()
       doomed.clear()
     },
   }
