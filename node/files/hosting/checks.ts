@@ -7,8 +7,15 @@ import { tenants } from './commands.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
-const MERGE =
-  'An owner of the folder must merge the host’s version. Start its device, and see `kairos folder status` there. If no owner is left, follow the finding “folder owners”.'
+
+function adviseMerge(subject: string): string {
+  const id = subject.slice('folder:'.length).slice(0, 12)
+  return (
+    `An owner of the folder must merge the host’s version. Start its device, and join the folder there if it has not. ` +
+    `If the refusal lasts, \`kairos folder status ${id}\` there names the way out. ` +
+    'If no owner is left, remove the lost ones with `kairos member rm`, and follow the finding “folder owners”.'
+  )
+}
 
 export interface HostProblem {
   host: string
@@ -45,7 +52,7 @@ function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): HostProble
   const copy = `the copy of ${subject} at ${host}`
   const age = humanDuration(Math.max(0, now - since) / 1000)
   if (state === 'full') return trouble(true, message, 'allow more space')
-  if (reportsStaleHead(row)) return { host, isBad: true, message, remedy: MERGE }
+  if (reportsStaleHead(row)) return { host, isBad: true, message, remedy: adviseMerge(subject) }
   if (state === 'refused') return trouble(true, message, 'check `kairos host ls`')
   if (state === 'failed') return trouble(true, `${copy} has failed: ${message}`, 'run `kairos repo verify --repair`')
   if (fault !== null && now - fault.at < DAY_MS)

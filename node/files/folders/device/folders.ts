@@ -1,6 +1,6 @@
 /** The folders of this device, and the ways to add, find and remove one. */
 import { basename } from 'node:path'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import { hosting } from '../../hosting/index.ts'
@@ -15,7 +15,7 @@ import {
   type Blocks,
 } from '../format/index.ts'
 import { namesOf } from '../home/releases.ts'
-import { adviceOnOrphan, orphansOf } from '../home/restored.ts'
+import { adviceOnOrphan, adviseOnOwners, orphansOf } from '../home/restored.ts'
 import type { FolderAddress } from '../home/types.ts'
 import { markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
@@ -211,9 +211,15 @@ export class Folders {
     const { node, home } = this.device
     const { id } = orphansOf(node).find((orphan) => isIdOf(orphan, name)) ?? {}
     if (id !== undefined) return home.remove({ id, cell: node.membership.self.cell }, signal).then(() => ({ name, id }))
-    const found = await this.find(name, signal)
-    await this.device.home.remove(found.vault.address, signal)
-    return found
+    try {
+      const found = await this.find(name, signal)
+      await home.remove(found.vault.address, signal)
+      return found
+    } catch (cause) {
+      const hint = adviseOnOwners(node, (id) => isIdOf({ id }, this.local(name)?.record.id ?? name))
+      if (hint === undefined || !/^E_FOLDER_(UNKNOWN|DENIED)$/.test(codeOf(cause))) throw cause
+      throw new CodedError(codeOf(cause), messageOf(cause), { hint, cause })
+    }
   }
 
   async #begin(record: FolderRecord): Promise<Joined> {

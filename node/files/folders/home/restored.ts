@@ -3,7 +3,7 @@ import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { originOf } from '../../../mesh/cell/index.ts'
+import { namesOf, originOf } from '../../../mesh/cell/index.ts'
 import { copiesOf } from '../../pins/index.ts'
 import { folderRoles, folders } from './commands.ts'
 import { subjectOf } from './records.ts'
@@ -42,6 +42,18 @@ export const adviceOnOrphan = (id: string): string =>
   `if an owner's machine still exists and was not revoked, run "kairos recover" there; otherwise ` +
   `get the folder's files with "kairos folder recover DIRECTORY --key-file FILE" unless you still have them, add the directory ` +
   `with "kairos folder add", and free the old folder with "kairos folder rm ${id.slice(0, 12)} --everywhere"`
+
+/** Tells a full node who can remove a folder of its cell that it does not own. */
+export function adviseOnOwners(node: NodeContext, isMeant: (id: string) => boolean): string | undefined {
+  const tree = node.cellState?.tree
+  const [id] = (tree && folders.entries(tree).find(([id, { isRemoved }]) => !isRemoved && isMeant(id))) ?? []
+  const owners = tree && id !== undefined ? folderRoles.get(tree, id)?.owner : undefined
+  if (owners === undefined || owners.includes(node.membership.self.peerId)) return undefined
+  return (
+    `run this on an owner of the folder (${owners.map(namesOf(node)).join(', ')}); ` +
+    'if all owners are lost, remove them with "kairos member rm NAME", and repeat it here'
+  )
+}
 
 export const checkOrphans = (node: NodeContext): Finding[] =>
   orphansOf(node).map(({ id }) =>

@@ -31,6 +31,6 @@ export async function checkMarker(disk: Disk, directory: string, marker: string)
   if (facts !== undefined && (await readText(disk, markerFile(directory))) === marker) return facts
   throw new Stoppage(
     'marker-missing',
-    `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or remove the folder and join it again`,
+    `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or run "kairos folder rm" and then "kairos folder join"`,
   )
 }

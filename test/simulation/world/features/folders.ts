@@ -4,8 +4,8 @@ import { checkVersions, converge, isBeyondRepair, listFolders, mendDevice } from
 import { Folder } from '../folders/model.ts'
 import { NEW_OPERATOR, NEW_VOTER, typeOnAny } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
-import type { Action, Feature, Node } from '../types.ts'
-import { canWrite, isFull, isRunning, type World } from '../world.ts'
+import type { Action, Complaint, Feature, Node } from '../types.ts'
+import { canWrite, explain, isFull, isRunning, type World } from '../world.ts'
 
 const ADD = '{node} adds a folder'
 const SHARE = '{node} shares the folder with {node} as writer'
@@ -17,6 +17,8 @@ const LARGE_BYTES = 300_000
 const RETENTION_MS = 30 * DAY_MS
 /** A device begins to scan 200 ms after a change, so the next step meets the transfer. */
 const SCAN_MS = 210
+/** A cell asks a host that refuses once a minute. */
+const MERGE_S = 100
 
 export function createFeature(world: World): Feature {
   /** A restore can bring back a folder that has ended. */
@@ -66,6 +68,18 @@ export function createFeature(world: World): Feature {
     giveUpOriginals()
   }
 
+  /** A full node of the home cell is asked last, because its refusal names the owners. */
+  async function removeAtHome({ id, name, devices, home }: Folder): Promise<void> {
+    const [command, full] = [`folder rm ${id ?? name} --everywhere --yes --timeout 30s`, world.fullNodes(home)]
+    const answer = await typeOnAny(world, [...devices.filter((one) => !full.includes(one)), ...full], command)
+    const named = answer && /on an owner of the folder \((.*?)\)/.exec(explain(answer))?.[1].split(', ')
+    if (named === undefined) return
+    const owners = world.nodes.filter(({ names, peerId }) => [...names, peerId].some((one) => named.includes(one)))
+    const alive = owners.filter(({ state }) => state === 'member')
+    if (alive.length === 0) for (const { peerId } of owners) await typeOnAny(world, full, `member rm ${peerId}`)
+    await typeOnAny(world, [...alive, ...full], command)
+  }
+
   /** Removes the folder everywhere. The files stay on the disks. */
   async function end(old: Folder): Promise<void> {
     if (old === folder) {
@@ -73,8 +87,7 @@ export function createFeature(world: World): Feature {
       ended.push(old)
       folder = undefined
     }
-    const command = `folder rm ${old.id ?? old.name} --everywhere --yes --timeout 30s`
-    if (!old.home.isGone) await typeOnAny(world, [...old.devices, ...world.fullNodes(old.home)], command)
+    if (!old.home.isGone) await removeAtHome(old)
     for (const node of world.members().filter(canWrite))
       if ((await listFolders(world, node)).some(({ name }) => name === old.name)) await old.type(node, 'rm', '--yes')
   }
@@ -87,7 +100,31 @@ export function createFeature(world: World): Feature {
       await end(folder)
   }
 
+  /** A successor or a restored node is offered the folder, and its owner gives it a directory. */
+  async function acceptOffers(current: Folder): Promise<void> {
+    for (const node of world.fullNodes().filter((one) => !current.devices.includes(one)))
+      if (JSON.stringify((await world.get(node, 'folder-offers')) ?? '').includes(current.id)) current.addDevice(node)
+  }
+
+  /** Lets the owners merge. The folder is begun anew if it has none, or if the refusal lasts and its status says so. */
+  async function mergeWithHost({ text }: Complaint): Promise<void> {
+    const old = [folder ?? [], ended].flat().find(({ id }) => id && text.includes(id.slice(0, 12)))
+    if (old === undefined) return
+    if (old !== folder || old.isRemoved) return end(old)
+    await acceptOffers(old)
+    let owner: Node | undefined
+    for (const node of old.devices) {
+      const status = await mendDevice(world, old, node)
+      if (isBeyondRepair(old, status)) return end(old)
+      if (status?.members?.some(({ peerId, role }) => peerId === node.peerId && role === 'owner')) owner = node
+    }
+    const isMerged = async (): Promise<boolean> =>
+      !(await world.ask(owner!, `folder status ${old.name}`)).stdout.includes('If the host still refuses')
+    if (old.isShaken && !(owner && (await world.within(MERGE_S, isMerged)))) await end(old)
+  }
+
   async function observe(): Promise<void> {
+    for (const old of ended) old.isShaken ||= old.home.isRecovered
     if (folder === undefined) return
     folder.hideFormerDevices()
     folder.isShaken ||= folder.home.isRecovered
@@ -246,14 +283,7 @@ export function createFeature(world: World): Feature {
         applies: ({ source, node }) => source === 'replacement' && node.replaces?.state === 'member',
         follow: ({ node }) => mend(node.replaces!),
       },
-      {
-        advice: /follow the finding “folder owners”/,
-        async follow({ node }) {
-          for (const { check, remedy } of (await world.get(node, 'doctor'))?.findings ?? [])
-            for (const old of [folder ?? [], ended].flat())
-              if (check === 'folder owners' && remedy.includes(old.id?.slice(0, 12))) await end(old)
-        },
-      },
+      { advice: /must merge the host’s version/, follow: mergeWithHost },
       {
         // The cell pins the lost versions of a folder again for as long as the folder exists.
         advice: /folder rm \S+ --everywhere|cannot maintain folder|kairos pin rm/,
@@ -275,9 +305,7 @@ export function createFeature(world: World): Feature {
     async check() {
       if (folder === undefined) return
       if (folder.isRemoved || folder.home.isGone) return end(folder)
-      // A successor or a restored node is offered the folder, and its owner gives it a directory.
-      for (const node of world.fullNodes().filter((one) => !folder!.devices.includes(one)))
-        if (JSON.stringify((await world.get(node, 'folder-offers')) ?? '').includes(folder.id)) folder.addDevice(node)
+      await acceptOffers(folder)
       const synced = await converge(world, folder)
       if (synced.length === 0) return end(folder)
       folder.checkDisks(true)
