@@ -94,6 +94,8 @@ export interface DatabaseOptions {
   remedy?: string
   /** The newest data version that the caller can read, if it is above DATA_VERSION (see {@link setVersion}). */
   newestVersion?: number
+  /** Spends up to one more flush a second, so that a file that was cut short is noticed after a power cut too. */
+  flushesMark?: boolean
   /** LevelDB options that differ from the usual ones. */
   level?: Pick<OpenOptions, 'cacheSize' | 'compression' | 'maxOpenFiles' | 'writeBufferSize'>
 }
@@ -125,7 +127,7 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
   try {
     await level.open()
     if (isTight) await awaitCompactions(level)
-    mark = await SyncMark.open(directory, sequence)
+    mark = await SyncMark.open(directory, sequence, options.flushesMark)
     const database = new LevelDatabase(level, mark, { explain, onFatal })
     declareFormat(USUAL_FORMAT, DATA_VERSION)
     if (options.newestVersion !== undefined) declareFormat(formatOf(directory), options.newestVersion)

@@ -8,6 +8,7 @@ export const MARK_FILE = 'SYNCED'
 const MARK_BYTES = 21
 /** A busy database notes its progress this often. */
 const PACE_MS = 20
+const FLUSH_PACE_MS = 1000
 
 /** `suspect`: a read has found damage, so the next start checks every table. */
 const STATES = ['open', 'closed', 'suspect'] as const
@@ -40,20 +41,23 @@ export async function readMark(directory: string): Promise<Marked | undefined> {
  * and only this mark tells them apart.
  *
  * The mark is written after the sync that it reports. Whichever version of it survives a power cut is therefore true,
- * so it is never synced itself, no write waits for it, and a failure to write it is ignored.
+ * so no write waits for it, and a failure to write or flush it is ignored.
  */
 export class SyncMark {
   readonly #file: FileHandle | undefined
   readonly #inode: bigint
+  readonly #isFlushed: boolean
   #written: number
   #synced: number
   #state: State = 'open'
   #isDue = false
   #isSaving = false
+  #isFlushing = false
   #saved: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
-  private constructor(file: FileHandle | undefined, inode: bigint, sequence: number) {
+  private constructor(file: FileHandle | undefined, inode: bigint, sequence: number, isFlushed: boolean) {
+    this.#isFlushed = isFlushed
     this.#file = file
     this.#inode = inode
     this.#written = this.#synced = sequence
@@ -62,10 +66,10 @@ export class SyncMark {
   /**
    * @param sequence - the number of the last write in the database, which LevelDB has just opened and thereby synced
    */
-  static async open(directory: string, sequence: number): Promise<SyncMark> {
+  static async open(directory: string, sequence: number, isFlushed = false): Promise<SyncMark> {
     const flags = constants.O_WRONLY | constants.O_CREAT
     const file = await open(join(directory, MARK_FILE), flags, 0o600).catch(() => undefined)
-    const mark = new SyncMark(file, file === undefined ? 0n : await inodeOf(file), sequence)
+    const mark = new SyncMark(file, file === undefined ? 0n : await inodeOf(file), sequence, isFlushed)
     await mark.#save()
     return mark
   }
@@ -77,6 +81,19 @@ export class SyncMark {
     this.#synced = this.#written
     this.#isDue = true
     if (!this.#isSaving) void this.#saveWhileDue()
+    if (this.#isFlushed && !this.#isFlushing) void this.#flushWhileDue()
+  }
+
+  /** Flushes the mark at most once a second until it is current. The system alone may take half a minute for that. */
+  async #flushWhileDue(): Promise<void> {
+    this.#isFlushing = true
+    for (let flushed = -1; flushed < this.#synced && !this.#isClosed;) {
+      flushed = this.#synced
+      await this.#save()
+      await this.#file?.datasync().catch(() => undefined)
+      await delay(FLUSH_PACE_MS, undefined, { ref: false })
+    }
+    this.#isFlushing = false
   }
 
   suspect(): void {

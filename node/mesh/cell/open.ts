@@ -78,7 +78,7 @@ export async function openCellStores(init: CellStoresInit): Promise<CellStores> 
 async function openLog(init: CellStoresInit, opened: Database[], fatal: (error: CodedError) => void) {
   const onFatal = (error: CodedError) => fatal(asLogError(error))
   try {
-    const database = await openDatabase(join(init.directory, 'log'), { onFatal })
+    const database = await openDatabase(join(init.directory, 'log'), { onFatal, flushesMark: true })
     opened.push(database)
     return await DurableLog.open({ ...init, database })
   } catch (error) {
