@@ -41,7 +41,9 @@ export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
 
 async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingState, flags: RecoverFlags): Promise<void> {
   const { yes, dryRun, rm = [], stolen = [] } = flags
-  if (departureOf(survived.state.tree, stopped) !== undefined)
+  // A node whose departure is unfinished may be the last one, if the others were lost meanwhile.
+  const departure = departureOf(survived.stored.tree, stopped)
+  if (departure !== undefined && departure !== 'unfinished')
     throw hasLeft(stopped.self.cell, 'cannot continue that cell; recover it on a member, or restore a backup')
   const plan = await planRecovery(stopped, survived, rm)
   if (dryRun === true) return io.document(plan, () => planText(plan))

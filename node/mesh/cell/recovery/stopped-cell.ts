@@ -86,6 +86,8 @@ export interface SurvivingState {
   readonly state: State
   /** How many of those entries the node did not know to be committed. */
   readonly unconfirmed: number
+  /** Without the entries that only the log has. */
+  readonly stored: State
   /** The log could not be read, so `state` is the stored state alone. */
   readonly isLogDamaged?: true
   /** Closes the stores from which `state` is read. Idempotent. */
@@ -104,7 +106,9 @@ export async function openSurvived(
     if (codeOf(error) !== 'E_CELL_LOG_CORRUPT') throw error
   }
   const stored = await openStoredState(directory)
-  return stored && { state: stateOf(stored.tree), unconfirmed: 0, isLogDamaged: true, close: stored.close }
+  if (stored === undefined) return undefined
+  const state = stateOf(stored.tree)
+  return { state, stored: state, unconfirmed: 0, isLogDamaged: true, close: stored.close }
 }
 
 async function openWithLog({
@@ -123,7 +127,7 @@ async function openWithLog({
     stores.state.throwIfFailed()
     const { index } = state.applied
     const unconfirmed = index - Math.max(hardState.commit, start.applied.index)
-    if (index > 0) survived = { state, unconfirmed, close: () => stores.close() }
+    if (index > 0) survived = { state, stored: start, unconfirmed, close: () => stores.close() }
     return survived
   } finally {
     if (survived === undefined) await stores.close()
