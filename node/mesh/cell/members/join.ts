@@ -6,6 +6,7 @@ import type { Log } from '../../../base/telemetry/log.ts'
 
 const RETRY_MS = 500
 const IF_LOST = 'if all are lost for good, run `kairos recover`'
+const START_VOTERS = `start the voters of the cell; ${IF_LOST}`
 
 export interface JoinInit {
   incarnation: Uint8Array
@@ -34,12 +35,14 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
       try {
         const answer = await requestJoin(init.open, peer, incarnation, { signal, timeoutMs: 5000 })
         if (answer.type === 'joined') return answer.raftId
-        const hint = answer.code === 'E_NO_QUORUM' ? `start the voters of the cell; ${IF_LOST}` : undefined
+        const hint = answer.code === 'E_NO_QUORUM' ? START_VOTERS : undefined
         init.onProblem(new CodedError(answer.code, `the cell does not let this node in: ${answer.message}`, { hint }))
       } catch (error) {
         if (signal.aborted) return undefined
         log.debug('a member did not answer the request to join', { peer: peer.toString(), reason: messageOf(error) })
-        init.onProblem(new CodedError(codeOf(error), `no member answers the request to join: ${messageOf(error)}`))
+        // A member without a leader may wait longer for one than this request lasts.
+        const message = `no member answers the request to join: ${messageOf(error)}`
+        init.onProblem(new CodedError(codeOf(error), message, { hint: START_VOTERS }))
       }
     }
     await rest(RETRY_MS, signal)
