@@ -35,9 +35,10 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
   for await (const row of read())
     if ('was' in row && batch.push(row) === AT_ONCE) await Promise.all(batch.splice(0).map(send))
   await Promise.all(batch.map(send))
-  await importPins(node, read(), signal)
-  if (passed.count === 0) return []
+  const notes = await importPins(node, read, signal)
+  if (passed.count === 0) return notes
   return [
+    ...notes,
     `The import has passed over ${counted(passed.count, 'value')} that changed after the export, such as ${passed.first}.`,
   ]
 }
@@ -86,21 +87,43 @@ async function setKey(node: NodeContext, { value, was, expires, ...row }: Row<'k
   return succeeded
 }
 
-/** This node gets a copy of each pin, because it may have the only one. */
+/**
+ * This node gets a copy of each pin, because it may have the only one. A recovered cell has often lost members, so a pin
+ * that wants too many copies gets a lower minimum.
+ *
+ * @returns notes for the operator
+ */
 async function importPins(
   { operations, membership }: NodeContext,
-  rows: AsyncIterable<ExportRow>,
+  read: () => AsyncIterable<ExportRow>,
   signal: AbortSignal,
-) {
-  async function* listLines() {
-    let line = 0
-    for await (const row of rows) if (row.type === 'pin') yield { ...row, line: ++line }
-  }
+): Promise<string[]> {
+  const [short, allocations] = [new Set<number>(), [membership.self.peerId]]
+  let example = ''
   let refusal: CodedError | undefined
-  for await (const row of operations.pins.import(listLines(), { allocations: [membership.self.peerId] }, signal))
-    if (row.type === 'refused')
-      refusal ??= new CodedError(row.code, `the pin ${row.cid} was not imported: ${row.message}`, {
-        hint: 'the export stays; remove the cause or that line of the export, and run the command again',
-      })
+  async function* listLines(isRetry: boolean) {
+    let line = 0
+    for await (const row of read()) if (row.type === 'pin' && (short.has(++line) || !isRetry)) yield { ...row, line }
+  }
+  async function send(isRetry: boolean): Promise<void> {
+    const rewrite = { allocations, ...(isRetry && { replicationMin: 1 }) }
+    for await (const row of operations.pins.import(listLines(isRetry), rewrite, signal)) {
+      if (row.type !== 'refused') continue
+      if (row.code === 'E_PIN_SHORT' && !isRetry) {
+        short.add(row.line)
+        example ||= row.cid
+      } else
+        refusal ??= new CodedError(row.code, `the pin ${row.cid} was not imported: ${row.message}`, {
+          hint: 'the export stays; remove the cause or that line of the export, and run the command again',
+        })
+    }
+  }
+  await send(false)
+  if (short.size > 0) await send(true)
   if (refusal !== undefined) throw refusal
+  if (short.size === 0) return []
+  return [
+    `The cell has too few members for the copies of ${counted(short.size, 'pin')}, such as ${example}, so the import has lowered the minimum to 1. ` +
+      'Add members, and raise it again with `kairos pin add CID --rmin N`.',
+  ]
 }
