@@ -19,6 +19,9 @@ interface Pin {
   content: string
   receipt: Receipt
   isRemoved?: boolean
+  /** How many copies the cell has confirmed, and the nodes that have lost one since the last checks. */
+  confirmed: number
+  struck: Set<Node>
   /** An accident may have taken the last copy. */
   mayBeLost?: boolean
   /** The nodes whose copy was damaged, and how. They need not notice that before a read, an audit or the scrub. */
@@ -52,14 +55,21 @@ export function createFeature(world: World): Feature {
 
   function noteRot(node: Node, pin: Pin, damage: string): void {
     pin.rotten.set(node, damage)
+    pin.struck.add(node)
     pin.mayBeLost ||= !findHolders(pin).some(({ mayBeOut }) => !mayBeOut)
   }
 
   function onLoss(node: Node): void {
     losses++
+    for (const pin of pins) if (findCopy(node, pin)) pin.struck.add(node)
     for (const pin of pins)
       if (pin.receipt.cell === node.cell && !findHolders(pin).some((one) => one !== node && !one.mayBeOut))
         pin.mayBeLost = true
+  }
+
+  /** A copy that a read or a backup has left on another node is only cached, so gc or a departure may take it. */
+  async function excuseCached(): Promise<void> {
+    for (const pin of pins) pin.mayBeLost ||= pin.struck.size >= pin.confirmed && findHolders(pin).length === 0
   }
 
   async function add(node: Node, size: string, copies: number, waits: boolean): Promise<void> {
@@ -74,6 +84,8 @@ export function createFeature(world: World): Feature {
       content,
       cid: /baf\w+/.exec(stdout)![0],
       receipt,
+      confirmed: waits ? Number(copies) : 1,
+      struck: new Set(),
       rotten: new Map(),
       mayBeLost: losses > lossesBefore,
     })
@@ -251,6 +263,8 @@ export function createFeature(world: World): Feature {
     // The manual says that this check fails for a day after the owner has removed the pin of a feature.
     accepts: (complaint) => complaint.source.startsWith('removed pins') && givenUp.has(findCid(complaint)),
     onLoss,
+    afterStep: excuseCached,
+    review: excuseCached,
     async checkDuringFaults() {
       const asked = world.fullNodes().filter(isRunning)
       await Promise.all(
@@ -264,6 +278,7 @@ export function createFeature(world: World): Feature {
     },
     async check() {
       for (const pin of pins) if (world.ledger.owes(pin.receipt)) await checkPin(pin)
+      for (const { struck } of pins) struck.clear()
     },
   }
 }
