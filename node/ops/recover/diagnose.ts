@@ -170,7 +170,7 @@ function diagnoseCellFault({ fault, cell, supersededBy }: StoppedFacts, request:
   const text = `Set this node’s copy of the cell’s state aside, and join the cell again if its leader answers.${fallback ? ' The other steps follow only if no leader answers.' : ''}`
   return planOf({
     problems: [problem],
-    steps: [{ kind: 'rejoin', text }, ...(fallback?.steps ?? [])],
+    steps: [{ kind: 'rejoin', text, ...(cell === null && { isUnreadable: true }) }, ...(fallback?.steps ?? [])],
     losses: [YIELDED, ...(fallback?.losses ?? [])],
   })
 }

@@ -167,7 +167,11 @@ async function trustAll(io: Io, members: readonly string[]): Promise<void> {
   for (const peer of members) await client.ask(trustKey, { peer, cell, isBrief: true })
 }
 
-async function rejoin(work: Work, { target }: Step & { kind: 'rejoin' }, isLast: boolean): Promise<Outcome> {
+async function rejoin(
+  work: Work,
+  { target, isUnreadable }: Step & { kind: 'rejoin' },
+  isLast: boolean,
+): Promise<Outcome> {
   const { io, node } = work
   const { cell, chain } = placesOf(await pathsOf(io))
   // The end of the cell's trial is the commit, so it comes last.
@@ -193,7 +197,9 @@ async function rejoin(work: Work, { target }: Step & { kind: 'rejoin' }, isLast:
   if (hasAnswered) return { ...(await end(true)), endsPlan: true }
   if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
-    hint: 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, continue from this node with --keep and its name, or give a backup with --backup FILE',
+    hint: isUnreadable
+      ? 'the state of the cell is unreadable here. Start the other members. If they have no quorum, run `recover --keep NAME` on one of them with its own name, and then this command again. If no member has the state, give a backup with --backup FILE'
+      : 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, continue from this node with --keep and its name, or give a backup with --backup FILE',
   })
 }
 
