@@ -9,7 +9,7 @@ import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './recovery/generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
 import { checkSeats, leaveMesh, supportExit } from './members/operator-exit.ts'
-import { checkRemovals } from './members/unfinished.ts'
+import { checkDrains, checkRemovals } from './members/unfinished.ts'
 import { observeCell } from './metrics.ts'
 import { isAway, namesOf } from './operations.ts'
 import * as route from './routes.ts'
@@ -71,6 +71,9 @@ export function create(node: NodeContext): RunningFeature {
       ...(await checkCell(node, await links?.survey(), node.clock.system())),
       ...checkGeneration(node),
       ...(node.cell?.status.problem === null ? checkRemovals(node.cellState!.tree, namesOf(node)) : []),
+      ...(node.cell?.status.problem === null && node.cell.status.hasQuorum
+        ? checkDrains(node.cellState!.tree, namesOf(node))
+        : []),
       ...checkSeats(node),
     ],
   }

@@ -17,6 +17,7 @@ const ADVICE = new Set([
   'cell disk',
   'cell stores',
   'cell voters',
+  'drained member',
   'hosting',
   'links',
   'pin repair',

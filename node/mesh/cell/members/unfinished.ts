@@ -1,5 +1,6 @@
 import {
   isLeftBehind,
+  isOver,
   members,
   findDeparture,
   replacements,
@@ -24,4 +25,18 @@ export function checkRemovals(tree: Tree, nameOf: (peerId: string) => string): F
       'run `kairos recover` on a voter',
     ),
   )
+}
+
+/** A `leave` or a replacement that was cut off leaves its member drained, and a cell of such members can store nothing. */
+export function checkDrains(tree: Tree, nameOf: (peerId: string) => string): Finding[] {
+  return [...members(tree)].flatMap(({ peerId, status, draining }) => {
+    if (status === 'removed' || draining !== true) return []
+    const record = replacements.get(tree, peerId)
+    if (record !== undefined && !isOver(tree, peerId, record, 0)) return []
+    return warning(
+      'drained member',
+      `${nameOf(peerId)} is being drained, so it takes no new copies`,
+      `finish its departure with \`kairos leave\` there, or keep it with \`kairos member undrain ${peerId}\``,
+    )
+  })
 }

@@ -242,6 +242,11 @@ export function createFeature(world: World): Feature {
       },
     },
     remedies: [
+      {
+        advice: /keep it with `kairos member undrain/,
+        heedsWarning: true,
+        follow: ({ node, text }) => world.type(node, /member undrain \w+/.exec(text)![0]),
+      },
       { advice: /kairos pin recover --local/, follow: ({ node }) => world.type(node, 'pin recover --local') },
       {
         advice: /kairos repo verify --repair/,
