@@ -30,6 +30,8 @@ export async function mendDevice(world: World, folder: Folder, node: Node): Prom
   }
   const readStatus = async () => (await world.ask(node, `folder status ${folder.name} --wait --timeout 30s`)).json
   const row = (await listFolders(world, node)).find(({ name }) => name === folder.name)
+  // A drive that is mounted again needs no new join.
+  if (row?.causes?.includes('marker-missing')) row.reason = (await readStatus()).reason
   // A node that was restored on another machine still names the directory of the old one.
   const mustRejoin = row && (row.directory !== folder.directory(node) || /kairos folder join/.test(row.reason))
   if (mustRejoin) await folder.type(node, 'rm', '--yes')
