@@ -37,7 +37,7 @@ export const MUTANTS: Record<string, Mutant> = {
       ['node/mesh/cell/members/removal.ts', '    this.#requireOwn(peerId)\n', ''],
       ['node/mesh/membership/verifier.ts', 'cell === this.#init.self.cell || !this.isOperator(cell)', 'true'],
     ],
-    check: /the advice does not mend|roster|lost its seat/,
+    check: /the advice does not mend|roster|lost its seat|new generation without an accident/,
   },
   'former-member-takes-over': {
     changes: [
