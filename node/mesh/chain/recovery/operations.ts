@@ -323,12 +323,15 @@ export class RecoveryOperations {
     if (without === undefined) return []
     // The others are not to blame if this node cannot reach their epoch without a person's help.
     const stuck = findHindrance(participant.state, this.#facts) === 'stuck' && explainHindrance(participant)
-    return obstacles.map((obstacle) => ({
+    // Other terms can have the same cause, because the missing epochs may have removed an operator.
+    const isBehind = stuck && without.length > 0 && obstacles.some(({ kind }) => kind === 'operator')
+    const all = isBehind ? [{ kind: 'catching-up' } as const, ...obstacles] : obstacles
+    return all.map((obstacle) => ({
       // Released clients know a fixed list of kinds.
       kind: obstacle.kind === 'floor' ? 'invalid' : obstacle.kind,
       cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
       text:
-        stuck && obstacle.kind === 'elsewhere'
+        stuck && (obstacle.kind === 'elsewhere' || obstacle.kind === 'catching-up')
           ? `${stuck.message}; ${stuck.hint}`
           : problems.obstacleText(obstacle, this.#cell, without, naming),
     }))
