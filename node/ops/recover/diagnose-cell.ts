@@ -132,16 +132,16 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
       'Follow the finding “known members” of `kairos doctor`. If the cell is lost all the same, name its voters with --lost.',
     )
   if (request.backup !== undefined) return restorePlan(problem, request.backup, request, cell)
-  const empty = listEmptyVoters(cell)
-  const isNobodyMissing =
-    empty.length > 0 && empty.length + listPresentVoters(cell, request).length === votersOf(cell).length
-  if (namesNobody(request) && !mayPresume(request) && !isNobodyMissing)
+  // A voter is also without its log while `recover` runs there, so only a person can tell that the log is lost.
+  const cause =
+    listEmptyVoters(cell).length > 0
+      ? 'Let a `recover` that runs there finish first.'
+      : 'They run another history, which has no leader either.'
+  if (namesNobody(request) && !mayPresume(request))
     return planOf({
       problems: [problem],
       advice: votersOf(cell).every(({ isConnected }) => isConnected)
-        ? [
-            'They run another history, which has no leader either. Run `kairos recover --keep NODE` on the node whose history you keep.',
-          ]
+        ? [`${cause} Run \`kairos recover --keep NODE\` on the node whose history you keep.`]
         : [
             'Start the missing voters. If they are lost for good, name them with --lost NAME, or run `kairos recover` without --yes.',
             {

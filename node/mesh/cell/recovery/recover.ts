@@ -39,11 +39,17 @@ export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
   })
 }
 
+/** A node whose departure is unfinished may be the last one. Only a stored state with every committed entry shows that. */
+function mayHaveLeft({ state, stored, unconfirmed }: SurvivingState, stopped: StoppedCell): boolean {
+  const departure = departureOf(state.tree, stopped)
+  if (departure === undefined) return false
+  const isCurrent = stored.applied.index + unconfirmed === state.applied.index
+  return departure === 'invited again' || !isCurrent || departureOf(stored.tree, stopped) === 'left'
+}
+
 async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingState, flags: RecoverFlags): Promise<void> {
   const { yes, dryRun, rm = [], stolen = [] } = flags
-  // A node whose departure is unfinished may be the last one, if the others were lost meanwhile.
-  const departure = departureOf(survived.stored.tree, stopped)
-  if (departure !== undefined && departure !== 'unfinished')
+  if (mayHaveLeft(survived, stopped))
     throw hasLeft(stopped.self.cell, 'cannot continue that cell; recover it on a member, or restore a backup')
   const plan = await planRecovery(stopped, survived, rm)
   if (dryRun === true) return io.document(plan, () => planText(plan))

@@ -101,8 +101,10 @@ describe('the diagnosis of kairos recover', () => {
 
   it('expects no vote from a connected voter that has lost its log', () => {
     const empty = (name) => fellow(name, { appliedIndex: 0, isJoining: true })
-    const plan = (fellows, away = []) => planFor(household({ away, cell: { leader: null, fellows } }), { yes: true })
-    expect(actions(plan([empty('one'), empty('three')]))).to.deep.equal([{ kind: 'generation', revoke: [] }])
+    const plan = (fellows, away = [], keep?) =>
+      planFor(household({ away, cell: { leader: null, fellows } }), { yes: true, keep })
+    expect(plan([empty('one'), empty('three')]).advice.join()).to.include('--keep NODE')
+    expect(actions(plan([empty('one'), empty('three')], [], 'two'))).to.deep.equal([{ kind: 'generation', revoke: [] }])
     expect(plan([empty('one'), fellow('three')])).to.deep.include({ steps: [], outlook: 'wait' })
     expect(plan([empty('one')], ['three'])).to.deep.include({ steps: [], outlook: 'stuck' })
   })
