@@ -107,6 +107,7 @@ export class SyncMark {
     const saved = this.#save()
     this.#isClosed = true
     await saved
+    if (this.#isFlushing) await this.#file?.datasync().catch(() => undefined)
     await this.#file?.close()
   }
 
