@@ -39,7 +39,7 @@ function adviseOnClaims(tree: Tree | undefined, cid: string): string {
   if (id === undefined) return ''
   return (
     `; the folder ${id} would pin it again, so first run \`kairos folder status ${id} --verify\` on a device and ` +
-    `\`kairos folder prune ${id}\` here, or give the folder up with \`kairos folder rm ${id} --everywhere\``
+    `\`kairos folder prune ${id}\` here, which removes all earlier versions, or give the folder up with \`kairos folder rm ${id} --everywhere\``
   )
 }
 

@@ -72,7 +72,7 @@ export function create(node: NodeContext): RunningFeature {
       ...checkGeneration(node),
       ...(node.cell?.status.problem === null ? checkRemovals(node.cellState!.tree, namesOf(node)) : []),
       ...(node.cell?.status.problem === null && node.cell.status.hasQuorum
-        ? checkDrains(node.cellState!.tree, namesOf(node))
+        ? checkDrains(node.cellState!.tree, namesOf(node), node.clock.earliest())
         : []),
       ...checkSeats(node),
     ],

@@ -28,11 +28,11 @@ export function checkRemovals(tree: Tree, nameOf: (peerId: string) => string): F
 }
 
 /** A `leave` or a replacement that was cut off leaves its member drained, and a cell of such members can store nothing. */
-export function checkDrains(tree: Tree, nameOf: (peerId: string) => string): Finding[] {
+export function checkDrains(tree: Tree, nameOf: (peerId: string) => string, nowMs: number): Finding[] {
   return [...members(tree)].flatMap(({ peerId, status, draining }) => {
     if (status === 'removed' || draining !== true) return []
     const record = replacements.get(tree, peerId)
-    if (record !== undefined && !isOver(tree, peerId, record, 0)) return []
+    if (record !== undefined && !isOver(tree, peerId, record, nowMs)) return []
     return warning(
       'drained member',
       `${nameOf(peerId)} is being drained, so it takes no new copies`,
