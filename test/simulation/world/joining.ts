@@ -41,14 +41,21 @@ export async function redeem(world: World, node: Node, invited: Answer | undefin
 export async function addMember(world: World, id: string, by: Node, kind: Kind): Promise<Node | undefined> {
   const node = world.addNode(id, by.cell, kind)
   const invited = await typeOnAny(world, [by, ...world.fullNodes(by.cell)], invitation(kind))
+  node.isNew = true
   if (!(await redeem(world, node, invited))) return undefined
   await world.start(node)
+  node.isNew = false
   return node
+}
+
+/** Whether this full node is sure to have the state of its cell, and to stay. */
+export function canInherit({ mayBeOut, isBusy, isDamaged, isNew }: Node): boolean {
+  return !mayBeOut && !isBusy && !isDamaged && !isNew
 }
 
 /** Whether a cell could go on without this node: it has another full node that is not still joining or already going. */
 export function hasHeir(world: World, node: Node): boolean {
-  return world.fullNodes(node.cell).some((one) => one !== node && !one.mayBeOut && !one.isBusy && !one.isDamaged)
+  return world.fullNodes(node.cell).some((one) => one !== node && canInherit(one))
 }
 
 /** @returns the running full nodes that vote on motions */

@@ -43,6 +43,8 @@ export interface Node {
   isPaused?: boolean
   /** Its operator is in the middle of a job on it, and starts no second one. Faults still strike it. */
   isBusy?: boolean
+  /** Its first start has not ended, so it may lack the state of its cell. */
+  isNew?: boolean
   /** A command that takes it out of its cell was typed, and the outcome is open. */
   mayBeOut?: boolean
   /** The node that this one replaces, until the replacement has ended. */

@@ -1,7 +1,7 @@
 /** Machines are lost, and operators back up, restore and recover their cells. */
 import { join } from 'node:path'
 import { Failure } from '../failure.ts'
-import { findValidators, hasHeir, isStandingBy } from '../joining.ts'
+import { canInherit, findValidators, hasHeir, isStandingBy } from '../joining.ts'
 import type { Answer, Backup, Cell, Complaint, Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
@@ -250,10 +250,7 @@ export function createFeature(world: World): Feature {
         weight: 0.5,
         allows: ({ cell }) =>
           findVoters(cell).length > 0 &&
-          (cell.backups.length > 0 ||
-            world
-              .fullNodes(cell)
-              .some((one) => one.kind === 'sleeper' && !one.isBusy && !one.mayBeOut && !one.isDamaged)),
+          (cell.backups.length > 0 || world.fullNodes(cell).some((one) => one.kind === 'sleeper' && canInherit(one))),
         run({ cell }) {
           cell.hadAccident = true
           return Promise.all(findVoters(cell).map((node) => world.lose(node)))
