@@ -81,6 +81,8 @@ describe('a household with an older phone', () => {
       .locator('input[type=file]')
       .setInputFiles({ name: 'new.txt', mimeType: 'text/plain', buffer: Buffer.from('new') })
     await phone.getByText('Saved at home').waitFor()
+    // The new entry moves the others, so a click that came earlier could open the wrong file.
+    await phone.locator('button.entry', { hasText: 'new.txt' }).waitFor()
   })
 
   it('shows thumbnails, and goes to the next picture', async () => {
