@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net'
 import type { Connection, Libp2p, MessageStream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { asError } from '../../../../protocols/shared/errors.ts'
 import { lanePortOf } from '../lanes/port.ts'
 
 type Send = (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
@@ -94,7 +95,11 @@ function delayed(maConn: NonNullable<Parts['maConn']>, ms: number): () => void {
   const sendNext = (): void => {
     const { data, timer } = waiting.shift()!
     clearTimeout(timer)
-    if (maConn.status === 'open') sendData.call(maConn, data)
+    try {
+      if (maConn.status === 'open') sendData.call(maConn, data)
+    } catch (error) {
+      maConn.abort(asError(error))
+    }
   }
   maConn.sendData = (data) => {
     waiting.push({ data: new Uint8ArrayList(data.slice()), timer: setTimeout(sendNext, ms) })

@@ -1,9 +1,11 @@
 // yamux buffers frames of up to 4 GiB, answers each with a window update, has no limit for the sum of its windows, and
-// lets votes wait behind a whole window of blocks. No option changes this.
-// Tests: test/integration/mesh/network/small-messages.test.ts, test/unit/mesh/network/bulk-flow.test.ts
+// lets votes wait behind a whole window of blocks. It also ends the process if it cannot send the frame that opens a
+// stream. No option changes this.
+// Tests: test/integration/mesh/network/small-messages.test.ts, test/integration/mesh/network/webrtc.test.ts, test/unit/mesh/network/bulk-flow.test.ts
 import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import type { Uint8ArrayList } from 'uint8arraylist'
+import { asError } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { UploadLimit } from '../transport/upload-limit.ts'
 import { YamuxDecoder, type FrameHeader } from '../transport/yamux-decoder.ts'
@@ -15,6 +17,7 @@ const DEFAULT_MAX_WINDOW_BYTES = 16_777_216
 /** The queueing delay that blocks may add on a connection with an urgent stream, and on any other. */
 const URGENT_SLACK_MS = 20
 const SLACK_MS = 200
+const DATA = 0
 const WINDOW_UPDATE = 1
 const PAUSED = 5
 
@@ -33,7 +36,9 @@ export interface BulkOptions {
 /** The internals of a muxer of @libp2p/yamux, which its types do not expose. */
 interface YamuxMuxer extends StreamMuxer {
   decoder: YamuxDecoder
+  maConn: MessageStream
   _newStream(...args: unknown[]): YamuxStream
+  sendFrame(header: FrameHeader, data?: Uint8ArrayList): boolean
   sendPing(id: number): void
   handlePingResponse(id: number): void
 }
@@ -69,6 +74,7 @@ export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => St
 
   function patch(muxer: YamuxMuxer): StreamMuxer {
     muxer.decoder = new YamuxDecoder(ordinaryBytes + connectionBudgetBytes)
+    catchFailedControlFrames(muxer)
     const budget = new WindowBudget(connectionBudgetBytes, nodeBudget)
     const pacer = pacerOf(muxer, urgentProtocols)
     const newStream = muxer._newStream.bind(muxer)
@@ -96,6 +102,23 @@ export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => St
 /** The queueing delay that blocks may add on a connection with these streams. */
 export function slackMsOf(streams: readonly Stream[], urgentProtocols: readonly string[]): number {
   return streams.some(({ protocol }) => urgentProtocols.includes(protocol)) ? URGENT_SLACK_MS : SLACK_MS
+}
+
+/**
+ * A data channel or a relay's circuit can refuse a write while its connection still counts as open. yamux sends control frames
+ * from a microtask and from `abort`, where nobody catches that error, so it ends the connection instead of being thrown.
+ */
+function catchFailedControlFrames(muxer: YamuxMuxer): void {
+  const sendFrame = muxer.sendFrame.bind(muxer)
+  muxer.sendFrame = (header, data) => {
+    try {
+      return sendFrame(header, data)
+    } catch (error) {
+      if (header.type === DATA) throw error
+      if (muxer.maConn.status === 'open') muxer.maConn.abort(asError(error))
+      return false
+    }
+  }
 }
 
 function pacerOf(muxer: YamuxMuxer, urgentProtocols: readonly string[]): Pacer {

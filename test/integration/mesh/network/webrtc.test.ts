@@ -5,6 +5,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { PeerConnection, type DataChannel } from 'node-datachannel'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
+import { delaySending, partsOf } from '../../../../node/mesh/network/patches/connection-parts.ts'
 import { componentsOf } from '../../../../node/mesh/network/patches/libp2p.ts'
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { Answerer } from '../../../../node/mesh/webrtc/answerer.ts'
@@ -111,6 +112,46 @@ describe('network: WebRTC', () => {
     stream.abort(new Error('done'))
     await until(() => relayed.status !== 'open')
     expect(browser.link(home.libp2p.peerId.toString())?.kind).to.equal('punched')
+  })
+
+  async function closeChannel() {
+    const { channel } = await offer()
+    const connection = await upgrade(channel)
+    channel.close()
+    return connection
+  }
+
+  async function closeCircuit() {
+    const [relayed] = toHome()
+    const streams = browser.libp2p.getConnections(relay.libp2p.peerId).flatMap((connection) => connection.streams)
+    await streams.find(({ protocol }) => protocol.endsWith('/hop'))!.close()
+    return relayed
+  }
+
+  for (const [name, closeBeneath] of Object.entries({ 'data channel': closeChannel, circuit: closeCircuit })) {
+    it(`fails only the new stream on an open connection whose ${name} has closed`, async () => {
+      const connection = await closeBeneath()
+      expect(connection.status).to.equal('open')
+      expect(await connection.newStream('/test').catch((error) => error)).to.be.an('error')
+      expect(connection.status).to.equal('aborted')
+    })
+
+    it(`can abort an open connection whose ${name} has closed`, async () => {
+      const connection = await closeBeneath()
+      expect(connection.status).to.equal('open')
+      connection.abort(new Error('it is silent'))
+      expect(connection.status).to.equal('aborted')
+    })
+  }
+
+  it('ends a connection whose data channel has closed while its bytes were delayed', async () => {
+    const { channel } = await offer()
+    const connection = await upgrade(channel)
+    const endDelay = delaySending(browser.libp2p, 60_000)
+    partsOf(connection).muxer!.send(new Uint8Array(12))
+    channel.close()
+    endDelay()
+    expect(connection.status).to.equal('aborted')
   })
 
   it('admits only the member that made the offer', async () => {
