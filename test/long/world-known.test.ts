@@ -3,7 +3,9 @@ import { KNOWN_FAILURES } from '../simulation/world/known-failures.ts'
 import { runWorld } from '../simulation/world/run.ts'
 import { readStory } from '../world/story-files.ts'
 
-describe('the list of known failures is still right about', () => {
+describe('the list of known failures is still right about', function () {
+  // `runWorld` limits each run by the number of its steps.
+  this.timeout(0)
   for (const name of Object.keys(KNOWN_FAILURES))
     it(name, async () => {
       const { failures } = await runWorld(readStory('known', name))
