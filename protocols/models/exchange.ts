@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { ask } from '../shared/ask.ts'
 import { PART_BYTES, partsOf } from '../shared/call.ts'
 import { defineCodec } from '../shared/codec.ts'
-import { CodedError } from '../shared/errors.ts'
+import { asError, CodedError } from '../shared/errors.ts'
 import { bytes, errorOf, failed, failureOf } from '../shared/fields.ts'
 import { sendFrame, writeFrame } from '../shared/frames.ts'
 import { readRequest } from '../shared/read-request.ts'
@@ -84,7 +84,12 @@ async function respond(init: ServeInit, stream: Stream, peer: PeerId, signal: Ab
   // Loading a model or reading a long prompt can take minutes, and the requester must tell that from a member that hangs.
   const alive = setInterval(() => {
     const canWrite = stream.status === 'open' && stream.writeStatus === 'writable' && !stream.writableNeedsDrain
-    if (canWrite) sendFrame(stream, answerCodec.encode({ type: 'alive' }))
+    try {
+      if (canWrite) sendFrame(stream, answerCodec.encode({ type: 'alive' }))
+    } catch (error) {
+      // A data channel or a relay's circuit can refuse a write while the stream still counts as open.
+      stream.abort(asError(error))
+    }
   }, ALIVE_MS)
   try {
     for await (const message of init.answer(call, peer, signal))

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
+import { mock } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { PeerConnection, type DataChannel } from 'node-datachannel'
@@ -12,6 +13,7 @@ import { Answerer } from '../../../../node/mesh/webrtc/answerer.ts'
 import { ChannelConnection, LOW_WATER_BYTES } from '../../../../node/mesh/webrtc/channel-connection.ts'
 import { loadLibrary, type Library } from '../../../../node/mesh/webrtc/library.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
+import { askModels, MODELS_PROTOCOL, serveModels } from '../../../../protocols/models/exchange.ts'
 import { CHANNEL, descriptionOf, sdpOf, sendOffer, type Candidate } from '../../../../protocols/webrtc/index.ts'
 import { addressOf, patience, TestMesh, until } from './mesh.ts'
 
@@ -152,6 +154,31 @@ describe('network: WebRTC', () => {
     channel.close()
     endDelay()
     expect(connection.status).to.equal('aborted')
+  })
+
+  it('fails only the answer of a model when its sign of life meets a closed data channel', async () => {
+    const { channel } = await offer()
+    await upgrade(channel)
+    await until(() => answerer.connections === 1)
+    const [begun, stopped] = [Promise.withResolvers<void>(), new AbortController()]
+    async function* answer() {
+      begun.resolve()
+      await once(stopped.signal, 'abort')
+      yield new Uint8Array(1)
+    }
+    await serveModels({ libp2p: browser.libp2p, isOfCell: () => true, answer, signal: stopped.signal })
+    const direct = home.libp2p.getConnections(browser.libp2p.peerId).find((one) => one.direct)!
+    mock.timers.enable({ apis: ['setInterval'] })
+    try {
+      const asked = codeOf(askModels(() => direct.newStream(MODELS_PROTOCOL), new Uint8Array(1), patience()).next())
+      await begun.promise
+      channel.close()
+      mock.timers.tick(3000)
+      expect(await asked).to.include('E_PEER_UNREACHABLE')
+    } finally {
+      stopped.abort()
+      mock.timers.reset()
+    }
   })
 
   it('admits only the member that made the offer', async () => {
