@@ -56,7 +56,7 @@ export const MUTANTS: Record<string, Mutant> = {
         'one.members.some(({ isConnected }) => isConnected)',
       ],
     ],
-    check: /the advice does not mend/,
+    check: /recover calls its own cell absent/,
   },
   'one-guessed-time': {
     changes: [

@@ -10,6 +10,7 @@ const REFUSED = 4
 /** Once the faults have ended, no node needs more commands that change something, apart from votes for other cells. */
 const MAX_COMMANDS = 5
 const TOLD_REVOKED = /key of this node is revoked.*--new-key/
+const TOLD_ABSENT = /No node of (.*?) is connected/
 const TOLD_TO_CARRY = /Have the line below accepted on (.*?)\. If that node/
 
 export function createFeature(world: World): Feature {
@@ -52,6 +53,8 @@ export function createFeature(world: World): Feature {
     const answer = await world.type(node, ['recover', ...flags, '--yes'])
     const { done = [], advice = [], line, introduction } = answer.json
     stateless[explain(answer).includes('has no copy of its cell’s state') ? 'add' : 'delete'](node)
+    if (findWords(TOLD_ABSENT.exec(explain(answer))?.[1] ?? '', [node.cell.name]).length > 0)
+      world.report('recover calls its own cell absent', `${node.id} was told: ${explain(answer)}`)
     if (answer.code === null || /generation/.test(String(done))) node.cell.isRecovered = true
     if (/state.* aside/.test(String(done)) && node.cell.isRecovered) world.ledger.yieldHistory(node)
     await world.start(node)
@@ -352,7 +355,7 @@ export function createFeature(world: World): Feature {
         advice: /`kairos recover --line` from here/,
         applies: ({ text }) =>
           findWords(
-            /No node of (.*?) is connected/.exec(text)?.[1] ?? '',
+            TOLD_ABSENT.exec(text)?.[1] ?? '',
             world.liveCells().map(({ name }) => name),
           ).length > 0,
         async follow({ node, text }) {
