@@ -45,6 +45,7 @@ export function missingToBoot(): string[] {
 export class Machine {
   readonly #folder: string
   #processes: ChildProcess[] = []
+  #restarted: Promise<void> | undefined
   #console = ''
   /** How much of the console the test has seen. */
   #seen = 0
@@ -91,6 +92,15 @@ export class Machine {
   /** @param options - names in the machine's folder; a TPM is new when its name is */
   async powerOn({ disk = 'disk.raw', tpm = 'tpm', hasScreen = false } = {}): Promise<void> {
     await this.cutPower()
+    this.#seen = this.#console.length
+    await this.#boot(disk, tpm, hasScreen)
+  }
+
+  /**
+   * Each reboot of the guest gets a new QEMU. The old one would keep the code that it has translated, and the firmware can
+   * then take very long to hash the kernel, because each of its writes to such a page is checked against that code.
+   */
+  async #boot(disk: string, tpm: string, hasScreen: boolean): Promise<void> {
     mkdirSync(this.path(tpm), { recursive: true })
     const control = `${tpm}.sock`
     rmSync(this.path(control), { force: true })
@@ -102,9 +112,8 @@ export class Machine {
         .map((port) => `${HOST_ADDRESS}:${port}`)
         .map((address) => `guestfwd=tcp:${address}-cmd:socat -lf/dev/null - TCP:${address},,nodelay`),
     ]
-    this.#seen = this.#console.length
     const options = [
-      ['-accel', 'tcg', '-machine', 'q35,smm=on', '-cpu', PROCESSOR, '-smp', '1'],
+      ['-accel', 'tcg', '-machine', 'q35,smm=on', '-cpu', PROCESSOR, '-smp', '1', '-no-reboot'],
       hasScreen ? ['-m', '2G', '-device', 'bochs-display'] : ['-m', '1G'],
       ['-nodefaults', '-display', 'none', '-serial', 'stdio', '-monitor', 'unix:monitor.sock,server,nowait'],
       ['-global', 'driver=cfi.pflash01,property=secure,value=on'],
@@ -115,10 +124,21 @@ export class Machine {
       ['-device', 'tpm-tis,tpmdev=tpm', '-device', 'virtio-net-pci,netdev=net,romfile='],
       ['-netdev', `user,id=net,restrict=on,ipv6=off,${forwards.join(',')}`],
     ]
-    this.#start('qemu-system-x86_64', options.flat())
+    this.#start('qemu-system-x86_64', options.flat()).once('exit', (code) => {
+      if (code === 0) this.#restarted = this.#kill().then(() => this.#boot(disk, tpm, hasScreen))
+    })
   }
 
   async cutPower(): Promise<void> {
+    // QEMU can end for a reboot just before it is killed.
+    do {
+      await this.#restarted
+      this.#restarted = undefined
+      await this.#kill()
+    } while (this.#restarted !== undefined)
+  }
+
+  async #kill(): Promise<void> {
     for (const child of this.#processes.splice(0).reverse()) {
       if (hasEnded(child)) continue
       child.kill('SIGKILL')
@@ -131,7 +151,7 @@ export class Machine {
     const look = () => {
       const text = this.#console.slice(this.#seen)
       const match = pattern.exec(text)
-      if (match === null && this.#processes.some(hasEnded))
+      if (match === null && this.#processes.some((child) => hasEnded(child) && child.exitCode !== 0))
         throw new Error(`the machine has ended:\n${text.slice(-2000)}`)
       if (match === null) return undefined
       this.#seen += match.index + match[0].length
@@ -156,7 +176,7 @@ export class Machine {
     return (await exec(tool, ['-i', `${disk}@@1M`, ...args], { cwd: this.#folder })).stdout
   }
 
-  #start(program: string, args: string[]): void {
+  #start(program: string, args: string[]): ChildProcess {
     const child = spawn(program, args, { cwd: this.#folder })
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
@@ -165,6 +185,7 @@ export class Machine {
       })
     }
     this.#processes.push(child)
+    return child
   }
 }
 
