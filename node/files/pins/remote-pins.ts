@@ -25,6 +25,7 @@ import { untilPinned } from './wait.ts'
 /** The limit on rows in one page that is requested from a full node. */
 const MAX_ROWS = 100
 const WRITES: readonly PinOp[] = ['add', 'remove', 'update']
+const MAY_BE_APPLIED = /^E_(OUTCOME_UNKNOWN|TIMEOUT|STOPPING)$/
 const ASKING: AskRules = {
   final:
     /^(?!E_(PEER_UNREACHABLE|TIMEOUT|PINS_PROTOCOL|STREAM_CLOSED|FRAME_TRUNCATED|NO_QUORUM|OUTCOME_UNKNOWN|STOPPING)$)/,
@@ -48,6 +49,8 @@ export interface LightClientInit {
   ask: (op: PinOp, args: readonly unknown[], signal: AbortSignal) => Promise<unknown>
   /** Is told of each pin that the cell has agreed to, and may not have the blocks of. */
   onAsked?: (cid: string) => Promise<void>
+  /** Is told of each path that the cell may have pinned, although the request has failed. */
+  onUnanswered?: (path: string) => Promise<void>
   /** Unix milliseconds. */
   now?: () => number
 }
@@ -117,8 +120,13 @@ export class LightClientPins implements PinOperations {
   }
 
   async #askFor(op: 'add' | 'update', args: readonly unknown[], signal: AbortSignal): Promise<PinDocument> {
-    const pin = (await this.#init.ask(op, args, signal)) as PinDocument
-    await this.#init.onAsked?.(pin.cid)
+    const { ask, onAsked, onUnanswered } = this.#init
+    const pin = (await ask(op, args, signal).catch(async (error: unknown) => {
+      if (signal.aborted || MAY_BE_APPLIED.test(codeOf(error)))
+        await onUnanswered?.(args[op === 'add' ? 0 : 1] as string)
+      throw error
+    })) as PinDocument
+    await onAsked?.(pin.cid)
     return pin
   }
 

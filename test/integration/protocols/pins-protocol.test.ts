@@ -15,15 +15,19 @@ describe('/kairos/pins/1.0.0', () => {
   let handler: PinsHandler
   let faults: string[]
   let isLightClient = true
+  let onServe: (() => void) | undefined
 
   beforeEach(async () => {
     ;[light, full] = await Promise.all([startLibp2p(), startLibp2p()])
     await connect(light, full)
-    ;[faults, isLightClient] = [[], true]
+    ;[faults, isLightClient, onServe] = [[], true, undefined]
     handler = createPinsHandler({
       libp2p: full,
       isLightClient: () => isLightClient,
-      serve: async (op) => ({ op }),
+      serve: async (op) => {
+        onServe?.()
+        return { op }
+      },
       judge: (_peer, verdict) => faults.push('code' in verdict ? verdict.code : verdict.kind),
       log: full.logger.forComponent('pins'),
     })
@@ -41,6 +45,18 @@ describe('/kairos/pins/1.0.0', () => {
     isLightClient = false
     expect(await codeThrown(() => askPins(light, full.peerId, LIST, signal))).to.equal('E_PINS_STRANGER')
     expect(faults).to.deep.equal([])
+  })
+
+  it('reports an unknown outcome if the connection is lost before the answer to a write', async () => {
+    onServe = () => full.getConnections().forEach((connection) => connection.abort(new Error('cut')))
+    const write = () => askPins(light, full.peerId, { op: 'add', args: [] }, signal, () => undefined)
+    expect(await codeThrown(write)).to.equal('E_OUTCOME_UNKNOWN')
+  })
+
+  it('reports the refusal of a write as it is', async () => {
+    isLightClient = false
+    const write = () => askPins(light, full.peerId, { op: 'add', args: [] }, signal, () => undefined)
+    expect(await codeThrown(write)).to.equal('E_PINS_STRANGER')
   })
 
   it('a malformed request, and a second one, cost the peer', async () => {
