@@ -55,7 +55,7 @@ async function askFile(
     const answer = answerCodec.decode(frame)
     if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
     if (answer.type === 'proof') return answer.file
-    break
+    throw new CodedError('E_SYNC_PROTOCOL', 'the peer did not answer what it was asked')
   }
-  throw new CodedError('E_SYNC_PROTOCOL', 'the peer did not answer what it was asked')
+  throw new CodedError('E_STREAM_CLOSED', 'the stream ended before the proof came')
 }

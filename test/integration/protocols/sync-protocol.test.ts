@@ -79,6 +79,17 @@ describe('/kairos/sync/1.0.0', () => {
     expect(await codeThrown(() => proof(12))).to.equal('E_LIGHT_NOT_KEPT')
   })
 
+  it('does not take a connection that is lost before the proof for a broken protocol', async () => {
+    const chain = new FakeChain(300)
+    chain.proof = async () => {
+      peers.nodes[1]!.getConnections().forEach((connection) => connection.abort(new Error('cut')))
+      return new Uint8Array()
+    }
+    await peers.start([chain])
+    const proof = () => askProof(peers.nodes[0]!, peers.server(), 12, peers.signal)
+    expect(await codeThrown(proof)).to.equal('E_STREAM_CLOSED')
+  })
+
   it('sends epochs to who follows as they become final, and signs of life between', async () => {
     const chain = new FakeChain(10)
     await peers.start([chain], { heartbeatMs: 20 })
