@@ -217,10 +217,7 @@ export class Replication {
     const known = this.#spaces.all().length
     let kept = 0
     try {
-      const [answers, removed] = await Promise.all([
-        allAnswers(ask, { type: 'spaces' }),
-        this.#pullRemovals(peer.toString(), ask),
-      ])
+      const [answers, removed] = await Promise.all([allAnswers(ask, { type: 'spaces' }), this.#pullRemovals(peer, ask)])
       kept += removed
       for (const answer of answers) {
         if (answer.type !== 'space') continue
@@ -235,8 +232,9 @@ export class Replication {
   }
 
   /** @returns the number of removals that were new */
-  async #pullRemovals(peerId: string, ask: Ask): Promise<number> {
+  async #pullRemovals(peer: PeerId, ask: Ask): Promise<number> {
     if (isOnTrial()) return 0
+    const [peerId, connections] = [peer.toString(), this.#node.network.libp2p.getConnections(peer)]
     let [kept, hasAnswered] = [0, false]
     const noting: Ask = async function* (request) {
       for await (const answer of ask(request)) {
@@ -246,8 +244,10 @@ export class Replication {
     }
     for await (const entries of missingEntries(this.#spaces.removals, noting))
       kept += await this.intake.takeRemovals(entries, peerId, (by, definition) => mayRemove(this.#node, by, definition))
+    // A connection that ends also leaves a question unanswered, so silence counts only if one outlasts a second question.
+    if (!hasAnswered && !this.#outdated.has(peerId)) hasAnswered = await holds(REMOVALS_ID, ask)
     if (hasAnswered) this.#outdated.delete(peerId)
-    else this.#outdated.add(peerId)
+    else if (connections.some(({ status }) => status === 'open')) this.#outdated.add(peerId)
     return kept
   }
 
