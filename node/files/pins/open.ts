@@ -25,7 +25,6 @@ import { Removals } from './claims/removals.ts'
 import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './copies/copy-check.ts'
 import type { Census } from './copies/census.ts'
 import { CopyGuard } from './copies/guard.ts'
-import { pinCidOf } from './documents.ts'
 import type { Drain } from './drain.ts'
 import { Handovers } from './handovers.ts'
 import { askingFullNodes, LightClientPins } from './remote-pins.ts'
@@ -39,7 +38,6 @@ import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 import { HiddenPins, type HiddenCounts } from './hidden-pins.ts'
 
-const RESOLVE_MS = 5_000
 const recovered = z.object({ recovered: z.int().min(0) })
 const withCounts = z.object({
   pins: z.object({ pinned: z.int(), underWay: z.int(), failed: z.int(), memory: z.int().exactOptional() }),
@@ -241,23 +239,15 @@ function lightClientPins(init: PinsInit): PinService {
   const guard = guardOf(init, { libp2p, content: init.content, sleeps: () => false })
   const handovers = new Handovers({
     local,
+    resolve: (path, signal) => init.content.resolve(path, signal),
     store: init.database.sublevel('pin-handovers'),
+    clock: init.clock,
     guard,
     lookAt: async (cid, signal) =>
       [await ask('get', [cid], signal), await ask('status', [cid], signal)] as [PinDocument, PinStatusDocument],
   })
   local.listExpected(() => handovers.awaited())
-  const operations = new LightClientPins({
-    own,
-    ask,
-    now: init.clock.now,
-    onAsked: (cid) => handovers.note(cid),
-    async onUnanswered(path) {
-      // A path that this node cannot resolve in that time does not lead through its own blocks.
-      const cid = await init.content.resolve(path, AbortSignal.timeout(RESOLVE_MS)).catch(() => undefined)
-      if (cid !== undefined) await handovers.note(pinCidOf(cid))
-    },
-  })
+  const operations = new LightClientPins({ own, ask, now: init.clock.now, handovers })
   const placement = ({ replicationMax = 3 }: PinOptions): string[] => {
     const full = libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
     return full.slice(0, replicationMax < 0 ? full.length : replicationMax).map(String)

@@ -6,6 +6,7 @@ import { askCell, type AskRules, isOfCell, type PeerNode } from '../../mesh/memb
 import { claimantFor, refuseWeakening, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { claimedPinOf, pinRequestOf } from './documents.ts'
+import type { Handovers } from './handovers.ts'
 import type {
   PinDocument,
   PinListDocument,
@@ -25,7 +26,6 @@ import { untilPinned } from './wait.ts'
 /** The limit on rows in one page that is requested from a full node. */
 const MAX_ROWS = 100
 const WRITES: readonly PinOp[] = ['add', 'remove', 'update']
-const MAY_BE_APPLIED = /^E_(OUTCOME_UNKNOWN|TIMEOUT|STOPPING)$/
 const ASKING: AskRules = {
   final:
     /^(?!E_(PEER_UNREACHABLE|TIMEOUT|PINS_PROTOCOL|STREAM_CLOSED|FRAME_TRUNCATED|NO_QUORUM|OUTCOME_UNKNOWN|STOPPING)$)/,
@@ -47,10 +47,8 @@ export interface LightClientInit {
   own: PinOperations
   /** Asks a full node of the cell. @throws {CodedError} E_PEER_UNREACHABLE when none is connected, or its refusal */
   ask: (op: PinOp, args: readonly unknown[], signal: AbortSignal) => Promise<unknown>
-  /** Is told of each pin that the cell has agreed to, and may not have the blocks of. */
-  onAsked?: (cid: string) => Promise<void>
-  /** Is told of each path that the cell may have pinned, although the request has failed. */
-  onUnanswered?: (path: string) => Promise<void>
+  /** Keeps this node's blocks of each pin that it asks for. */
+  handovers?: Pick<Handovers, 'request'>
   /** Unix milliseconds. */
   now?: () => number
 }
@@ -92,14 +90,14 @@ export class LightClientPins implements PinOperations {
     const { keepRecursive, ...released } = options
     if (keepRecursive && options.mode === 'direct') {
       try {
-        return await this.#askFor('add', [path, options], signal)
+        return await this.#askToPin(path, 'add', [path, options], signal)
       } catch (error) {
         if (codeOf(error) !== 'E_PARAMETER') throw error
       }
       const pin = await this.findInCell(path, signal)
       if (pin !== undefined) refuseWeakening(pin.cid, claimedPinOf(pin), { mode: 'direct' })
     }
-    return this.#askFor('add', [path, released], signal)
+    return this.#askToPin(path, 'add', [path, released], signal)
   }
 
   async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {
@@ -119,15 +117,10 @@ export class LightClientPins implements PinOperations {
     requireOwnersRights(caller, [[found.cid, pin, change(pin, found.cid)]])
   }
 
-  async #askFor(op: 'add' | 'update', args: readonly unknown[], signal: AbortSignal): Promise<PinDocument> {
-    const { ask, onAsked, onUnanswered } = this.#init
-    const pin = (await ask(op, args, signal).catch(async (error: unknown) => {
-      if (signal.aborted || MAY_BE_APPLIED.test(codeOf(error)))
-        await onUnanswered?.(args[op === 'add' ? 0 : 1] as string)
-      throw error
-    })) as PinDocument
-    await onAsked?.(pin.cid)
-    return pin
+  #askToPin(path: string, op: 'add' | 'update', args: readonly unknown[], signal: AbortSignal): Promise<PinDocument> {
+    const { ask, handovers } = this.#init
+    const send = () => ask(op, args, signal) as Promise<PinDocument>
+    return handovers?.request(path, signal, send) ?? send()
   }
 
   async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
@@ -157,7 +150,7 @@ export class LightClientPins implements PinOperations {
     const { own } = this.#init
     const asked = async (): Promise<unknown> => {
       if (!options.keep) await this.#vet(from, signal, (pin) => withoutClaims(pin, options))
-      return this.#askFor('update', [from, to, options], signal)
+      return this.#askToPin(to, 'update', [from, to, options], signal)
     }
     return (await orElse(() => own.update(from, to, options, signal), asked)) as PinDocument
   }

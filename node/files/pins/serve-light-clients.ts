@@ -3,6 +3,7 @@ import type { PinOp } from '../../../protocols/pins/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { trackingChanges } from '../../base/http/call-changes.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
@@ -81,7 +82,7 @@ export async function serveLightClient(
   requireRight(limit, [op === 'stale' || op in READS ? 'pin.read' : 'pin.write'])
   const caller = limit === undefined ? MEMBER : callerWithin(limit, MEMBER.name)
   try {
-    return await SERVE[op](args, pins, withCaller(anySignal([signal]), caller))
+    return await trackingChanges(() => SERVE[op](args, pins, withCaller(anySignal([signal]), caller)))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))

@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import { LightClientPins } from '../../../../node/files/pins/remote-pins.ts'
 import { serveLightClient } from '../../../../node/files/pins/serve-light-clients.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
 import { FAKE_CID } from '../../../helpers/api/fake-operations.ts'
 import { fakePins } from '../../../helpers/content/fake-pins.ts'
@@ -33,20 +32,6 @@ describe('pins of a light node', () => {
       'pins.list {"name":"n"} {"limit":10}',
       'pins.statuses {} {"limit":10,"local":true}',
     ])
-  })
-
-  it('keep their content unless the cell has certainly refused them', async () => {
-    const keptAfter = async (code: string) => {
-      const kept: string[] = []
-      const own = { ...fakePins([]), update: () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here')) }
-      const ask = () => Promise.reject(new CodedError(code, 'failed'))
-      const pins = new LightClientPins({ own, ask, onUnanswered: async (path) => void kept.push(path) })
-      expect(await codeThrown(() => pins.add('added', {}, signal))).to.equal(code)
-      expect(await codeThrown(() => pins.update('old', 'new', { keep: false }, signal))).to.equal(code)
-      return kept
-    }
-    for (const code of ['E_OUTCOME_UNKNOWN', 'E_TIMEOUT']) expect(await keptAfter(code)).to.deep.equal(['added', 'new'])
-    for (const code of ['E_FORBIDDEN', 'E_PEER_UNREACHABLE']) expect(await keptAfter(code)).to.deep.equal([])
   })
 
   it('in a status are sought by the full node, and not in its page', async () => {
