@@ -288,6 +288,11 @@ export const SECTIONS: Record<string, Section> = {
       beside('store a reading of 300 series, once a minute', 'InfluxDB', 'stored bytes for a reading of 300 series'),
       ['pins after a simulated year of those', ['pins after a year of those']],
       ['export one of those series, divided by the time for all', ['export of one series*']],
+      [
+        'ingest 3000 series: CPU time divided by that for 300; peak memory',
+        ['CPU time of ingest: 3000 series*', 'peak memory with 3000 series'],
+      ],
+      ['eight panels with one silent site, divided by the time with none', ['eight panels with one silent site*']],
       ['chart a year at one reading a second', ['a chart of * at one reading a second']],
       [
         'export ten times the span: time; memory',
@@ -295,6 +300,8 @@ export const SECTIONS: Record<string, Section> = {
       ],
       ['written in a day by a light site that keeps one MQTT reading a second', ['written in a day by a light site*']],
     ],
+    method:
+      'The 3000 series have eight hours of one reading a minute. The time of the panels is the median of nine refreshes.',
     remarks: /InfluxDB|300 series/,
   },
   sync: {
