@@ -10,11 +10,15 @@ import { pinCidOf } from './documents.ts'
 import type { PinDocument, PinStatusDocument } from './schemas.ts'
 
 const ASK_MS = 10_000
+/** A search for a name or a directory must not hold up an offline or limited node. A bare CID needs no search. */
+const RESOLVE_MS = 5_000
 /** How long an unanswered request counts as under way. A full node gives it up after a minute, unless it is paused. */
 const UNANSWERED_MS = 86_400_000
-const MAY_BE_APPLIED = /^E_(OUTCOME_UNKNOWN|TIMEOUT|STOPPING|ABORTED)$/
-/** The note of a pin that the cell has agreed on. Any other note is the time of an unanswered request, in decimal. */
-const AGREED = Buffer.of(1)
+const UNANSWERED = /^E_(OUTCOME_UNKNOWN|TIMEOUT|STOPPING|ABORTED)$/
+/** Any other error may have followed a change of the pin, so a sweep asks the cell. */
+const NOT_BEGUN = /^E_(PEER_UNREACHABLE|FORBIDDEN)$/
+/** The note of a pin whose request was answered. Any other note is the time of an unanswered request, in decimal. */
+const ANSWERED = Buffer.of(1)
 
 export interface HandoversInit {
   local: Pick<LocalPins, 'isStored' | 'expectListed'>
@@ -45,15 +49,17 @@ export class Handovers {
     this.#stopped.abort()
   }
 
-  /** Notes the pin of a path on disk, and then sends the request for it. Only a refusal takes the note back. */
+  /** Notes the pin of a path on disk, and then sends the request for it. */
   async request(path: string, signal: AbortSignal, send: () => Promise<PinDocument>): Promise<PinDocument> {
     // The full node may resolve a path that this node cannot, or resolve a name to newer content.
-    const cid = await this.#init.resolve(path, signal).then(pinCidOf, () => undefined)
+    const cid = await this.#init.resolve(path, AbortSignal.timeout(RESOLVE_MS)).then(pinCidOf, () => undefined)
     const isHere = cid !== undefined && (await this.#isStored(cid))
     const pin = await (isHere ? this.#requests.run(cid, signal, () => this.#sendNoted(cid, signal, send)) : send())
     const isNoted = isHere && pin.cid === cid
     if (!isNoted && (await this.#isStored(pin.cid)))
-      await this.#requests.run(pin.cid, undefined, () => this.#note(pin.cid, AGREED))
+      await this.#requests.run(pin.cid, undefined, async () =>
+        this.#note(pin.cid, (await this.#init.store.get(pin.cid)) ?? ANSWERED),
+      )
     return pin
   }
 
@@ -62,12 +68,15 @@ export class Handovers {
     const before = await store.get(cid)
     await this.#note(cid, Buffer.from(String(clock.latest())))
     const pin = await send().catch(async (error: unknown) => {
-      const isRefused = !signal.aborted && !MAY_BE_APPLIED.test(codeOf(error))
-      if (isRefused) await (before === undefined ? store.del(cid) : store.put(cid, before))
+      if (signal.aborted || UNANSWERED.test(codeOf(error))) throw error
+      await (before === undefined && NOT_BEGUN.test(codeOf(error))
+        ? store.del(cid)
+        : store.put(cid, before ?? ANSWERED))
       throw error
     })
+    const coversEarlierRequests = pin.cid === cid && pin.mode !== 'direct'
     // If a power cut undoes this write, the first note still keeps the blocks.
-    await store.put(cid, AGREED, { sync: false })
+    await store.put(cid, coversEarlierRequests ? ANSWERED : (before ?? ANSWERED), { sync: false })
     return pin
   }
 
@@ -105,7 +114,7 @@ export class Handovers {
   async #mayStillCommit(cid: string): Promise<boolean> {
     const { store, clock } = this.#init
     const note = await store.get(cid)
-    if (note === undefined || AGREED.equals(note)) return false
+    if (note === undefined || ANSWERED.equals(note)) return false
     return Number(Buffer.from(note).toString()) >= clock.cutoff(UNANSWERED_MS)
   }
 

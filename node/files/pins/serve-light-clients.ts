@@ -1,8 +1,9 @@
 import { z } from 'zod'
 import type { PinOp } from '../../../protocols/pins/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
+import { isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { callerWithin, requireRight, type Limit, type Need } from '../../base/host/member-limit.ts'
 import { trackingChanges } from '../../base/http/call-changes.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -71,6 +72,12 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   },
 }
 
+/** A node that may pin must be able to look up that pin, or it could never release its own copy. */
+function rightsFor(op: PinOp, [path]: readonly unknown[]): Need {
+  if ((op === 'get' || op === 'status') && typeof path === 'string' && isCid(path)) return ['pin.read', 'pin.write']
+  return [op === 'stale' || op in READS ? 'pin.read' : 'pin.write']
+}
+
 /** What a light client of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
 export async function serveLightClient(
   pins: PinOperations,
@@ -79,7 +86,7 @@ export async function serveLightClient(
   signal: AbortSignal,
   limit?: Limit,
 ) {
-  requireRight(limit, [op === 'stale' || op in READS ? 'pin.read' : 'pin.write'])
+  requireRight(limit, rightsFor(op, args))
   const caller = limit === undefined ? MEMBER : callerWithin(limit, MEMBER.name)
   try {
     return await trackingChanges(() => SERVE[op](args, pins, withCaller(anySignal([signal]), caller)))

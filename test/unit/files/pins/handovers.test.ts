@@ -83,6 +83,33 @@ describe('the content that a light node asks its cell to pin', () => {
     expect(await isKept()).to.equal(true)
   })
 
+  it('stays kept if a later request pins only its root, or other content', async () => {
+    await failToAdd('E_TIMEOUT')
+    await add(async () => ({ cid, mode: 'direct' }))
+    await add(async () => ({ cid: 'bafkqaaa' }))
+    expect(await isKept()).to.equal(true)
+  })
+
+  it('is kept after an error for as long as the cell has the pin', async () => {
+    await failToAdd('E_NO_QUORUM')
+    lookAt = unheld
+    expect(await isKept()).to.equal(true)
+    lookAt = failing('E_PIN_UNKNOWN')
+    expect(await isKept()).to.equal(false)
+  })
+
+  it('can be looked up with the right pin.write, which reads nothing else', async () => {
+    const ask = (op, ...args) => serveLightClient({ get: agreeing, status: agreeing }, op, args, signal, ['pin.write'])
+    for (const op of ['get', 'status']) expect(await ask(op, cid)).to.deep.equal({ cid })
+    for (const request of [
+      ['get', '@name'],
+      ['get', `${cid}/a`],
+      ['status', [cid]],
+      ['list', {}, { limit: 1 }],
+    ])
+      expect(await codeThrown(() => ask(...request))).to.equal('E_FORBIDDEN')
+  })
+
   it('is kept for the target of an unanswered update', async () => {
     await codeThrown(() => pinsWith(failing('E_TIMEOUT')).update('old', cid, { keep: false }, signal))
     expect(await isKept()).to.equal(true)
