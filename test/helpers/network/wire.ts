@@ -93,6 +93,9 @@ export class Wire {
     setTimeout(() => {
       to.write(bytes)
       pair.late.delete(from)
+      // TCP sends all bytes that have waited together. `read` emits them as one chunk, whereas `resume` would emit each
+      // write separately, and the wire would carry only five writes a second.
+      if (this.#faultOf(pair.callerPid) === 'loss') from.read()
       this.#flow(pair)
     }, lateness(bytes.byteLength))
   }
