@@ -18,11 +18,11 @@ const unheld = async () => [{ cid }, { copies: [] }]
 const held = (mode) => async () => [{ cid, mode }, { copies: [{ status: 'pinned' }] }]
 
 describe('the content that a light node asks its cell to pin', () => {
-  let store, now, lookAt, handovers
+  let store, now, lookAt, handovers, listed
   const start = () =>
     new Handovers({
       store,
-      local: { isStored: async () => true, expectListed() {} },
+      local: { isStored: async () => true, expectListed: (root) => listed.push(root) },
       resolve: async (path) => CID.parse(path),
       clock: steadyClock(() => now),
       guard: { unreadableAt: async () => [], forget() {} },
@@ -35,6 +35,7 @@ describe('the content that a light node asks its cell to pin', () => {
 
   beforeEach(() => {
     ;[store, now, lookAt] = [new MemorySublevel(), 100 * DAY_MS, failing('E_PIN_UNKNOWN')]
+    listed = []
     handovers = start()
   })
 
@@ -42,6 +43,22 @@ describe('the content that a light node asks its cell to pin', () => {
     const sent = Promise.withResolvers()
     void add(() => new Promise(() => sent.resolve(isKept(start()))))
     expect(await sent.promise).to.equal(true)
+  })
+
+  it('is named to a running sweep before the request is sent', async () => {
+    await add(async () => {
+      expect(listed).to.deep.equal([cid])
+      return { cid }
+    })
+  })
+
+  it('is kept while the request is under way, even if a holder has an earlier pin of it', async () => {
+    lookAt = held('recursive')
+    await add(async () => {
+      expect(await isKept()).to.equal(true)
+      return { cid }
+    })
+    expect(await isKept()).to.equal(false)
   })
 
   for (const code of ['E_OUTCOME_UNKNOWN', 'E_TIMEOUT', 'E_STOPPING', 'E_ABORTED'])
