@@ -90,12 +90,14 @@ function amount(figure: Figure | undefined): string {
   if (figure === undefined) return MISSING
   return figure.unit === '× NumPy'
     ? inWords(figure.value, SPEED)
-    : `${shown(figure.value, countDigits(figure.unit))} ${figure.unit}`
+    : `${shown(figure.value, countDigits(figure))} ${figure.unit}`
 }
 
 /** Times and rates vary by several per cent between runs, sizes vary less, and counts hardly at all. */
-function countDigits(unit: string): number {
-  if (/^(agents|connections|cycles|epochs|syncs|terms|%|)$/.test(unit)) return 4
+function countDigits({ value, unit }: Figure): number {
+  // A share that is nearly whole must not be rounded to 100 %.
+  if (unit === '%') return value > 99 && value < 100 ? 4 : 3
+  if (/^(agents|connections|cycles|epochs|syncs|terms|)$/.test(unit)) return 4
   return /^([kMG]i?)?B$/.test(unit) ? 3 : 2
 }
 

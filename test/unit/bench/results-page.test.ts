@@ -23,6 +23,11 @@ describe('the page of results', () => {
     expect(updatedPage('', { kv: kv(50, 'delay of a watch event', 'ms') }, 'Monday')).to.include('2.00 × faster')
   })
 
+  it('rounds a share to three digits, unless it is nearly whole', () => {
+    const sync = reportOf('%', { 'vector error 2 Hz off': 0.03734, 'vector error on a ramp': 99.987 })
+    expect(updatedPage('', { sync }, 'Monday')).to.include('| 0.0373 %; 99.99 % |')
+  })
+
   it('calls fewer bytes smaller', () => {
     const signals = reportOf('B', { 'stored bytes for a reading': 4, 'InfluxDB: stored bytes for a reading': 6 })
     expect(updatedPage('', { signals }, 'Monday')).to.include('| 4 B | InfluxDB: 6 B | 1.50 × smaller |')
