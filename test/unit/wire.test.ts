@@ -12,7 +12,7 @@ describe('the wire of the fault tests', () => {
     Math.random = random
   })
 
-  it('carries the writes that have waited together and in order on a lossy link', async function () {
+  it('carries waiting writes over a lossy link together, in order and before the close', async function () {
     if (!existsSync('/proc/net/tcp')) this.skip()
     // Every packet is delayed, and none is lost.
     Math.random = () => 0.5
@@ -31,9 +31,11 @@ describe('the wire of the fault tests', () => {
         await nextTurn()
       }
       expect(arrivals).to.deep.equal([])
+      caller.end()
       wire.disturb(() => 'loss')
       await eventually('all writes have arrived', () => arrivals.join('') === writes.join(''))
       expect(arrivals.length).to.be.at.most(3)
+      await once(server.close(), 'close')
     } finally {
       caller.destroy()
       wire.close()

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { readdir, readFile, readlink } from 'node:fs/promises'
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 
 /**
@@ -41,7 +41,7 @@ export class Wire {
   static async open(target: number): Promise<Wire> {
     const server = createServer({ pauseOnConnect: true })
     const wire = new Wire(server, target)
-    server.on('connection', (caller) => void wire.#onConnection(caller))
+    server.on('connection', (caller) => wire.#onConnection(caller))
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
     return wire
@@ -61,7 +61,7 @@ export class Wire {
 
   /** Ends every connection at once, as a router that is switched off. */
   hangUp(): void {
-    for (const { caller } of this.#pairs) caller.destroy()
+    for (const { caller, called } of this.#pairs) for (const socket of [caller, called]) socket.destroy()
   }
 
   close(): void {
@@ -69,15 +69,15 @@ export class Wire {
     this.#server.close()
   }
 
-  async #onConnection(caller: Socket): Promise<void> {
+  #onConnection(caller: Socket): void {
     const called = connect(this.#target, '127.0.0.1')
     const end = () => {
       caller.destroy()
       called.destroy()
     }
-    for (const socket of [caller, called]) socket.on('error', end).on('close', end)
-    const pair: Pair = { caller, called, callerPid: await callerOf(caller), late: new Set() }
-    if (caller.destroyed || called.destroyed) return end()
+    const pair: Pair = { caller, called, callerPid: callerOf(caller), late: new Set() }
+    // A close arrives after the bytes that are still under way.
+    for (const socket of [caller, called]) socket.on('error', end).on('close', () => pair.late.has(socket) || end())
     this.#pairs.add(pair)
     caller.on('close', () => this.#pairs.delete(pair))
     caller.on('data', (bytes) => this.#carry(pair, caller, bytes))
@@ -93,6 +93,7 @@ export class Wire {
     setTimeout(() => {
       to.write(bytes)
       pair.late.delete(from)
+      if (from.destroyed) return void to.destroy()
       // TCP sends all bytes that have waited together. `read` emits them as one chunk, whereas `resume` would emit each
       // write separately, and the wire would carry only five writes a second.
       if (this.#faultOf(pair.callerPid) === 'loss') from.read()
@@ -120,20 +121,36 @@ function lateness(bytes: number): number {
   }
 }
 
-/** @returns the process at the other end of a connection on loopback */
-async function callerOf({ remotePort = 0, localPort = 0 }: Socket): Promise<number | undefined> {
+/**
+ * The search is synchronous, because nodes share this event loop. On a busy machine, a turn of the loop for each read would
+ * take longer than the caller's handshake may.
+ *
+ * @returns the process at the other end of a connection on loopback
+ */
+function callerOf({ remotePort = 0, localPort = 0 }: Socket): number | undefined {
   const addressOf = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`
   const [from, to] = [addressOf(remotePort), addressOf(localPort)]
-  const rows = (await readFile('/proc/net/tcp', 'latin1')).split('\n').map((row) => row.trim().split(/\s+/))
+  const rows = readFileSync('/proc/net/tcp', 'latin1')
+    .split('\n')
+    .map((row) => row.trim().split(/\s+/))
   // Linux gives one port to connections with different destinations, and lists closed ones for another minute.
   const inode = rows.find((row) => row[1] === from && row[2] === to)?.[9]
   if (inode === undefined) return undefined
-  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const files = await readdir(`/proc/${pid}/fd`).catch(() => [])
-    const links = await Promise.all(files.map((file) => readlink(`/proc/${pid}/fd/${file}`).catch(() => '')))
-    if (links.includes(`socket:[${inode}]`)) return Number(pid)
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+  return [process.pid, ...pids].find((pid) =>
+    unlessGone(() => readdirSync(`/proc/${pid}/fd`))?.some(
+      (file) => unlessGone(() => readlinkSync(`/proc/${pid}/fd/${file}`)) === `socket:[${inode}]`,
+    ),
+  )
+}
+
+/** A process may end, or close a file, at any moment. */
+function unlessGone<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch {
+    return undefined
   }
-  return undefined
 }
 
 const OPPOSITE = { inbound: 'outbound', outbound: 'inbound', both: 'both', loss: 'loss' } as const
