@@ -100,8 +100,12 @@ describe('the mesh of docker-compose.yml', () => {
             (JSON.parse(await kairos(name, 'validators', '--json')) as ValidatorsDocument).out.includes(liar.peerId),
           READY_MS,
         )
-      const { height } = (await statusOf('beta-1'))!.chain
-      await eventually('epochs go on', async () => (await statusOf('beta-1'))!.chain.height > height + 2, READY_MS)
+      const { height } = (await eventually('beta answers', () => statusOf('beta-1'), READY_MS)).chain
+      await eventually(
+        'epochs go on',
+        async () => ((await statusOf('beta-1'))?.chain.height ?? 0) > height + 2,
+        READY_MS,
+      )
     } finally {
       equivocator.stop()
       await liar.close()
