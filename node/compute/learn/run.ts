@@ -15,8 +15,11 @@ import { readPost, writePost, type Slot } from './posts.ts'
 import { Slices } from './slices.ts'
 import { initialState, nextState, weightsOf } from './softmax.ts'
 
+const KEY_BYTES = 32
 const RETRY_MS = 500
 const MAX_RETRY_MS = 60_000
+/** While keys are missing, a node pauses this long before it asks the next participant whether it has left. */
+const RECHECK_MS = 2_000
 /** The vectors that are being fetched at one time have at most this size together. */
 const FETCH_BYTES = 32 * 1024 * 1024
 
@@ -65,6 +68,8 @@ export interface Ports {
   publish(record: RunRecord, weights: Float64Array, signal: AbortSignal): Promise<string>
   onRound(): void
 }
+
+type PostRequest = Parameters<Ports['fetch']>[0]
 
 /** One node's part in one plan. Each step stores its outcome before any peer can fetch it, so a crash repeats no step that was seen. */
 export class Run {
@@ -207,13 +212,34 @@ export class Run {
     const { participants } = this.#plan
     const own = { signer: this.#ports.privateKey.publicKey.raw, key: publicKeyOf(this.record.secret!) }
     const roster = participants.map(() => own)
+    const joined: PostRequest[] = []
     const take = ({ signer, body: key }: Post, cell: string): void => {
       if (!isUsableKey(key)) throw new CodedError('E_PLAN_ENDED', `the key of ${cell} is not usable`)
       roster[participants.indexOf(cell)] = { signer, key }
+      joined.push({ cell, signer, round: 0, length: KEY_BYTES })
     }
-    await this.#gather({ plan: this.#id, round: 0, model: this.#id }, 32, take, signal)
+    const over = new AbortController()
+    const waiting = anySignal([signal, over.signal])
+    const watching = this.#watchJoined(joined, waiting).catch((error: unknown) => over.abort(error))
+    try {
+      await this.#gather({ plan: this.#id, round: 0, model: this.#id }, KEY_BYTES, take, waiting)
+    } catch (error) {
+      // A missed deadline is the better reason, because it may also be why another participant has ended the plan.
+      throw codeOf(error) === 'E_PLAN_ENDED' ? error : (over.signal.reason ?? error)
+    } finally {
+      over.abort()
+      await watching
+    }
     // Participants that were shown different keys get different models, and so masks that do not cancel.
     await this.save({ roster, model: cidOf(dagCbor.encode({ plan: this.#id, roster })) })
+  }
+
+  /** Rejects when a participant has ended the plan. It tells only those who ask, so their keys are requested in turn. */
+  async #watchJoined(joined: readonly PostRequest[], signal: AbortSignal): Promise<never> {
+    for (let turn = 0; ; turn++) {
+      await delay(RECHECK_MS, undefined, { signal })
+      if (joined.length > 0) await this.#ask(joined[turn % joined.length]!, signal)
+    }
   }
 
   async #train(signal: AbortSignal): Promise<void> {
@@ -279,11 +305,17 @@ export class Run {
     failed.signal.throwIfAborted()
   }
 
-  async #fetch(from: Parameters<Ports['fetch']>[0], signal: AbortSignal) {
+  /** Resolves with undefined if the participant has no such post yet, or cannot be reached. */
+  #ask(from: PostRequest, signal: AbortSignal): ReturnType<Ports['fetch']> {
+    return this.#ports.fetch(from, signal).catch((error: unknown) => {
+      if (codeOf(error) === 'E_PLAN_ENDED') throw new CodedError('E_PLAN_ENDED', `${from.cell} has ended the plan`)
+      return undefined
+    })
+  }
+
+  async #fetch(from: PostRequest, signal: AbortSignal) {
     for (;;) {
-      const got = await this.#ports.fetch(from, signal).catch((error: unknown) => {
-        if (codeOf(error) === 'E_PLAN_ENDED') throw new CodedError('E_PLAN_ENDED', `${from.cell} has ended the plan`)
-      })
+      const got = await this.#ask(from, signal)
       if (got) return got
       const task = from.round === 0 ? 'join' : `answer in round ${from.round}`
       if (this.#isLate()) throw new CodedError('E_PLAN_ENDED', `${from.cell} did not ${task} before the deadline`)
