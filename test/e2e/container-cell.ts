@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { GenericContainer, getContainerRuntimeClient, Wait, type StartedTestContainer } from 'testcontainers'
 import { CellApi, type Access } from '../helpers/cell/cell-api.ts'
 import { ROOT } from '../helpers/kairos.ts'
 import type { Fault } from '../helpers/network/wire.ts'
 import { createNetwork, createVolume, LABELS, TODAY } from './engine.ts'
+import { GenericContainer, getContainerRuntimeClient, Wait, type StartedTestContainer } from './testcontainers.ts'
 
 /** Only says that something hangs: a busy machine takes minutes for what takes seconds by itself. */
 const START_MS = 240_000

@@ -2,8 +2,8 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { getContainerRuntimeClient } from 'testcontainers'
 import { ROOT } from '../helpers/kairos.ts'
+import { getContainerRuntimeClient } from './testcontainers.ts'
 
 /** What is ours among the containers, networks and volumes of an engine that others may use, too. */
 export const LABELS = { 'mesh.kairos.e2e': 'true' }

@@ -6,7 +6,7 @@ import { buildBindgen, compile } from './compile.ts'
 import { ENGINES, WASM } from './engines.ts'
 import { BuildError, main, rust, say } from './run.ts'
 import { inputsNow, MODULES_FOLDER, modulesIn, SOURCES_FILE, type Sources } from './sources.ts'
-import { installRust, missingCheckTools, missingTools, requireTools } from './tools.ts'
+import { installBinaryen, installRust, missingCheckTools, missingTools, requireTools } from './tools.ts'
 
 const HELP = `npm run build:wasm [-- FLAG]   builds every engine into wasm/modules
   --check     builds from clean beside them and fails when a byte differs from what is there
@@ -27,6 +27,7 @@ await main('build:wasm', async () => {
   if (flags.install === true) return installRust()
   if (flags.tools === true) return requireTools([...missingTools(), ...missingCheckTools()])
   requireTools(missingTools())
+  await installBinaryen()
   const modules = flags.check === true ? await check() : await replace()
   const sizes = await sizesIn(modules)
   process.stdout.write(flags.json === true ? `${JSON.stringify(sizes, null, 2)}\n` : table(sizes))

@@ -1,13 +1,15 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
 import { installArguments } from './conda.ts'
-import { ENGINES, TARGET, WASM, type Need } from './engines.ts'
+import { ENGINES, TARGET, type Need } from './engines.ts'
+import { installTool, toolFolder } from './npm-tool.ts'
 import { ask, BuildError, bundledProtoc, pinnedRust, run } from './run.ts'
 
 const HOW_TO_GET: Record<Need, string> = {
   protoc: 'install the Protocol Buffers compiler (Debian: apt install protobuf-compiler; macOS: brew install protobuf)',
 }
+
+const BINARYEN_PINS = join(import.meta.dirname, 'binaryen')
 
 const OR_CONDA = '; or from conda-forge: npm run build:wasm -- --install'
 
@@ -27,7 +29,7 @@ export function requireTools(missing: string[]): void {
 /** @returns one line for each tool of the build that is missing, saying how to get it */
 export function missingTools(): string[] {
   const rust = missingRust()
-  return [...rust, ...missingBinaryen(), ...(rust.length > 0 ? [] : missingNeeds())]
+  return rust.length > 0 ? rust : missingNeeds()
 }
 
 /** @returns one line for each tool of the checks that is missing */
@@ -58,33 +60,18 @@ function missingRust(): string[] {
   return [`${TARGET}: rustup target add --toolchain ${pinned} ${TARGET}`]
 }
 
-function missingBinaryen(): string[] {
-  const wanted = wantedBinaryen()
-  const folder = binaryenFolder()
-  const found = folder === undefined ? undefined : versionIn(folder)
-  if (found === wanted) return []
-  return [`binaryen ${wanted}: npm install${found === undefined ? '' : ` (there is ${found})`}`]
-}
-
-/** @returns the exact version of package.json: another one writes other bytes */
+/** @returns the exact version that is pinned: another one writes other bytes */
 export function wantedBinaryen(): string {
-  const file = readFileSync(join(WASM, '../package.json'), 'utf8')
-  return (JSON.parse(file) as { devDependencies: { binaryen: string } }).devDependencies.binaryen
+  const file = readFileSync(join(BINARYEN_PINS, 'package.json'), 'utf8')
+  return (JSON.parse(file) as { dependencies: { binaryen: string } }).dependencies.binaryen
 }
 
-/** @returns the path of `wasm-opt`, a script for Node */
+/** Installs binaryen, unless it is there. @returns the folder of its package @throws {BuildError} */
+export async function installBinaryen(): Promise<string> {
+  return join(await installTool(BINARYEN_PINS), 'node_modules/binaryen')
+}
+
+/** @returns the path of `wasm-opt`, a script for Node that is there after {@link installBinaryen} */
 export function wasmOpt(): string {
-  return join(binaryenFolder() ?? '', 'bin/wasm-opt')
-}
-
-function binaryenFolder(): string | undefined {
-  try {
-    return dirname(fileURLToPath(import.meta.resolve('binaryen')))
-  } catch {
-    return undefined
-  }
-}
-
-function versionIn(folder: string): string {
-  return (JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string }).version
+  return join(toolFolder(BINARYEN_PINS), 'node_modules/binaryen/bin/wasm-opt')
 }

@@ -1,8 +1,8 @@
-import { generateSource } from 'oazapfts'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { installOnDemand, loadFrom } from '../npm-cache.ts'
 
 /** What a generator of clients makes of one operation. */
 type Generated = (...given: unknown[]) => Promise<{ status: number; data: unknown }>
@@ -18,10 +18,10 @@ export async function generateClient(
   document: unknown,
   { url, token }: { url: string; token: string },
 ): Promise<GeneratedClient> {
-  // Below the packages that the generated code imports.
-  const cache = join(import.meta.dirname, '../../../node_modules/.cache')
-  await mkdir(cache, { recursive: true })
-  const folder = await mkdtemp(join(cache, 'kairos-client-'))
+  const installed = await installOnDemand('oazapfts')
+  const { generateSource } = loadFrom(installed, 'oazapfts')
+  // The generated code imports a package that is installed there.
+  const folder = await mkdtemp(join(installed, 'kairos-client-'))
   try {
     await writeFile(join(folder, 'api.json'), JSON.stringify(document))
     const source = await generateSource(join(folder, 'api.json'))

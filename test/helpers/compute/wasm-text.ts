@@ -1,4 +1,4 @@
-import binaryen from 'binaryen'
+import { binaryen } from '../binaryen.ts'
 
 /** Assembles a module from WebAssembly's text format. */
 export function assemble(text: string): Uint8Array {

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import type * as Glue from '../../../wasm/modules/coherence.js'
-import { builtModule, FILES } from './patched.ts'
+import { builtModule, FILES } from './built.ts'
 
 let instances = 0
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { KernelFault } from '../../../wasm/index.ts'
 import { loadCoherence } from '../../../wasm/index.ts'
-import { builtModule, withModules } from './patched.ts'
+import { builtModule, withModules } from './built.ts'
 import { withArrays } from './engines.ts'
 
 /** The empty module: it compiles and starts, and exports nothing. */

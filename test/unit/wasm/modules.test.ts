@@ -14,7 +14,7 @@ describe('wasm modules', () => {
     expect(found.inputs).to.include.keys('Cargo.lock', 'rust-toolchain.toml', 'build/compile.ts')
   })
 
-  it('were optimised by the binaryen of package.json', () => {
+  it('were optimised by the pinned binaryen', () => {
     expect(found.binaryen, REBUILD).to.equal(committed.binaryen)
   })
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import type { Api } from '../../../../node/base/http/server.ts'
-import { FAKE_CID, FAKE_PEER, fakeOperations } from '../../../helpers/api/fake-operations.ts'
-import { generateClient, type GeneratedClient } from '../../../helpers/api/generated-client.ts'
-import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
+import type { Api } from '../../../node/base/http/server.ts'
+import { FAKE_CID, FAKE_PEER, fakeOperations } from '../../helpers/api/fake-operations.ts'
+import { generateClient, type GeneratedClient } from '../../helpers/api/generated-client.ts'
+import { ask, startApi, TOKEN } from '../../helpers/api/start-api.ts'
 
 describe('a client that is generated from the OpenAPI document', () => {
   const operations = fakeOperations()

@@ -3,8 +3,9 @@ import * as fc from 'fast-check'
 import type { CoherenceKernels, Floats, KernelArray, KernelFault, Precision } from '../../../wasm/index.ts'
 import { loadCoherence } from '../../../wasm/index.ts'
 import { rounds } from '../../helpers/seeds.ts'
-import { farthest } from './engines.ts'
-import { burning, patched, setFuel, trappingAfter, withModules } from './patched.ts'
+import { withModules } from '../../unit/wasm/built.ts'
+import { farthest } from '../../unit/wasm/engines.ts'
+import { burning, patched, setFuel, trappingAfter } from './patched.ts'
 
 const STREAMS = 11
 const ROWS = 40
