@@ -4,7 +4,7 @@ import { buildExport } from '../../consensus/light/build-export.ts'
 import { decodeExport, encodeExport } from '../../consensus/light/file.ts'
 import type * as Light from '../../consensus/light/index.ts'
 import { encodeCertificate } from '../../consensus/light/wire.ts'
-import fixture from '../fixtures/ed25519-strict.json' with { type: 'json' }
+import { makeEdgeSignatures } from '../helpers/chain/edge-signatures.ts'
 import { certify, CREATED, LightChain } from '../helpers/chain/light-chain.ts'
 import { findChromium, startChromium } from './chromium.ts'
 import { serveBuild, type Served } from './server.ts'
@@ -95,7 +95,7 @@ describe('light verification in Chromium, as one module without a bundler', () =
     ])
   })
 
-  it('decides each published ed25519 edge case as Node does', async () => {
+  it('decides each ed25519 edge case as Node does', async () => {
     const wrong = await page.evaluate(
       async ({ from, vectors }) => {
         const { verifyStrict } = (await import(from)) as typeof Light
@@ -104,7 +104,7 @@ describe('light verification in Chromium, as one module without a bundler', () =
           ({ key, message, signature, valid }) => verifyStrict(raw(key), raw(message), raw(signature)) !== valid,
         )
       },
-      { from: `${served.url}/light.js`, vectors: fixture.vectors },
+      { from: `${served.url}/light.js`, vectors: makeEdgeSignatures() },
     )
     assert.deepEqual(wrong, [])
   })

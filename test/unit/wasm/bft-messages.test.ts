@@ -4,6 +4,7 @@ import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
 import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import { type BftMessage, type Engine, EngineRefusal, MAX_EXTENSION_BYTES } from '../../../wasm/bft/types.ts'
 import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
+import { makeEdgeSignatures } from '../../helpers/chain/edge-signatures.ts'
 import { BftMesh, HEIGHT, hex, valueOf } from './bft-mesh.ts'
 
 const MUTATIONS = 10_000
@@ -132,13 +133,10 @@ describe('wasm bft: messages', () => {
 })
 
 describe('wasm bft: signatures', () => {
-  it('are strict: what papers and other libraries found at the edges is decided as RFC 8032 says it', async () => {
+  it('are strict: each edge case is decided as RFC 8032 says it', async () => {
     const bft = await loadBft()
-    type Edge = Record<'of' | 'key' | 'message' | 'signature', string> & { valid: boolean }
-    const { vectors } = read<{ vectors: Edge[] }>('ed25519-strict.json')
-    expect(vectors.filter(({ of }) => of.startsWith('speccheck'))).to.have.length.at.least(12)
     const bytes = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'))
-    for (const { of, key, message, signature, valid } of vectors) {
+    for (const { of, key, message, signature, valid } of makeEdgeSignatures()) {
       expect(bft.verify(bytes(key), bytes(message), bytes(signature)), of).to.equal(valid)
     }
   })

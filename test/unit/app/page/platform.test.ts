@@ -7,7 +7,7 @@ import { EventEmitter, once } from '../../../../node/app/page/browser/light/plat
 import * as browserNet from '../../../../node/app/page/browser/light/platform/net.ts'
 import { setTimeout as delay } from '../../../../node/app/page/browser/light/platform/timers.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
-import fixture from '../../../fixtures/ed25519-strict.json' with { type: 'json' }
+import { makeEdgeSignatures } from '../../../helpers/chain/edge-signatures.ts'
 
 const raw = (hex: string) => Buffer.from(hex, 'hex')
 
@@ -37,7 +37,9 @@ describe('what a light node in a browser has in the place of Node’s own', () =
       create('sha256').update(Buffer.from('a')).update(Buffer.from('b')).digest().toString('hex'),
     )
     expect(hashed[0]).to.equal(hashed[1])
-    for (const { key, message, signature } of fixture.vectors.slice(0, 12)) {
+    for (const { key, message, signature } of makeEdgeSignatures().filter(
+      ({ signature }, at) => at % 12 === 0 && signature.length === 128,
+    )) {
       const der = Buffer.concat([raw('302a300506032b6570032100'), raw(key)])
       const known = browserCrypto.createPublicKey({ key: der })
       const isValid = browserCrypto.verify(null, raw(message), known, raw(signature))
