@@ -3,34 +3,39 @@ import { join } from 'node:path'
 import type { StatusDocument } from '../../node/app/start/operations.ts'
 import { EXIT } from '../../node/base/host/error-kinds.ts'
 import type { DocumentOf } from '../../node/base/http/route.ts'
+import type { EpochDocument } from '../../node/mesh/chain/schemas.ts'
 import type { listSignalEvents } from '../../node/sensing/signals/routes.ts'
 import { anySignal } from '../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { rest, sleep } from '../../protocols/shared/pause.ts'
 import { bundle } from '../build/bundle.js'
 import { buildPage } from '../build/page.js'
-import { makeWavePhase, readBritainHz } from '../recording/britain.ts'
+import { findExtreme, formatTime, STEP_S } from '../recording/grid-curve.ts'
+import { makeWavePhase } from '../recording/wave.ts'
 import { kairos, startNode } from './cli.ts'
 import { documentAt, pageOf } from './client.ts'
+import type { GridSource } from './grid-source.ts'
 import { stopNodes, throwIfDead, type RunningNode } from './mesh.ts'
 import { choosePorts } from './ports.ts'
 import { foundMesh, genesisFile, makeRoot, removeOld, writeConfig, type PlacedNode } from './prepare.ts'
 import { say } from './watch.ts'
 
 const SITES = ['north', 'east', 'south', 'west']
-/** Seconds of the recording: shortly before the fault, after the lowest frequency, and after the return to 50 Hz. */
-const [FROM_S, PAST_LOWEST_S, RECOVERED_S] = [85, 180, 360]
-const RECORDING_START_MS = Date.parse('2019-08-09T15:51:00Z')
+/** With `--once`, the replay ends so long after the greatest deviation. */
+const PAST_EXTREME_S = 11
+/** An event ends after ten normal seconds. An epoch that is this much later than the replay has signed all of it. */
+const SETTLED_S = 15
+/** The default policy's band, as a share of the nominal frequency. */
+const BAND = 0.001
+const CLOSE_HZ = 0.01
 const SAMPLE_MS = 2
 /** The sensors begin this far in the past, so that nobody waits for the sites to warm up. */
 const BACKLOG_MS = 45_000
 const TELL_S = 10
-const SIGNAL = `mains --push --rhythm 50Hz --rate ${1000 / SAMPLE_MS} --times utc --chain`.split(' ')
-const NOTICE =
-  'The waves are made from the recorded frequency, which has one value a second, and they carry today’s times.\n' +
-  'Contains data licensed from NESO.'
+const SIGNAL = `mains --push --rate ${1000 / SAMPLE_MS} --times utc --chain`.split(' ')
 
 interface GridOptions {
+  source: GridSource
   root: string
   /** The first of the ports for peers, and the first of those for the API. */
   firstPorts: number[]
@@ -41,29 +46,32 @@ interface GridOptions {
 }
 
 type Events = DocumentOf<typeof listSignalEvents>
+type SignedEvent = Events['events'][number]
 
-/** Replays Britain's outage at four operators of a new mesh, and verifies their proof of it. @returns the exit code */
+/** Replays a grid's frequency at four operators of a new mesh, and verifies their proof. @returns the exit code */
 export async function runGrid(options: GridOptions, stop: AbortSignal): Promise<number> {
-  const { root } = options
+  const { root, source } = options
+  const { notice } = source
   const [nodes, proof] = [await placeSites(options), join(root, 'outage.proof')]
   await makeRoot(root, nodes)
   await Promise.all([removeOld(root, nodes), rm(proof, { force: true })])
   await bundle()
   await buildPage()
-  say(`Four operators replay Britain’s outage of 9 August 2019.\n${NOTICE}`)
+  say(`Four operators replay ${source.title}.\n${notice}`)
   const replay = new Replay(options, stop)
   try {
-    await foundMesh(nodes, { root, signal: stop }, 2 * Math.PI * 50)
+    await foundMesh(nodes, { root, signal: stop }, 2 * Math.PI * source.curve.nominalHz)
     await replay.start(nodes)
-    const event = await replay.play()
-    await kairos(nodes[0]!.path, ['epoch', 'export', String(event.height), '-o', proof], stop)
+    const { event, height } = await replay.play()
+    if (event === null) say('The mesh has signed no event, so the proof is that of its latest epoch.')
+    await kairos(nodes[0]!.path, ['epoch', 'export', String(height), '-o', proof], stop)
     await replay.stop()
     const verify = ['epoch', 'verify', proof, '--genesis', genesisFile(root)]
     const verdict = await kairos(nodes[0]!.path, [...verify, ...(options.json ? ['--json'] : [])], stop)
     const command = verify.map((word) => (/\s/.test(word) ? `"${word}"` : word)).join(' ')
     const text = options.json
-      ? JSON.stringify({ notice: NOTICE, event, proof, genesis: genesisFile(root), verified: JSON.parse(verdict) })
-      : `\nThe nodes have stopped. Anybody can check their proof:\n  npx kairos ${command}\n\n${verdict}\n${NOTICE}`
+      ? JSON.stringify({ notice, event, proof, genesis: genesisFile(root), verified: JSON.parse(verdict) })
+      : `\nThe nodes have stopped. Anybody can check their proof:\n  npx kairos ${command}\n\n${verdict}\n${notice}`
     process.stdout.write(`${text}\n`)
     return EXIT.ok
   } catch (error) {
@@ -90,18 +98,30 @@ async function placeSites({ root, firstPorts }: GridOptions): Promise<PlacedNode
   }))
 }
 
+function extremeOf({ nominalHz, lowestHz = nominalHz, highestHz = nominalHz }: SignedEvent): number {
+  return highestHz - nominalHz > nominalHz - lowestHz ? highestHz : lowestHz
+}
+
+const deviationOf = (event: SignedEvent): number => Math.abs(extremeOf(event) - event.nominalHz)
+
+function describeEvent(event: SignedEvent | undefined): string {
+  if (event?.lowestHz === undefined) return ''
+  const [hz, over] = [extremeOf(event), event.end === undefined ? '' : ', which is over']
+  return `, an event ${hz > event.nominalHz ? 'up' : 'down'} to ${hz.toFixed(3)} Hz${over}`
+}
+
 /** The nodes and their sensors. The grid stays at its first frequency until the replay begins. */
 class Replay {
-  readonly #hz = readBritainHz().slice(FROM_S)
   readonly #running: RunningNode[] = []
   readonly #over = new AbortController()
   readonly #options: GridOptions
   readonly #signal: AbortSignal
   readonly #originMs = Date.now()
-  #phaseAt = makeWavePhase(this.#hz.slice(0, 1))
+  #phaseAt: (seconds: number) => number
 
   constructor(options: GridOptions, stop: AbortSignal) {
     this.#options = options
+    this.#phaseAt = makeWavePhase(options.source.curve.hz.slice(0, 1))
     this.#signal = anySignal([stop, this.#over.signal])
   }
 
@@ -114,7 +134,8 @@ class Replay {
       const statuses = await Promise.all(nodes.map(({ path }) => documentAt<StatusDocument>(path, 'status')))
       return statuses.every((status) => status?.ready === true && status.chain.height > 0)
     })
-    for (const { path } of nodes) await kairos(path, ['signal', 'add', ...SIGNAL], this.#signal)
+    const add = ['signal', 'add', ...SIGNAL, '--rhythm', `${this.#options.source.curve.nominalHz}Hz`]
+    for (const { path } of nodes) await kairos(path, add, this.#signal)
     for (const [at, { path }] of nodes.entries()) void this.#runSensor(path, at / 5)
     await this.#waitUntil('the sites are phase-locked', async () => {
       const { isLocked, isSigning } = await this.#look()
@@ -124,27 +145,42 @@ class Replay {
     if (page !== undefined) say(`Open ${page} and choose Coherence to see each site’s frequency.`)
   }
 
-  /** @returns the outage, as far as the mesh has signed it when the replay ends */
-  async play(): Promise<Events['events'][number]> {
-    const { once, for: limitS = Infinity } = this.#options
-    const lengthS = Math.min(limitS, (once ? PAST_LOWEST_S : RECOVERED_S) - FROM_S)
+  /** @returns the event with the greatest deviation, as far as the mesh has signed it, and the epoch that proves it */
+  async play(): Promise<{ event: SignedEvent | null; height: number }> {
+    const { once, for: limitS = Infinity, source } = this.#options
+    const { hz, nominalHz, startS } = source.curve
+    const wholeS = (hz.length - 1) * STEP_S
+    const onceS = once ? findExtreme(hz, nominalHz) * STEP_S + PAST_EXTREME_S : Infinity
+    const lengthS = Math.ceil(Math.min(limitS, wholeS, onceS) - STEP_S / 2)
+    const played = hz.slice(0, Math.round(lengthS / STEP_S) + 1)
     const calmS = Math.ceil((Date.now() - this.#originMs) / 1000)
-    // The recording goes on with an overshoot, which would be a second event.
-    const played = this.#hz.slice(0, RECOVERED_S - FROM_S)
-    this.#phaseAt = makeWavePhase([...Array<number>(calmS).fill(played[0]!), ...played])
-    say(`The replay takes ${lengthS} s.\n\nUTC 2019  RECORDED   SIGNED`)
+    const calm = Array<number>(Math.round(calmS / STEP_S)).fill(hz[0]!)
+    this.#phaseAt = makeWavePhase([...calm, ...played], STEP_S)
+    say(`The replay takes ${lengthS} s.\n\nTIME      ${source.heading.padEnd(11)}SIGNED`)
     for (let next = 0; next < lengthS + TELL_S; next += TELL_S) {
-      const second = Math.min(next, Math.floor(lengthS))
+      const second = Math.min(next, lengthS)
       await sleep(Math.max(0, this.#originMs + 1000 * (calmS + second) - Date.now()), this.#signal)
-      const time = new Date(RECORDING_START_MS + 1000 * (FROM_S + second)).toISOString().slice(11, 19)
-      say(`${time}  ${this.#hz[second]!.toFixed(3)} Hz  ${(await this.#look()).text}`)
+      const time = formatTime(source.curve, startS + second).padEnd(8)
+      const now = played[Math.round(second / STEP_S)] ?? played.at(-1)!
+      say(`${time}  ${now.toFixed(3)} Hz  ${(await this.#look()).text}`)
     }
-    // On a busy machine, the chain can be several seconds behind the sensors.
-    const reachedHz = Math.min(...played.slice(0, lengthS)) + 0.01
-    return this.#waitUntil('an epoch proves the event', async () => {
-      const { event } = await this.#look()
-      const hasCaughtUp = lengthS < played.length && (event?.lowestHz ?? Infinity) <= reachedHz
-      return (hasCaughtUp || event?.end !== undefined) && event
+    return this.#waitForProof(played, this.#originMs + 1000 * (calmS + lengthS))
+  }
+
+  /** On a busy machine, the chain can be several seconds behind the sensors. */
+  #waitForProof(played: number[], endMs: number): Promise<{ event: SignedEvent | null; height: number }> {
+    const { nominalHz } = this.#options.source.curve
+    const greatestHz = Math.abs(played[findExtreme(played, nominalHz)]! - nominalHz)
+    const endsInBand = Math.abs(played.at(-1)! - nominalHz) <= BAND * nominalHz
+    return this.#waitUntil('an epoch proves the replay', async () => {
+      const epoch = await documentAt<EpochDocument>(this.#running[0]!.node.path, 'epochs/show')
+      const { events } = await this.#look()
+      if (events === undefined || epoch === undefined) return false
+      const [event] = events.toSorted((a, b) => deviationOf(b) - deviationOf(a))
+      const isSigned = event && deviationOf(event) >= greatestHz - CLOSE_HZ && (!endsInBand || event.end !== undefined)
+      // A calm grid has no event, and the sites' means over 200 ms do not reach a sharp extreme.
+      const isSettled = Date.parse(epoch.time) >= endMs + 1000 * SETTLED_S
+      return (isSigned || isSettled) && { event: event ?? null, height: (event ?? epoch).height }
     })
   }
 
@@ -156,16 +192,20 @@ class Replay {
   async #look(): Promise<{
     isLocked: boolean
     isSigning: boolean
-    event: Events['events'][number] | undefined
+    events: SignedEvent[] | undefined
     text: string
   }> {
     const { name, path } = this.#running[0]!.node
     const chain = (await documentAt<StatusDocument>(path, 'status'))?.chain
-    const { isSigning = false, events = [] } = (await documentAt<Events>(path, 'signals/mains/events')) ?? {}
-    const [isLocked, [event]] = [chain?.collapsed === true, events]
-    const lowest = event?.lowestHz === undefined ? '' : `, an event down to ${event.lowestHz.toFixed(3)} Hz`
-    const verdict = `${isLocked ? '' : 'not '}phase-locked${lowest}${event?.end === undefined ? '' : ', which is over'}`
-    return { isLocked, isSigning, event, text: chain ? `epoch ${chain.height}: ${verdict}` : `${name} does not answer` }
+    const { isSigning = false, events } = (await documentAt<Events>(path, 'signals/mains/events')) ?? {}
+    const isLocked = chain?.collapsed === true
+    const verdict = `${isLocked ? '' : 'not '}phase-locked${describeEvent(events?.[0])}`
+    return {
+      isLocked,
+      isSigning,
+      events,
+      text: chain ? `epoch ${chain.height}: ${verdict}` : `${name} does not answer`,
+    }
   }
 
   async #waitUntil<T>(what: string, look: () => Promise<T | false | undefined>): Promise<T> {

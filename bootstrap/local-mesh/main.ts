@@ -15,6 +15,7 @@ import { deployExampleFunction } from './example-function.ts'
 import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
+import { chooseSource } from './grid-source.ts'
 import { runGrid } from './grid.ts'
 import { LocalMesh } from './mesh.ts'
 import { startOscillators } from './oscillator.ts'
@@ -26,6 +27,8 @@ import { say, watch } from './watch.ts'
 import { keepWeather } from './weather.ts'
 
 const RECORDING = fileURLToPath(new URL('../recording/seattle-weather-hourly-normals.csv', import.meta.url))
+/** npm runs a script in the package's root, wherever the user typed the command. */
+const TYPED_IN = (process.env['npm_lifecycle_event'] === 'start' && process.env['INIT_CWD']) || '.'
 const FIRST_P2P_PORT = 18_789
 const FIRST_API_PORT = 3333
 const GATEWAY_PORT = 8080
@@ -35,7 +38,9 @@ const SAME_SIGNAL_MS = 500
 const TELL_MS = 15_000
 
 interface Options {
-  grid?: true
+  grid?: true | string
+  column?: string
+  timeColumn?: string
   once: boolean
   json: boolean
   fresh: boolean
@@ -49,10 +54,12 @@ const program = new Command('npm start --')
   .description('Run a local mesh of nine nodes and four operators on a real recording.')
   .addOption(
     new Option(
-      '--grid',
-      'instead, replay Britain’s outage of 2019 at four operators, and prove it; --once ends after its lowest frequency',
+      '--grid [file]',
+      'instead, replay a table of times and grid frequencies at four operators, and prove its event; without a file, replay a model of Britain’s outage of 2019; --once ends after the greatest deviation',
     ).conflicts('speed'),
   )
+  .option('--column <name>', 'with --grid FILE, the column of the frequencies, if several could be')
+  .option('--time-column <name>', 'with --grid FILE, the column of the times, if it is not found')
   .option('--once', 'start the mesh, wait until it is ready, print its state and stop', false)
   .option('--json', 'with --once or --grid, print one JSON document', false)
   .option('--fresh', 'remove the directories of an earlier run first', false)
@@ -76,7 +83,13 @@ function positive(text: string): number {
 async function run(options: Options, stop: AbortController): Promise<number> {
   const root = resolve(options.path)
   const firstPorts = [FIRST_P2P_PORT, FIRST_API_PORT]
-  if (options.grid) return runGrid({ ...options, root: join(root, 'grid'), firstPorts }, stop.signal)
+  const file = typeof options.grid === 'string' ? resolve(TYPED_IN, options.grid) : undefined
+  if (file === undefined && (options.column ?? options.timeColumn) !== undefined)
+    program.error('error: --column and --time-column need --grid FILE')
+  if (options.grid !== undefined) {
+    const source = await chooseSource(file, options)
+    return runGrid({ ...options, source, root: join(root, 'grid'), firstPorts }, stop.signal)
+  }
   const wanted = firstPorts.flatMap((first) => NODES.map((_, i) => first + i))
   const nodes = place(root, await choosePorts([...wanted, GATEWAY_PORT]))
   await makeRoot(root, nodes)

@@ -317,10 +317,7 @@ export const SECTIONS: Record<string, Section> = {
       ],
       ['the same for a split', ['a split of*']],
       ['islands named after jumps, lost samples, a step of time and 50 ppm', ['false islands']],
-      [
-        'Britain 2019: time locked; error of the signed lowest frequency',
-        ['Britain 2019: time*', 'Britain 2019: error*'],
-      ],
+      ['an outage: time locked; error of the signed lowest frequency', ['outage: time*', 'outage: error*']],
       ['vector error: 2 Hz off; on a ramp of 1 Hz/s', ['vector error 2 Hz*', 'vector error on*']],
       ['from the arrival of a disturbed sample to the Emissary’s event', ['from a disturbed sample*']],
       ['CPU time of a site with 1,000 samples a second, divided by that of 0.6.0', ['CPU time of a site*']],

@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { makeWavePhase } from '../../bootstrap/recording/britain.ts'
+import { makeWavePhase } from '../../bootstrap/recording/wave.ts'
 import type { EpochDocument, ValidatorsDocument } from '../../node/app/start/operations.ts'
 import { version } from '../../node/base/host/version.ts'
 import { readLaunchState } from '../../node/ops/update/launch-state.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { documentAt } from '../../bootstrap/local-mesh/client.ts'
-import { makeWavePhase } from '../../bootstrap/recording/britain.ts'
+import { makeWavePhase } from '../../bootstrap/recording/wave.ts'
 import { rest } from '../../protocols/shared/pause.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'

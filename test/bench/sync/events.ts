@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { makeWavePhase, readBritainHz } from '../../../bootstrap/recording/britain.ts'
+import { STEP_S, type GridCurve } from '../../../bootstrap/recording/grid-curve.ts'
+import { makeWavePhase } from '../../../bootstrap/recording/wave.ts'
 import { Checkout } from '../../helpers/checkout.ts'
 import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { PushedWaves, wanderingMains } from '../../helpers/sensing/pushed-waves.ts'
@@ -18,19 +19,20 @@ import { watch } from './oscillators.ts'
 /** By then the windows of both meshes are full, so their comparisons cost what they will go on costing. */
 const WARM_UP_MS = 85_000
 const MEASURED_MS = 40_000
+/** The sites warm up before an outage begins. */
+const CALM_S = 60
 const RATE_HZ = 1000
 const BATCH = 20
 
 /** Replays events through the code of the sites and the chain, in virtual time. */
-export function replayEvents(): Figure[] {
-  const hz = readBritainHz()
-  const phase = makeWavePhase(hz)
-  const britain = replayGrid(
-    [1, 2, 3, 4].map((seed) => makeVolts((t) => phase(t) / (2 * Math.PI), seed)),
-    hz.length,
+export function replayEvents({ hz }: GridCurve): Figure[] {
+  const phase = makeWavePhase(hz, STEP_S)
+  const outage = replayGrid(
+    [1, 2, 3, 4].map((seed) => makeVolts((t) => phase(t - CALM_S) / (2 * Math.PI), seed)),
+    CALM_S + Math.round(hz.length * STEP_S),
   )
-  const locked = (100 * britain.filter(({ collapsed }) => collapsed).length) / britain.length
-  const nadirError = Math.abs(Math.min(...britain.map(({ event }) => event?.lowestHz ?? Infinity)) - Math.min(...hz))
+  const locked = (100 * outage.filter(({ collapsed }) => collapsed).length) / outage.length
+  const nadirError = Math.abs(Math.min(...outage.map(({ event }) => event?.lowestHz ?? Infinity)) - Math.min(...hz))
   const accused = [...Object.values(FAULTS), (t: number) => calmTurns(1.00005 * t)].filter((turns) => {
     const waves = [calmTurns, calmTurns, turns].map((one, seed) => makeVolts(one, seed))
     return replayGrid(waves, 180, { settings: { times: 'host' } }).some(
@@ -42,8 +44,8 @@ export function replayEvents(): Figure[] {
     return { name: `vector error ${what}`, value, unit: '%', target: '≤ 1' }
   }
   return [
-    { name: 'Britain 2019: time locked', value: locked, unit: '%', target: '≥ 99' },
-    { name: 'Britain 2019: error of the lowest frequency', value: 1000 * nadirError, unit: 'mHz', target: '≤ 10' },
+    { name: 'outage: time locked', value: locked, unit: '%', target: '≥ 99' },
+    { name: 'outage: error of the lowest frequency', value: 1000 * nadirError, unit: 'mHz', target: '≤ 10' },
     { name: 'false islands', value: accused.length, unit: 'islands', target: '≤ 0' },
     vectorError(
       '2 Hz off',

@@ -1,5 +1,7 @@
 import { expect } from 'chai'
-import { makeWavePhase, readBritainHz } from '../../../bootstrap/recording/britain.ts'
+import { STEP_S } from '../../../bootstrap/recording/grid-curve.ts'
+import { modelOutage } from '../../../bootstrap/recording/outage-model.ts'
+import { makeWavePhase } from '../../../bootstrap/recording/wave.ts'
 import { comparePast } from '../../../node/sensing/readings/past/compare.ts'
 import { findUnknownReason, meanFrequency, presentFrequency } from '../../../node/sensing/signals/frequency.ts'
 import { track } from '../../../node/sensing/signals/oscillators/tracking.ts'
@@ -27,8 +29,8 @@ const lockedShare = (epochs: Epochs): number => epochs.filter(({ collapsed }) =>
 const findIsland = (epochs: Epochs) => epochs.find(({ dissent, split }) => dissent?.islands || split)
 const listHz = (epochs: Epochs): number[] => epochs.flatMap(({ frequency }) => frequency?.hz ?? [])
 const toSeconds = (ms: number | undefined): number => ms! / 1000 - START_S
-function follow(hz: readonly number[]): Curve {
-  const phase = makeWavePhase(hz)
+function follow(hz: readonly number[], stepS = 1): Curve {
+  const phase = makeWavePhase(hz, stepS)
   return (t) => phase(t) / TURN
 }
 /** From the second 45 on, the grid falls to 49.4 Hz within 2 s, stays for 8 s, and returns within 3 s. */
@@ -138,11 +140,13 @@ describe('the frequency of a tracked rhythm', () => {
 })
 
 describe('the verdict on a grid', () => {
-  it('stays locked through the outage of 2019 in Britain, and signs its nadir', () => {
-    const turns = follow(readBritainHz())
+  it('stays locked through a model of Britain’s outage of 2019, and signs its nadir', () => {
+    const outage = follow(modelOutage().hz, STEP_S)
+    // The sites warm up during the first minute.
+    const turns: Curve = (t) => outage(t - 60)
     const epochs = replayGrid(volts(turns, turns), 420)
     expect(listHz(epochs)).to.have.length(epochs.length)
-    expect(Math.min(...epochs.map(({ event }) => event?.lowestHz ?? 50))).to.be.closeTo(48.787, 0.01)
+    expect(Math.min(...epochs.map(({ event }) => event?.lowestHz ?? 50))).to.be.closeTo(48.8, 0.01)
   })
 
   it('is a lock without any event on calm mains', () => {

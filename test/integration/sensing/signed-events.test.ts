@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import mqtt from 'mqtt'
-import { makeWavePhase } from '../../../bootstrap/recording/britain.ts'
+import { makeWavePhase } from '../../../bootstrap/recording/wave.ts'
 import { Checkout } from '../../helpers/checkout.ts'
 import { MOSQUITTO, startMosquitto } from '../../helpers/servers/mosquitto.ts'
 import { freePort } from '../../helpers/ports.ts'
