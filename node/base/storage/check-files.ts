@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -45,6 +45,14 @@ export async function checkFiles(directory: string, options: CheckOptions = {}):
   const sequence = await checkLogs(directory, names, manifest, mark)
   if (named === undefined && !isReadOnly) await writeFileDurable(join(directory, 'CURRENT'), `${name}\n`)
   return sequence
+}
+
+/** Names the tables that LevelDB would delete when it opens. @returns none if the manifest is damaged or in doubt */
+export function findStrayTables(directory: string): string[] {
+  const names = existsSync(directory) ? readdirSync(directory) : []
+  const manifests = names.filter((name) => MANIFEST.test(name))
+  const manifest = manifests.length === 1 ? readManifest(readFileSync(join(directory, manifests[0]!))) : undefined
+  return names.filter((name) => /^\d+\.ldb$/.test(name) && manifest?.tables.has(Number.parseInt(name, 10)) === false)
 }
 
 async function checkTables(directory: string, { tables }: Manifest, budgetBytes: number): Promise<void> {

@@ -73,9 +73,16 @@ class ContentService implements Content {
       quotaBytes: init.limits.quotaBytes,
       maxBlockBytes,
       makeRoom: async () => (await this.local.makeRoom()) || ((await this.#yielding?.free()) ?? false),
+      pinnedBytes: (cid) => this.local.pinnedBytes(cid),
+      witness: init.healthRecords,
+      now: init.now ?? machineTime,
+      onReturned: (cid) => {
+        this.#fetcher?.stored(cid)
+        this.health.noteReturned()
+      },
       onStored: (cid) => {
         this.local.stored(cid)
-        this.health.damage.noteStored(cid)
+        this.health.damage.noteStored(cid, (one) => this.local.isPinned(one))
         this.#exchange?.announce(cid)
       },
       onDamaged: (cid, { message }) => {
@@ -126,12 +133,12 @@ class ContentService implements Content {
       await markAsRecorded(this.#init.blocksPath)
     }
     await this.local.open()
-    await this.#store.checkIfNew(async () => {
-      const broken = await this.local.recheck()
-      if (broken === 0) return
-      this.health.damage.noteIndexLost('the index of the block store was lost or damaged, and pinned blocks with it')
+    const broken = await this.health.checkAtStart()
+    if (broken > 0) {
+      const cause = 'a file was cut or removed, or the index of the block store was lost or damaged'
+      this.health.damage.noteIndexLost(`the start missed pinned blocks, because ${cause}`)
       log.forComponent('kairos:content').error('%d pins have lost blocks, which are fetched again', broken)
-    })
+    }
     const findProviders = this.#init.findProviders ?? routedProviders.bind(undefined, libp2p.contentRouting)
     const exchange = await createBlockExchange({
       libp2p,
@@ -174,9 +181,10 @@ class ContentService implements Content {
     await this.#blocks?.stop()
     this.#blocks = undefined
     await exchange?.helia.stop()
+    const isSearching = this.#store.isSearching
     await this.local.close()
     await this.health.stop()
-    await this.#store.close()
+    await this.#store.close(exchange && (isSearching || this.local.isTracing))
   }
 
   fetching(options?: FetchOptions): GetBlock {

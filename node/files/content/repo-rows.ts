@@ -57,15 +57,19 @@ export async function showGc(io: Io, rows: AsyncIterable<GcRow>): Promise<void> 
   }
 }
 
-function gcProgress({ examined, freedBytes, totalBlocks }: GcRow, started: number): string {
+function gcProgress({ examined, freedBytes, removedBytes = freedBytes, totalBlocks }: GcRow, started: number): string {
   const part = [percent(examined, totalBlocks), `${examined} blocks examined`].filter((text) => text !== '').join(', ')
-  return `${part}, ${Math.round(rate(examined, started))}/s, ${humanSize(freedBytes)} freed`
+  return `${part}, ${Math.round(rate(examined, started))}/s, ${humanSize(removedBytes)} removed`
 }
 
-function gcText({ examined, removed, freedBytes, spared, sparedBytes, hasRemains }: GcRow): string {
+function gcText({ examined, removed, removedBytes = 0, freedBytes, spared, sparedBytes, hasRemains }: GcRow): string {
+  const later =
+    removedBytes > freedBytes && !hasRemains
+      ? `; another ${humanSize(removedBytes - freedBytes)} are freed when their packs are rewritten`
+      : ''
   const inUse = spared === 0 ? '' : `; ${spared} of no pin yet, ${humanSize(sparedBytes)}, are in use`
   const remains = hasRemains
     ? '; the disk has too little room to erase the small ones, so free some space and repeat the command'
     : ''
-  return `${removed} of ${examined} blocks removed, ${humanSize(freedBytes)} freed${inUse}${remains}`
+  return `${removed} of ${examined} blocks removed, ${humanSize(freedBytes)} freed${later}${inUse}${remains}`
 }

@@ -4,8 +4,8 @@ import type { GetBlock } from './dag.ts'
 import type { LocalPins } from './pins/index.ts'
 
 export interface RepoInit {
-  store: Pick<BlockStore, 'count' | 'usedBytes'>
-  pins: Pick<LocalPins, 'gc' | 'verify' | 'stat'>
+  store: Pick<BlockStore, 'count' | 'usedBytes' | 'takeBack'>
+  pins: Pick<LocalPins, 'gc' | 'verify' | 'stat' | 'retryBroken'>
   path: string
   quotaBytes: number
   /** Returns a block getter that bypasses the store. */
@@ -30,8 +30,12 @@ export function createRepo({ store, pins, path, quotaBytes, fetch, epochs }: Rep
     },
     gc: (signal) => pins.gc(signal),
     async *verify({ repair }, signal) {
+      await store.takeBack(signal)
       const totalBlocks = await store.count()
-      for await (const row of pins.verify(undefined, { repair, get: fetch(), signal })) yield { ...row, totalBlocks }
+      for await (const row of pins.verify(undefined, { repair, get: fetch(), signal })) {
+        if (row.type === 'end' && repair) await pins.retryBroken()
+        yield { ...row, totalBlocks }
+      }
     },
   }
 }

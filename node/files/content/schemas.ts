@@ -96,7 +96,10 @@ export const gcRow = z
     done: z.boolean(),
     examined: count,
     removed: count,
-    freedBytes: bytes,
+    removedBytes: bytes.exactOptional().describe('Size of the removed blocks, which no longer count towards the quota'),
+    freedBytes: bytes.describe(
+      'Space that was returned to the disk. That of small blocks returns when their pack is rewritten',
+    ),
     spared: count.describe(
       'Unpinned blocks that are in use: by an `add` or a pin in progress, or by epochs that are not pinned yet',
     ),

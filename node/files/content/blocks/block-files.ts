@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto'
+import { readdirSync, statSync } from 'node:fs'
 import { mkdir, open, opendir, readdir, readFile, rm, stat, statfs, unlink, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { base32upper } from 'multiformats/bases/base32'
@@ -133,6 +135,31 @@ export class BlockFiles {
     }
   }
 
+  /** As `sizeOf`, on the event loop, which is ten times as fast. @returns undefined after any failure */
+  measure(multihash: MultihashDigest): number | undefined {
+    try {
+      return statSync(this.#place(multihash).file).size
+    } catch {
+      return undefined
+    }
+  }
+
+  /** The result changes whenever a file of a block is made or removed. There are at most 1,024 directories. */
+  stampDirectories(): string {
+    try {
+      const shards = readdirSync(this.#path).filter((name) => SHARD.test(name))
+      return hash(
+        'sha256',
+        shards
+          .sort()
+          .map((name) => name + statSync(join(this.#path, name)).mtimeMs)
+          .join(),
+      )
+    } catch {
+      return ''
+    }
+  }
+
   /** Resolves when the name of a file that an earlier run left is durable. */
   async settle(multihash: MultihashDigest): Promise<void> {
     const { directory, file } = this.#place(multihash)
@@ -145,14 +172,16 @@ export class BlockFiles {
     }
   }
 
-  /** Resolves when the removal is durable. */
-  async remove(multihash: MultihashDigest): Promise<void> {
+  /** Resolves when the removal is durable. @returns whether there was such a file */
+  async remove(multihash: MultihashDigest): Promise<boolean> {
     const { directory, file } = this.#place(multihash)
     try {
       await unlink(file)
       await this.#syncs.sync(directory).catch(syncFailed)
+      return true
     } catch (cause) {
-      if (!isMissing(cause)) throw storageError(cause, file)
+      if (isMissing(cause)) return false
+      throw storageError(cause, file)
     }
   }
 

@@ -27,7 +27,10 @@ export interface Totals {
   staleBytes?: number
 }
 
-/** What the index knows of one pack. All numbers are bytes. */
+/** The size and the times of a file. It is empty if the file cannot be found. */
+export type Stamp = readonly [bytes?: number, modifiedMs?: number, changedMs?: number]
+
+/** What the index knows of one pack. The counts are bytes. */
 export interface PackEntry {
   /** The blocks that rows point to. */
   live: number
@@ -39,6 +42,16 @@ export interface PackEntry {
   indexed: number | undefined
   /** These parts could not be read for indexing. They are kept, and each start tries them again. */
   unread: Range[]
+  /** The sealed file as the store has left it. Earlier releases recorded none. */
+  stamp?: Stamp
+  /** Some of its blocks were damaged or missing, and may return with a copy of the pack. */
+  hasLost?: true
+}
+
+/** See last-run.ts. */
+export interface Run {
+  name?: string
+  directories?: string
 }
 
 interface CommitOptions {
@@ -119,12 +132,19 @@ export class BlockIndex {
     return state === undefined ? undefined : (Buffer.from(state).toString() as State)
   }
 
-  async setState(state: State): Promise<void> {
+  async setState(state: State, run?: Run): Promise<void> {
     const { meta } = await this.#writable()
-    await meta.put('state', Buffer.from(state))
+    await meta.batch([
+      { type: 'put', key: 'state', value: Buffer.from(state) },
+      ...(run ? [jsonWrite('run', run)] : []),
+    ])
   }
 
-  /** Whether the index was made anew, and nobody has compared the pins with it since. */
+  async lastRun(): Promise<Run> {
+    return JSON.parse(Buffer.from((await (await this.#readable()).meta.get('run')) ?? '{}').toString())
+  }
+
+  /** Whether blocks may have been lost, and nobody has compared the pins with the store since. */
   async isUnchecked(): Promise<boolean> {
     return (await this.#readable()).meta.has('unchecked')
   }
@@ -189,6 +209,14 @@ export class BlockIndex {
       listed.push({ key, row: decodeRow(encoded) })
     }
     return listed
+  }
+
+  /** Lists the keys of the files that have a checksum, without going through the rows of the small blocks. */
+  async listFiles(after: Uint8Array | undefined, limit: number): Promise<Uint8Array[]> {
+    const { checksums } = await this.#readable()
+    const keys: Uint8Array[] = []
+    for await (const key of checksums.keys({ limit, ...(after !== undefined && { gt: after }) })) keys.push(key)
+    return keys
   }
 
   /**

@@ -5,56 +5,27 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
-import type { State, Totals } from './block-index.ts'
+import type { BlockIndex, State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
 import { DiskRoom } from '../../../base/storage/disk-room.ts'
 import { FreshBlocks } from './fresh-blocks.ts'
 import { matches } from './hashes.ts'
+import { compareWithLastRun, nameRun } from './last-run.ts'
+import type { BlockStoreInit, StoreOptions } from './options.ts'
 import { Packs } from './packs.ts'
-import { pipelined } from './pipelined.ts'
 import { RecentRows } from './recent-rows.ts'
 import { reclaimPacks, type ReclaimOptions } from './reclaim.ts'
-import { absent, closed, damaged, isDiskError, overQuota, unreadable } from './refusals.ts'
+import { absent, closed, damaged, ignoreDiskError, isDiskError, overQuota, unreadable } from './refusals.ts'
 import type { Row } from './row.ts'
 import { openIndex } from './salvage-index.ts'
+import { StoreCheck } from './store-check.ts'
+import { StrayFiles } from './stray-files.ts'
 import { UnreadableBlocks } from './unreadable-blocks.ts'
 
 /** Smaller blocks lie together in packs or in the index, where one sync serves many. */
 export const PACKED_BELOW_BYTES = 128 * 1024
-const ADOPTED_AT_ONCE = 64
 /** No block has this key in the queue. */
 const RECLAIMING = ''
-
-export interface BlockStoreInit {
-  path: string
-  /** Bytes of blocks, ≥ 0. */
-  quotaBytes: number
-  /** Called when a block does not fit into the quota or on the disk. @returns whether there is more room now */
-  makeRoom?: () => Promise<boolean>
-  /** The size limit of new blocks, at most 2 MiB. */
-  maxBlockBytes: number
-  /** Called once a new block can be read, not before. */
-  onStored: (cid: CID) => void
-  /** Called once when the disk can no longer be trusted; nothing is written after it. */
-  onFatal?: (error: CodedError) => void
-  /** Called for each block that was found damaged, unreadable or without its file, and is therefore no longer held. */
-  onDamaged?: (cid: CID, cause: CodedError) => void
-  /** Called before `onStored` when a put has replaced damage that no read had found. */
-  onReplaced?: (cid: CID) => void
-  /** Called when a block's whole directory or pack has gone, so that more blocks are likely to be missing. */
-  onDirectoryGone?: () => void
-  /** Called when `open` finds the index damaged and rebuilds it. */
-  onIndexDamaged?: (error: unknown) => void
-  /** Called before `open` reads all packs into a new index. */
-  onIndexLost?: (packs: number) => void
-}
-
-export interface StoreOptions {
-  /** A small block is synced only with the next ordinary small one. The caller must put it again after a crash. */
-  isDeferred?: boolean
-  /** The caller has just read or stored the block, so a stored one need not be compared with these bytes. */
-  isJustRead?: boolean
-}
 
 type Check = 'hash' | 'checksum'
 
@@ -70,13 +41,18 @@ interface WriteOptions {
  * Keeps the files and the index consistent. All changes to one block are serialised.
  *
  * A file without a row (after a crash, or from a store that had no index) is indexed after `open`, in the background or
- * on request. A row whose file is gone is removed by `get`.
+ * on request. A row whose file or record is gone is removed, and is made again when they return.
  *
  * A block is deleted only after its bytes were read and found wrong. After any other failure it is left where it is.
  */
 export class BlockStorage {
   readonly fresh = new FreshBlocks()
+  readonly check: StoreCheck
+  /** The last run has crashed, so blocks may be lost without a trace. The caller resets this after its check. */
+  isUnsure = false
   readonly #init: BlockStoreInit
+  readonly #strays: StrayFiles
+  #closing = new AbortController()
   readonly #files: BlockFiles
   readonly #room: DiskRoom
   readonly #queue = new KeyedLock()
@@ -87,9 +63,6 @@ export class BlockStorage {
   #packs: Packs | undefined
   #state: State = 'closed'
   #adopting: Promise<void> | undefined
-  #isScanned = false
-  /** A file may have been left without a row since `open`, where the scan has passed already. */
-  #mayHaveStrays = false
   /** Counts the blocks that were put without a sync, and how many of them are known to be synced. */
   readonly #deferred = { written: 0, synced: 0 }
   /** Bytes of blocks that are being written and not yet counted by the index. */
@@ -102,51 +75,86 @@ export class BlockStorage {
     const hint =
       'free some space, also with `kairos repo gc`, or choose another place with content.path in the configuration'
     this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#files.free() })
+    const pinnedBytes = async (cid: CID) => init.pinnedBytes?.(cid)
+    const parts = { files: this.#files, packs: () => this.#opened(), onReturned: (cid: CID) => this.#returned(cid) }
+    this.#strays = new StrayFiles({
+      ...parts,
+      pinnedBytes,
+      inTurn: (multihash, task) => this.#queue.run(textOf(multihash), undefined, task),
+      isSound: async (cid) => (await this.#sound(cid, 'hash').catch(ignoreDiskError)) != null,
+    })
+    this.check = new StoreCheck({
+      ...parts,
+      lock: (cids, task) => this.#write(cids, task),
+      isPinned: async (cid) => (await pinnedBytes(cid)) !== undefined,
+      isStoredAs: (cid, row, bytes) => this.#isStoredAs(cid, row, bytes),
+      examine: (cid) => this.#read(cid, 'checksum').catch(() => undefined),
+      exclusively: (outer, task) => this.#exclusively(outer, task),
+    })
   }
 
   async open(): Promise<void> {
+    this.#closing = new AbortController()
     await this.#files.open()
     // Until the index is open, a failure is thrown.
     const onFatal = (error: CodedError): void => this.#packs && this.#fail(error)
     const canReopen = (): Promise<boolean> => this.#room.isEnoughToReopen()
-    const index = await openIndex(this.#init.path, { onFatal, canReopen }, this.#init.onIndexDamaged)
-    const packs = new Packs(this.#init.path, index)
+    const index = await openIndex(this.#init, { onFatal, canReopen })
+    const packs = new Packs(this.#init.path, index, this.#init.now)
     try {
       const left = await index.state()
-      if (left === undefined) await index.setUnchecked(true)
-      this.#isScanned = left === 'closed'
-      this.#state = left === undefined || left === 'adopting' ? 'adopting' : 'open'
-      await index.setState(this.#state)
-      const unindexed = left === undefined ? await packs.files.list().catch(() => []) : []
+      const found = left === undefined ? 'changed' : await compareWithLastRun(index, this.#files, this.#init.witness)
+      if (found === 'changed') await index.setUnchecked(true)
+      this.isUnsure = found === 'unknown'
+      this.#strays.isScanned = left === 'closed' && found === 'same'
+      this.#state = found === 'changed' || left === 'adopting' ? 'adopting' : 'open'
+      await nameRun((name) => index.setState(this.#state, { name }), this.#init.witness)
+      const unindexed = left === undefined ? await packs.files.list() : []
       if (unindexed.length > 0) this.#init.onIndexLost?.(unindexed.length)
       await packs.open()
+      this.#packs = packs
+      await this.check.reviewPacks(false).catch(ignoreDiskError)
     } catch (error) {
+      this.#packs = undefined
       await index.close()
       throw error
     }
-    this.#packs = packs
-    if (!this.#isAdopted) this.#adopt().catch(() => undefined)
+    if (!this.#strays.areNone) this.#adopt().catch(() => undefined)
   }
 
-  async close(): Promise<void> {
+  /** @param isUnchecked - whether the next start must compare the pins with the store */
+  async close(isUnchecked?: boolean): Promise<void> {
     const packs = this.#packs
     if (packs === undefined) return
     const { index } = packs
+    if (isUnchecked === false) isUnchecked = this.check.isSearching
     this.#state = 'closed'
+    this.#closing.abort(closed())
     await this.#adopting?.catch(() => undefined)
     await this.#queue.takeOver(RECLAIMING, closed(), async () => {}).catch(() => undefined)
     await this.#queue.idle()
     this.#packs = undefined
     await packs.close()
-    if (this.#isAdopted && this.#failed === undefined) await index.setState('closed').catch(() => undefined)
+    if (this.#failed === undefined) await this.#noteStop(index, isUnchecked).catch(() => undefined)
     await index.close()
   }
 
-  async checkIfNew(check: () => Promise<void>): Promise<void> {
-    if (this.#opened().isOneMissing) this.#init.onDirectoryGone?.()
-    if (!(await this.#opened().index.isUnchecked())) return
-    await check()
-    await this.#opened().index.setUnchecked(false)
+  async #noteStop(index: BlockIndex, isUnchecked: boolean | undefined): Promise<void> {
+    if (isUnchecked !== undefined && isUnchecked !== (await index.isUnchecked())) await index.setUnchecked(isUnchecked)
+    const isComplete = this.#strays.areNone && !this.isUnsure
+    const state = this.#strays.areNone ? 'closed' : ((await index.state()) ?? 'adopting')
+    const run = isComplete ? { directories: this.#files.stampDirectories() } : {}
+    await nameRun((name) => index.setState(state, { name, ...run }), this.#init.witness)
+  }
+
+  get index(): BlockIndex {
+    return this.#opened().index
+  }
+
+  /** Indexes the files and the records that somebody has put back. */
+  async takeBack(signal: AbortSignal): Promise<void> {
+    await this.check.reviewPacks(true, signal)
+    await this.#strays.scan(signal)
   }
 
   get totals(): Readonly<Totals> {
@@ -174,28 +182,23 @@ export class BlockStorage {
     return this.#unreadable.has(textOf(multihash))
   }
 
-  /** Reports a block as `get` does if its file has gone, without reading a file that is there. */
-  async checkPresence(cid: CID, row: Row): Promise<void> {
-    if (row.packed && !this.#isCutOff(row)) return
-    if (!row.packed && (await this.#files.sizeOf(cid.multihash).catch(ignoreDiskError)) === row.bytes) return
-    await this.get(cid).catch(() => undefined)
-  }
-
-  #isCutOff({ place, bytes }: Row): boolean {
-    return place !== undefined && (this.#opened().files.measure(place.pack) ?? 0) < place.offset + bytes
-  }
-
   async sizeOf(cid: CID): Promise<number | undefined> {
-    const { multihash } = cid
-    const key = textOf(multihash)
-    if (this.#unreadable.isDue(key)) await this.get(cid).catch(() => undefined)
+    return (await this.#sizeOf(cid)) ?? ((await this.check.watch()) ? this.#sizeOf(cid) : undefined)
+  }
+
+  async #sizeOf(cid: CID): Promise<number | undefined> {
+    const key = textOf(cid.multihash)
+    if (this.#unreadable.isDue(key)) await this.#read(cid, 'hash').catch(() => undefined)
+    else if (this.#unreadable.hasForgotten && !this.#unreadable.has(key))
+      await this.#sound(cid, 'checksum').catch(() => this.#unreadable.add(key))
     if (this.#unreadable.has(key)) return undefined
     const recent = this.#recent.get(key)
     if (recent !== undefined) return recent.bytes
     // The last file can get its row between the read and its answer.
-    const wasAdopted = this.#isAdopted
-    const row = await this.#opened().row(multihash.bytes)
-    return row === undefined && !wasAdopted ? this.#files.sizeOf(multihash).catch(ignoreDiskError) : row?.bytes
+    const wasAdopted = this.#strays.areNone
+    const row = await this.#opened().row(cid.multihash.bytes)
+    if (row !== undefined) return this.check.isCutOff(row) ? undefined : row.bytes
+    return wasAdopted ? undefined : this.#strays.sizeOf(cid).catch(ignoreDiskError)
   }
 
   list(after: Uint8Array | undefined, limit: number): Promise<{ key: Uint8Array; row: Row }[]> {
@@ -207,25 +210,30 @@ export class BlockStorage {
   }
 
   /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
-  async get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
+  get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
+    return this.#read(cid, check).catch(async (error: unknown) =>
+      codeOf(error) === 'E_CONTENT_NOT_FOUND' && (await this.check.watch())
+        ? this.#read(cid, check)
+        : Promise.reject(error),
+    )
+  }
+
+  async #read(cid: CID, check: Check): Promise<Uint8Array> {
     const key = textOf(cid.multihash)
     const bytes = this.#unreadable.has(key) ? undefined : await this.#sound(cid, check).catch(ignoreDiskError)
     return bytes ?? this.#queue.run(key, undefined, () => this.#examine(cid))
   }
 
-  delete(cid: CID): Promise<void> {
-    return this.deleteAll([cid])
-  }
-
-  /** One batch for all. @param cids - must be distinct blocks */
-  async deleteAll(cids: readonly CID[]): Promise<void> {
-    await this.#write(cids, async () => {
+  /** One batch for all. @param cids - must be distinct blocks. @returns the bytes that this frees outside the packs */
+  deleteAll(cids: readonly CID[]): Promise<number> {
+    return this.#write(cids, async () => {
       const found = await Promise.all(
         cids.map(async ({ multihash }) => ({ multihash, row: await this.#row(multihash) })),
       )
       const stored = found.flatMap(({ multihash, row }) => (row === undefined ? [] : [{ multihash, row }]))
-      await this.#discard(stored).catch(async (error: unknown) => {
-        if (codeOf(error) !== 'E_DISK_FULL' || !(await this.#removeFilesFirst(stored))) throw error
+      return this.#discard(stored).catch(async (error: unknown) => {
+        const freedBytes = codeOf(error) === 'E_DISK_FULL' ? await this.#removeFilesFirst(stored) : 0
+        return freedBytes > 0 ? freedBytes : Promise.reject(error)
       })
     })
   }
@@ -233,27 +241,33 @@ export class BlockStorage {
   /**
    * The index needs room to note a removal. If the files free too little for that, their rows wait for the next sweep.
    *
-   * @returns whether there were any files
+   * @returns the bytes of the files
    */
-  async #removeFilesFirst(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<boolean> {
+  async #removeFilesFirst(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<number> {
     const files = blocks.filter(({ multihash, row }) => !row.packed && !this.#unreadable.has(textOf(multihash)))
     for (const { multihash } of files) this.#unreadable.add(textOf(multihash))
     await Promise.all(files.map(({ multihash }) => this.#files.remove(multihash)))
     await this.#discard(blocks).catch(ignoreDiskError)
-    return files.length > 0
+    return files.reduce((sum, { row }) => sum + row.bytes, 0)
   }
 
-  reclaim({ isThorough, signal: outer }: ReclaimOptions, onFreed: () => void): Promise<boolean> {
-    return this.#queue.run(RECLAIMING, outer, (signal) =>
-      this.#write([], async () => {
-        await reclaimPacks(this.#opened(), this.#write.bind(this), { isThorough, signal }, onFreed)
-        return this.#opened().index.compact(isThorough, signal)
-      }),
-    )
+  reclaim(options: ReclaimOptions): Promise<boolean> {
+    return this.#exclusively(options.signal, async (signal) => {
+      await reclaimPacks(this.check.keeper, { ...options, signal })
+      return this.#opened().index.compact(options.isThorough, signal)
+    })
   }
 
-  get #isAdopted(): boolean {
-    return this.#isScanned && !this.#mayHaveStrays
+  #exclusively<T>(outer: AbortSignal | undefined, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    if (this.#closing.signal.aborted) return Promise.reject(closed())
+    return this.#queue.run(RECLAIMING, outer, (signal) => this.#write([], () => task(signal)))
+  }
+
+  #returned(cid: CID): void {
+    this.#recent.delete(textOf(cid.multihash))
+    this.#unreadable.delete(textOf(cid.multihash))
+    this.#init.onStored(cid)
+    this.#init.onReturned?.(cid)
   }
 
   #opened(): Packs {
@@ -335,7 +349,7 @@ export class BlockStorage {
       if (!packed) this.fresh.add(cid, row.bytes)
     } catch (error) {
       // The row may or may not exist. The next start checks, and until then the files are consulted.
-      this.#mayHaveStrays = true
+      this.#strays.mayAppear = true
       throw error
     }
   }
@@ -419,14 +433,12 @@ export class BlockStorage {
     const { multihash } = cid
     const row = await this.#row(multihash)
     if (row === undefined) return undefined
-    if (this.#isCutOff(row) && !this.isUnreadable(cid)) this.#init.onDirectoryGone?.()
     const bytes = await this.#sound(cid, 'hash')
     if (bytes != null) return bytes
-    if (bytes === undefined) {
-      // The file may come back with its directory or its drive, and is then indexed again.
-      this.#mayHaveStrays = true
-      if (await this.#files.isDirectoryGone(multihash)) this.#init.onDirectoryGone?.()
-    }
+    // The file may come back with its directory, with its drive or from a copy, and is then indexed again.
+    this.#strays.mayAppear ||= !row.packed
+    if (row.place !== undefined) this.check.noteLoss(row.place.pack)
+    if (!row.packed && (await this.#files.isDirectoryGone(multihash))) this.#init.onDirectoryGone?.()
     await this.#discard([{ multihash, row }], { keepsFiles: bytes === undefined })
     return damaged(cid)
   }
@@ -437,7 +449,7 @@ export class BlockStorage {
   async #discard(
     blocks: readonly { multihash: MultihashDigest; row: Row }[],
     { keepsFiles = false } = {},
-  ): Promise<void> {
+  ): Promise<number> {
     for (const { multihash } of blocks) {
       this.#recent.delete(textOf(multihash))
       this.fresh.delete(multihash.bytes)
@@ -445,22 +457,16 @@ export class BlockStorage {
     await this.#opened().commit(
       blocks.map(({ multihash, row }) => ({ key: multihash.bytes, row: undefined, before: row })),
     )
-    await Promise.all(blocks.map(({ multihash, row }) => row.packed || keepsFiles || this.#files.remove(multihash)))
+    const areFreed = await Promise.all(
+      blocks.map(({ multihash, row }) => (row.packed ? !row.place : !keepsFiles && this.#files.remove(multihash))),
+    )
     for (const { multihash } of blocks) this.#unreadable.delete(textOf(multihash))
+    return blocks.reduce((sum, { row }, at) => sum + (areFreed[at] ? row.bytes : 0), 0)
   }
 
   /** Must be called only during the block's turn. */
-  async #row(multihash: MultihashDigest): Promise<Row | undefined> {
-    const row = await this.#opened().row(multihash.bytes)
-    if (this.#isAdopted) return row
-    if (row?.packed === true) await this.#files.remove(multihash).catch(ignoreDiskError)
-    if (row !== undefined) return row
-    const bytes = await this.#files.sizeOf(multihash)
-    if (bytes === undefined) return undefined
-    await this.#files.settle(multihash)
-    const found = { bytes, packed: false, codecs: [] }
-    await this.#opened().commit([{ key: multihash.bytes, row: found, before: undefined }])
-    return found
+  #row(multihash: MultihashDigest): Promise<Row | undefined> {
+    return this.#strays.areNone ? this.#opened().row(multihash.bytes) : this.#strays.adopt(multihash)
   }
 
   /** Gives each file a row; tried again by the next caller when it fails. */
@@ -470,20 +476,11 @@ export class BlockStorage {
   }
 
   async #adoptAll(): Promise<void> {
-    const limits = { tasks: ADOPTED_AT_ONCE, weight: ADOPTED_AT_ONCE, weightOf: () => 1 }
-    const adopt = (multihash: MultihashDigest): Promise<Row | undefined> =>
-      this.#queue.run(textOf(multihash), undefined, () => this.#row(multihash))
-    const adopted = pipelined(this.#files.list(), limits, adopt)
-    for await (const _ of adopted) if (this.#state === 'closed') return
-    this.#isScanned = true
+    await this.#strays.scan(this.#closing.signal)
     if (this.#state !== 'adopting') return
     await this.#opened().index.setState('open')
     this.#state = 'open'
   }
-}
-
-function ignoreDiskError(error: unknown): undefined {
-  if (!isDiskError(error)) throw error
 }
 
 function textOf({ bytes }: MultihashDigest): string {

@@ -1,18 +1,17 @@
 import type { AbortOptions } from '@libp2p/interface'
 import type { Blockstore, InputPair, Pair } from 'interface-blockstore'
-import { CID } from 'multiformats/cid'
-import * as raw from 'multiformats/codecs/raw'
-import * as Digest from 'multiformats/hashes/digest'
+import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
 import type { ReclaimOptions } from './reclaim.ts'
-import { isDiskError, tooLarge } from './refusals.ts'
+import { ignoreDiskError, isDiskError, tooLarge } from './refusals.ts'
 import { withRoom } from './with-room.ts'
-import type { Row } from './row.ts'
-import { BlockStorage, type BlockStoreInit, type StoreOptions } from './block-storage.ts'
+import { cidOf } from './row.ts'
+import { BlockStorage } from './block-storage.ts'
+import type { BlockStoreInit, StoreOptions } from './options.ts'
 
 export interface ListedBlock {
   /** With the codec under which it was first put; `raw` when only its file was found. */
@@ -33,6 +32,8 @@ type Bytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 const IN_FLIGHT_BYTES = 32 * 1_048_576
 const IN_FLIGHT_BLOCKS = 256
 const PAGE = 256
+/** After a crash, the start waits for the check of a store of up to this many blocks. */
+const SMALL_STORE_BLOCKS = 2048
 
 /**
  * The blocks of this node. What was put survives a power cut: large blocks are files, synced with
@@ -62,16 +63,37 @@ export class BlockStore implements Blockstore {
   }
 
   /**
-   * A new index may have replaced one that was damaged or deleted. Runs `check` after each `open` until it has finished
-   * once.
+   * Ends the comparison that `open` has begun. If blocks may have been lost, it runs `checkPins` after each `open` until
+   * that has finished once.
+   *
+   * @returns what is left to check in a large store that shows no sign of a loss
    */
-  checkIfNew(check: () => Promise<void>): Promise<void> {
-    return this.#shelf.checkIfNew(check)
+  async checkIfNew(checkPins: () => Promise<void>): Promise<((signal: AbortSignal) => Promise<void>) | undefined> {
+    const shelf = this.#shelf
+    const isDue = (await shelf.index.isUnchecked()) || (shelf.isUnsure && shelf.totals.blocks <= SMALL_STORE_BLOCKS)
+    if (isDue) {
+      await shelf.counted().catch(ignoreDiskError)
+      await shelf.check.checkFiles()
+      await checkPins()
+      await shelf.index.setUnchecked(false)
+      return void (shelf.isUnsure = false)
+    }
+    const measureRest = await shelf.check.measureFiles()
+    if (!shelf.isUnsure) return measureRest
+    return async (signal) => {
+      await measureRest?.(signal)
+      await checkPins()
+      shelf.isUnsure = false
+    }
   }
 
-  /** Resolves when all pending calls have ended. */
-  close(): Promise<void> {
-    return this.#shelf.close()
+  /**
+   * Resolves when all pending calls have ended.
+   *
+   * @param isUnchecked - whether some pin may not know of its loss
+   */
+  close(isUnchecked?: boolean): Promise<void> {
+    return this.#shelf.close(isUnchecked)
   }
 
   /** Begins an empty store if this one was deleted while it was open. @returns whether it did */
@@ -95,11 +117,30 @@ export class BlockStore implements Blockstore {
     return this.#shelf.isUnreadable(cid)
   }
 
-  /** Reports every block whose file has gone, as a read of it would. */
+  /** Whether the last run has crashed, or was one of an earlier release. `checkIfNew` ends this. */
+  get isUnsure(): boolean {
+    return this.#shelf.isUnsure
+  }
+
+  /** Whether blocks are known to be lost, but not yet which. */
+  get isSearching(): boolean {
+    return this.#shelf.check.isSearching
+  }
+
+  /** Reports every block whose file or pack has gone, as a read of it would. */
   async checkPresence(signal: AbortSignal): Promise<void> {
-    let page = await this.#shelf.list(undefined, PAGE)
-    for (; page.length > 0 && !signal.aborted; page = await this.#shelf.list(page.at(-1)!.key, PAGE))
-      for (const { key, row } of page) await this.#shelf.checkPresence(cidOf(key, row), row)
+    await this.#shelf.check.checkFiles(signal)
+    await this.reviewPacks(signal)
+  }
+
+  /** Reads the packs that somebody else has changed, so that the store lists what they hold now. */
+  reviewPacks(signal?: AbortSignal): Promise<void> {
+    return this.#shelf.check.reviewPacks(false, signal).catch(ignoreDiskError)
+  }
+
+  /** Looks in every file and pack for blocks that the store has given up, or does not know. */
+  takeBack(signal: AbortSignal): Promise<void> {
+    return this.#shelf.takeBack(signal).catch(ignoreDiskError)
   }
 
   /** The total size of all blocks. If the store is still being indexed, this waits until that is done. */
@@ -213,17 +254,16 @@ export class BlockStore implements Blockstore {
   /** Resolves when the deletion is durable. */
   async delete(cid: CID, options?: AbortOptions): Promise<void> {
     options?.signal?.throwIfAborted()
-    if (isIdentity(cid)) return
-    await this.#inOrder(0, () => this.#shelf.delete(cid))
-    this.#deletions += 1
+    await this.deleteAll([cid])
   }
 
-  /** As `delete`, in one batch. @param cids - must be distinct blocks */
-  async deleteAll(cids: readonly CID[]): Promise<void> {
+  /** As `delete`, in one batch. @param cids - must be distinct blocks. @returns the bytes that need no `reclaim` */
+  async deleteAll(cids: readonly CID[]): Promise<number> {
     const stored = cids.filter((cid) => !isIdentity(cid))
-    if (stored.length === 0) return
-    await this.#inOrder(0, () => this.#shelf.deleteAll(stored))
+    if (stored.length === 0) return 0
+    const freedBytes = await this.#inOrder(0, () => this.#shelf.deleteAll(stored))
     this.#deletions += 1
+    return freedBytes
   }
 
   /**
@@ -232,12 +272,14 @@ export class BlockStore implements Blockstore {
    * @returns false if the disk has prevented some of it
    */
   async reclaim(options: ReclaimOptions): Promise<boolean> {
-    return this.#shelf
-      .reclaim(options, () => (this.#deletions += 1))
-      .catch((error: unknown) => {
-        if (options.isThorough || !isDiskError(error)) throw error
-        return false
-      })
+    const onFreed = (bytes: number): void => {
+      if (bytes > 0) this.#deletions += 1
+      options.onFreed?.(bytes)
+    }
+    return this.#shelf.reclaim({ ...options, onFreed }).catch((error: unknown) => {
+      if (options.isThorough || !isDiskError(error)) throw error
+      return false
+    })
   }
 
   async *deleteMany(source: Iterable<CID> | AsyncIterable<CID>, options?: AbortOptions): AsyncGenerator<CID> {
@@ -261,17 +303,13 @@ export class BlockStore implements Blockstore {
   }
 
   /** Puts and deletes wait in one line, so that none overtakes an earlier one of the same block. */
-  async #inOrder(bytes: number, task: () => Promise<void>): Promise<void> {
+  async #inOrder<T>(bytes: number, task: () => Promise<T>): Promise<T> {
     await this.#shelf.counted()
-    await this.#inFlight.run(task, undefined, bytes)
+    return this.#inFlight.run(task, undefined, bytes)
   }
 }
 
 async function* collected(source: Iterable<InputPair> | AsyncIterable<InputPair>) {
   for await (const { cid, bytes } of source)
     yield { cid, bytes: bytes instanceof Uint8Array ? bytes : await collect(bytes) }
-}
-
-function cidOf(key: Uint8Array, { codecs }: Row): CID {
-  return CID.createV1(codecs[0] ?? raw.code, Digest.decode(key))
 }

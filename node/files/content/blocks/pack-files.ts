@@ -1,11 +1,11 @@
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, statSync, type Stats } from 'node:fs'
 import { open, readdir, rm, type FileHandle } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { InlineReads } from '../../../base/storage/inline-reads.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
 import { makeDirectory, syncFailed } from './block-files.ts'
-import { INDEX_DIRECTORY } from './block-index.ts'
+import { INDEX_DIRECTORY, type Stamp } from './block-index.ts'
 import type { Range } from './pack-format.ts'
 import type { Place } from './row.ts'
 
@@ -35,17 +35,22 @@ export class PackFiles {
   }
 
   async list(): Promise<number[]> {
-    const names = await readdir(this.directory)
+    const names = await readdir(this.directory).catch(() => [])
     return names.filter((name) => /^\d{10}\.pack$/.test(name)).map((name) => Number.parseInt(name, 10))
   }
 
   /** @returns undefined if the pack cannot be found */
-  measure(pack: number): number | undefined {
+  stat(pack: number): Stats | undefined {
     try {
-      return statSync(this.#locate(pack)).size
+      return statSync(this.#locate(pack), { throwIfNoEntry: false })
     } catch {
       return undefined
     }
+  }
+
+  stamp(pack: number): Stamp {
+    const stats = this.stat(pack)
+    return stats === undefined ? [] : [stats.size, stats.mtimeMs, stats.ctimeMs]
   }
 
   /** Resolves when the name of the new pack is durable. */
@@ -57,7 +62,7 @@ export class PackFiles {
     return open(this.#locate(pack), 'r+')
   }
 
-  /** @returns null if the pack ends too early. A missing pack is an error, because it may come back with its drive. */
+  /** @returns null if the pack is missing or ends too early */
   async read({ pack, offset }: Place, length: number): Promise<Uint8Array | null> {
     const bytes = Buffer.allocUnsafeSlow(length)
     try {
@@ -73,13 +78,16 @@ export class PackFiles {
       return bytes
     } catch (cause) {
       await this.#closeReader(pack)
+      if (isMissing(cause)) return null
       throw storageError(cause, this.#locate(pack), 'content.path')
     }
   }
 
   /** Reads a pack, with zeros in place of what cannot be read. */
   async readAll(pack: number): Promise<{ file: Buffer; isWhole: boolean }> {
-    const size = this.measure(pack)
+    // An open file may have been replaced under its name.
+    await this.#closeReader(pack)
+    const size = this.stat(pack)?.size
     if (size === undefined) return { file: Buffer.alloc(0), isWhole: false }
     const read = (offset: number, length: number) => this.read({ pack, offset }, length).catch(() => null)
     const whole = await read(0, size)
@@ -95,7 +103,10 @@ export class PackFiles {
 
   /** Syncs a pack, after it has overwritten any ranges with zeros. */
   async settle(pack: number, erased: readonly Range[] = []): Promise<void> {
-    const handle = await open(this.#locate(pack), 'r+')
+    // A copy from an archive may be read-only. Windows syncs only a file that is open for writing.
+    const handle = await open(this.#locate(pack), 'r+').catch((cause: unknown) =>
+      erased.length > 0 || process.platform === 'win32' ? Promise.reject(cause) : open(this.#locate(pack), 'r'),
+    )
     try {
       for (const [from, to] of erased) await writeAt(handle, Buffer.alloc(to - from), from)
       await handle.datasync().catch(syncFailed)

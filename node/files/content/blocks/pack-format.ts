@@ -38,25 +38,52 @@ function sumHeader(header: Buffer, { pack, offset }: Place): number {
   return crc32(header.subarray(8), crc32(`${pack}/${offset}`))
 }
 
-/** Finds the records whose blocks match their hashes, also behind damage. */
-export async function findRecords(pack: number, file: Buffer, [from, to]: Range): Promise<PackRecord[]> {
+/**
+ * Finds the records whose blocks match their hashes, also behind damage.
+ *
+ * @param matters - the block of a record that does not matter is not hashed
+ */
+export async function findRecords(
+  pack: number,
+  file: Buffer,
+  [from, to]: Range,
+  matters?: (record: PackRecord) => Promise<boolean>,
+): Promise<PackRecord[]> {
   const [records, part] = [[] as PackRecord[], file.subarray(0, to)]
+  // A pack that was put back under another number has other sums.
+  const first = decodeRecord(pack, file, file.indexOf(MARKER))
+  const isRenamed = first?.hasSum === false && !file.subarray(0, first.range[0]).some(Boolean)
   for (let at = from; (at = part.indexOf(MARKER, at)) >= 0;) {
-    const record = await decodeRecord(pack, part, at).catch(() => undefined)
-    at = record?.range[1] ?? at + 1
-    if (record !== undefined && records.push(record) % HASHED_IN_A_TURN === 0) await nextTurn()
+    const record = decodeRecord(pack, part, at)
+    const isSound =
+      record !== undefined &&
+      (record.hasSum || isRenamed) &&
+      ((record.hasSum && (await matters?.(record)) === false) || (await matchesHash(record)))
+    at = isSound ? record.range[1] : at + 1
+    if (isSound && records.push(record) % HASHED_IN_A_TURN === 0) await nextTurn()
   }
   return records
 }
 
-async function decodeRecord(pack: number, file: Buffer, at: number): Promise<PackRecord | undefined> {
-  const offset = at + FIXED_BYTES + file.readUInt8(at + 11)
-  const header = file.subarray(at, offset)
-  if (header.readUInt32BE(4) !== sumHeader(header, { pack, offset: at })) return undefined
-  const cid = CID.decode(Uint8Array.from(header.subarray(FIXED_BYTES)))
-  const bytes = file.subarray(offset, offset + header.readUIntBE(8, 3))
-  if (!(await matches(cid, bytes))) return undefined
-  return { cid, bytes, place: { pack, offset }, range: [at, offset + bytes.length] }
+async function matchesHash({ cid, bytes }: PackRecord): Promise<boolean> {
+  try {
+    return await matches(cid, bytes)
+  } catch {
+    return false
+  }
+}
+
+function decodeRecord(pack: number, file: Buffer, at: number): (PackRecord & { hasSum: boolean }) | undefined {
+  try {
+    const offset = at + FIXED_BYTES + file.readUInt8(at + 11)
+    const header = file.subarray(at, offset)
+    const hasSum = header.readUInt32BE(4) === sumHeader(header, { pack, offset: at })
+    const cid = CID.decode(Uint8Array.from(header.subarray(FIXED_BYTES)))
+    const bytes = file.subarray(offset, offset + header.readUIntBE(8, 3))
+    return { cid, bytes, hasSum, place: { pack, offset }, range: [at, offset + bytes.length] }
+  } catch {
+    return undefined
+  }
 }
 
 /** Returns the parts of a range that none of the others covers. */

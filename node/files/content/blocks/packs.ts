@@ -10,6 +10,7 @@ import { syncFailed } from './block-files.ts'
 import { counted, type BlockIndex, type Change, type PackEntry, type Totals } from './block-index.ts'
 import { PackFiles, writeAt } from './pack-files.ts'
 import { encodeHeader, findGaps, findRecords, type Range } from './pack-format.ts'
+import { ignoreDiskError } from './refusals.ts'
 import { isSamePlace, type Row } from './row.ts'
 
 /** The index holds this much of small blocks cheaply, and until then older releases can open the store. */
@@ -17,6 +18,8 @@ const PACKS_FROM_BYTES = 8_388_608
 /** A pack is sealed when it reaches one of these. */
 const FULL = { bytes: 8_388_608, records: 8192 }
 const MAX_PENDING_ROWS = 1024
+/** Packs are numbered by the tenths of a second since 2026, as long as a name of ten digits has room for that. */
+const NUMBERS = { fromMs: Date.UTC(2026, 0), stepMs: 100, highest: 9e9 }
 const NOTHING: Totals = { bytes: 0, blocks: 0 }
 
 /** A block counts with a usual header, so that an empty one keeps its pack too. */
@@ -30,6 +33,7 @@ interface Job extends PromiseWithResolvers<void> {
 interface OpenPack {
   pack: number
   handle: FileHandle
+  inode: number | undefined
   bytes: number
   syncedBytes: number
   records: number
@@ -41,14 +45,14 @@ interface OpenPack {
  * - A put syncs only the open pack. Its row waits in memory, and after a crash it is read again from the pack.
  * - Rows reach the index after their pack is synced, in one synced batch with the entries of their packs.
  * - A deletion takes all waiting rows along, so that no start reads a deleted block again.
- * - A sealed pack gets no more blocks, and a start seals all packs.
+ * - A sealed pack gets no more blocks, and a start seals all packs. Its stamp shows whether somebody else has changed it.
+ * - A number is not used twice, also if the index has forgotten it, so that a pack can always be put back.
  */
 export class Packs {
   readonly files: PackFiles
   readonly entries = new Map<number, PackEntry>()
   readonly index: BlockIndex
-  /** A pack with blocks was not found at the start. */
-  isOneMissing = false
+  readonly #now: () => number
   readonly #turn = new Semaphore(1)
   readonly #jobs: Job[] = []
   readonly #pending = new Map<string, Change>()
@@ -62,7 +66,8 @@ export class Packs {
   #isInDoubt = false
   #failedSync: unknown
 
-  constructor(path: string, index: BlockIndex) {
+  constructor(path: string, index: BlockIndex, now = () => 0) {
+    this.#now = now
     this.files = new PackFiles(path)
     this.index = index
   }
@@ -73,10 +78,9 @@ export class Packs {
     if (this.entries.size === 0 && !existsSync(this.files.directory)) return
     try {
       await this.#begin()
-      const listed = new Set(await this.files.list().catch(() => []))
-      this.isOneMissing = this.entries.entries().some(([pack, { live }]) => live > 0 && !listed.has(pack))
-      const packs = new Set([...this.entries.keys(), ...listed])
+      const packs = new Set([...this.entries.keys(), ...(await this.files.list())])
       for (const pack of [...packs].sort((a, b) => a - b)) await this.#replay((this.#lastPack = pack))
+      await this.#flush().catch(ignoreDiskError)
     } catch (error) {
       if (codeOf(error) !== 'E_UPDATE_TRIAL') throw this.#explain(error)
       this.#state = 'barred'
@@ -92,6 +96,27 @@ export class Packs {
 
   get areUsed(): boolean {
     return this.#state === 'used'
+  }
+
+  /** Lists the packs that are not as the store has left them, and those that it does not know. */
+  async listChanged(): Promise<number[]> {
+    const listed = await this.files.list()
+    if (this.#state === 'unused' && listed.length > 0 && !isOnTrial()) await this.#turn.run(() => this.#begin())
+    const packs = this.areUsed ? new Set([...this.entries.keys(), ...listed]) : []
+    // The open pack grows during a turn.
+    return this.#turn.run(async () => [...packs].filter((pack) => this.hasChanged(pack)))
+  }
+
+  /** A copy keeps the time of modification, so the return of a damaged pack shows only in the time of change. */
+  hasChanged(pack: number): boolean {
+    if (pack === this.#open?.pack) return !this.#isIntact(this.#open)
+    const [entry, now] = [this.entries.get(pack), this.files.stamp(pack)]
+    return (entry?.hasLost ? [0, 1, 2] : [0, 1]).some((at) => entry?.stamp?.[at] !== now[at])
+  }
+
+  /** The note reaches the index with the deletion of the block's row. */
+  noteLoss(pack: number): void {
+    if (this.entries.has(pack)) this.#edit(pack).hasLost = true
   }
 
   get totals(): Totals {
@@ -148,18 +173,23 @@ export class Packs {
     })
   }
 
-  /** Removes a pack if the index on the disk counts no block in it. @returns whether it did */
+  /**
+   * Removes a pack if the index on the disk counts no block in it. The caller must have read the pack.
+   *
+   * @returns whether it did
+   */
   async removeIfEmpty(pack: number): Promise<boolean> {
     const entry = await this.settle(pack)
-    if (entry?.live !== 0 || entry.unread.length > 0) return false
-    await this.files.remove(pack)
+    if (entry?.live !== 0 || entry.unread.length > 0 || this.hasChanged(pack)) return false
+    if (entry.stamp?.length) await this.files.remove(pack)
     await this.#turn.run(async () => this.entries.delete(pack) && this.#changedPacks.add(pack))
     return true
   }
 
   #concernsPacks(changes: readonly Change[]): boolean {
     const isPut = changes[0]?.bytes !== undefined
-    if (this.#state === 'used') return isPut || changes.length === 0 || changes.some(({ before }) => before?.place)
+    if (this.#state === 'used')
+      return isPut || changes.length === 0 || changes.some(({ row, before }) => row?.place ?? before?.place)
     const isDue = (this.index.totals.innerBytes ?? 0) >= PACKS_FROM_BYTES
     return isPut && isDue && this.#state === 'unused' && !isOnTrial()
   }
@@ -221,8 +251,11 @@ export class Packs {
     if (!open || open.bytes >= FULL.bytes || open.records >= FULL.records || !this.#isIntact(open)) {
       await this.#begin()
       await this.#seal()
-      const pack = ++this.#lastPack
-      open = this.#open = { pack, handle: await this.files.create(pack), bytes: 0, syncedBytes: 0, records: 0 }
+      const byTime = Math.min(Math.floor((this.#now() - NUMBERS.fromMs) / NUMBERS.stepMs), NUMBERS.highest)
+      let pack = Math.max(this.#lastPack + 1, byTime)
+      while (this.entries.has(pack) || this.files.stat(pack) !== undefined) pack += 1
+      const handle = await this.files.create((this.#lastPack = pack))
+      open = this.#open = { pack, handle, inode: this.files.stat(pack)?.ino, bytes: 0, syncedBytes: 0, records: 0 }
       this.#edit(pack)
     }
     // The index learns of a pack before its first block, so that a start misses a pack that has gone.
@@ -230,16 +263,20 @@ export class Packs {
     return open
   }
 
-  #isIntact({ pack, bytes }: OpenPack): boolean {
-    return this.files.measure(pack) === bytes
+  #isIntact({ pack, inode, bytes }: OpenPack): boolean {
+    const stats = this.files.stat(pack)
+    return stats?.size === bytes && stats.ino === inode
   }
 
   async #seal(): Promise<void> {
     const open = this.#open
     if (open === undefined) return
     await this.#sync()
-    const entry = this.#edit(open.pack)
-    entry.dead += Math.max(0, (this.files.measure(open.pack) ?? 0) - open.bytes)
+    const [entry, stats] = [this.#edit(open.pack), this.files.stat(open.pack)]
+    entry.dead += Math.max(0, (stats?.size ?? 0) - open.bytes)
+    // No file has a stamp without a time, so a pack that was cut or replaced is reviewed.
+    const isOwn = stats !== undefined && stats.ino === open.inode && stats.size >= open.bytes
+    entry.stamp = isOwn ? this.files.stamp(open.pack) : [open.bytes]
     entry.indexed = this.#open = undefined
     await open.handle.close()
   }
@@ -311,8 +348,13 @@ export class Packs {
 
   async #replay(pack: number): Promise<void> {
     const known = this.entries.get(pack)
+    if (known !== undefined && known.indexed === undefined && known.stamp === undefined) {
+      // An earlier release has sealed it, and has recorded only the weight of its records.
+      const [stamp, bytes] = [this.files.stamp(pack), known.live + known.dead]
+      this.#edit(pack).stamp = stamp[0] === bytes ? stamp : [bytes]
+    }
     if (known !== undefined && known.indexed === undefined && known.unread.length === 0) return
-    const entry = this.#edit(pack)
+    const [entry, stamp] = [this.#edit(pack), this.files.stamp(pack)]
     const { file, isWhole } = await this.files.readAll(pack)
     const ranges: Range[] = entry.indexed === undefined ? entry.unread : [[entry.indexed, Number.MAX_SAFE_INTEGER]]
     const records = (await Promise.all(ranges.map((range) => findRecords(pack, file, range)))).flat()
@@ -330,6 +372,7 @@ export class Packs {
     const lostBytes = gaps.reduce((sum, gap) => sum + file.subarray(...gap).length, 0)
     // A torn write looks like damage to an acknowledged one, so the pins are compared with the store.
     if (entry.indexed !== undefined && (lostBytes > 0 || !isWhole)) await this.index.setUnchecked(true)
+    if (entry.indexed !== undefined) entry.stamp = isWhole && file.length >= entry.indexed ? stamp : [entry.indexed]
     Object.assign(
       entry,
       { indexed: undefined },

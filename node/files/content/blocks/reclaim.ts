@@ -1,10 +1,10 @@
-import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { roomFor, spaceAt } from '../../../base/storage/disk-room.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import type { PackEntry } from './block-index.ts'
 import { findGaps, findRecords, type PackRecord } from './pack-format.ts'
-import { weigh, type Packs } from './packs.ts'
+import { selectLive, takeBack, weighAll, type PackKeeper } from './pack-review.ts'
+import type { Packs } from './packs.ts'
 import { isSamePlace } from './row.ts'
 
 /** A pack is rewritten when this share of it is deleted. A lower share would wear the disk for little room. */
@@ -19,18 +19,13 @@ export interface ReclaimOptions {
   /** No byte of a deleted block may stay in a file. Otherwise only what is worth the writes is done. */
   isThorough: boolean
   signal?: AbortSignal | undefined
+  /** Gets the bytes of each pack that is removed, and negative ones for the blocks that were moved out of it. */
+  onFreed?: ((bytes: number) => void) | undefined
 }
 
-/** Runs a task while nobody else changes these blocks. */
-type Lock = (cids: CID[], task: () => Promise<void>) => Promise<void>
-
 /** Returns the space of deleted blocks. The emptiest packs come first, because they make room for moving the others. */
-export async function reclaimPacks(
-  packs: Packs,
-  lock: Lock,
-  { isThorough, signal }: ReclaimOptions,
-  onFreed: () => void,
-): Promise<void> {
+export async function reclaimPacks(keeper: PackKeeper, { isThorough, signal, onFreed }: ReclaimOptions): Promise<void> {
+  const { packs } = keeper
   if (!packs.areUsed) return
   const share = isThorough || roomFor('content', packs.files.directory) < TIGHT_BYTES ? THOROUGH_SHARE : USUAL_SHARE
   const isSparse = ({ live, dead }: PackEntry): boolean => dead >= (live + dead) * share
@@ -44,47 +39,61 @@ export async function reclaimPacks(
   const failures: unknown[] = []
   for (const [pack, entry] of due) {
     signal?.throwIfAborted()
-    await reclaimPack(packs, lock, pack, isSparse(entry)).catch((error: unknown) => {
+    await reclaimPack(keeper, pack, isSparse(entry), onFreed).catch((error: unknown) => {
       if (codeOf(error) === 'E_STORAGE_SYNC') throw error
       failures.push(error)
     })
-    if (!packs.entries.has(pack)) onFreed()
   }
   if (failures.length > 0) throw storageError(failures[0], packs.files.directory, 'content.path')
 }
 
-async function reclaimPack(packs: Packs, lock: Lock, pack: number, isSparse: boolean): Promise<void> {
-  if (await packs.removeIfEmpty(pack)) return
+/** The counts only choose the packs. What is removed or erased is decided by the records themselves. */
+async function reclaimPack(
+  keeper: PackKeeper,
+  pack: number,
+  isSparse: boolean,
+  onFreed: ReclaimOptions['onFreed'],
+): Promise<void> {
+  const { packs } = keeper
+  await packs.settle(pack)
+  // Somebody may be copying it back, and its next review comes first.
+  if (packs.hasChanged(pack)) return
   const { file, isWhole } = await packs.files.readAll(pack)
-  const records = await findRecords(pack, file, [0, file.length])
-  if (isSparse && canMove(packs, packs.entries.get(pack)!)) {
-    await move(packs, lock, await selectLive(packs, records))
-    if (await packs.removeIfEmpty(pack)) return
+  const garbage = new Set<PackRecord>()
+  const records = await findRecords(pack, file, [0, file.length], async (record) => {
+    const matters = (await packs.row(record.cid.multihash.bytes)) !== undefined || (await keeper.isPinned(record.cid))
+    if (!matters) garbage.add(record)
+    return matters
+  })
+  const wanted = records.filter((record) => !garbage.has(record))
+  await takeBack(keeper, wanted, false)
+  const kept = await selectLive(packs, wanted)
+  const isEmptied = kept.length === 0 || (isSparse && canMove(packs, packs.entries.get(pack)!))
+  if (isEmptied) {
+    await move(keeper, [...kept])
+    onFreed?.(-weighAll(kept))
   }
+  if (isEmptied && (isWhole || file.length === 0) && (await packs.removeIfEmpty(pack))) return onFreed?.(file.length)
   const entry = (await packs.settle(pack))!
-  const live = await selectLive(packs, records)
+  const live = await selectLive(packs, wanted)
   const spared = [...live.map(({ range }) => range), ...entry.unread]
   // Unless every counted block was found, one of them may lie in the bytes that are no sound record.
-  const isProven = isWhole && live.reduce((sum, { bytes }) => sum + weigh(bytes.length), 0) === entry.live
+  const isProven = isWhole && weighAll(live) === entry.live
   const sound = records.map(({ range }) => range)
   if (!isProven) spared.push(...findGaps([0, file.length], sound))
   const remains = findGaps([0, file.length], spared).filter((gap) => file.subarray(...gap).some(Boolean))
   // A block may have got another place just now, which must be durable first.
   await packs.settle(pack)
+  if (packs.hasChanged(pack)) return
   if (remains.length > 0) await packs.files.settle(pack, remains)
-  if (isProven) await packs.settle(pack, { erased: entry.dead })
+  await packs.settle(pack, { stamp: packs.files.stamp(pack), ...(isProven && { erased: entry.dead }) })
 }
 
 function canMove({ files }: Packs, { live }: PackEntry): boolean {
   return spaceAt(files.directory).free > 2 * live
 }
 
-async function selectLive(packs: Packs, records: readonly PackRecord[]): Promise<PackRecord[]> {
-  const rows = await Promise.all(records.map(({ cid }) => packs.row(cid.multihash.bytes)))
-  return records.filter(({ place }, at) => isSamePlace(rows[at]?.place, place))
-}
-
-async function move(packs: Packs, lock: Lock, records: PackRecord[]): Promise<void> {
+async function move({ packs, lock }: PackKeeper, records: PackRecord[]): Promise<void> {
   const moveOne = async ({ cid, bytes, place }: PackRecord): Promise<void> => {
     const [key, row] = [cid.multihash.bytes, await packs.row(cid.multihash.bytes)]
     if (isSamePlace(row?.place, place)) await packs.commit([{ key, row, before: row, bytes }])

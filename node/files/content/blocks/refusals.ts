@@ -38,6 +38,10 @@ export function isDiskError(error: unknown): boolean {
   return ['E_DISK_FULL', 'E_STORAGE_IO', 'E_STORAGE_UNWRITABLE'].includes(codeOf(error))
 }
 
+export function ignoreDiskError(error: unknown): undefined {
+  if (!isDiskError(error)) throw error
+}
+
 function notFound(code: string, message: string): CodedError {
   const error = new CodedError(code, message, {
     hint: 'the block is fetched from a peer that has it; if no peer does, add it again',

@@ -1,3 +1,6 @@
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import * as Digest from 'multiformats/hashes/digest'
 import { decode, encode, encodingLength } from 'uint8-varint'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
@@ -21,6 +24,10 @@ export interface Row {
   place?: Place
   /** The codecs under which the block was put, earliest first. It is empty if only its file was found. */
   codecs: readonly number[]
+}
+
+export function cidOf(key: Uint8Array, row: Row | undefined): CID {
+  return CID.createV1(row?.codecs[0] ?? raw.code, Digest.decode(key))
 }
 
 /** Varints: version; pack and offset, or in version 1 packed (1) or file (0); bytes; codecs. */

@@ -1,73 +1,91 @@
 import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { CID } from 'multiformats/cid'
-import * as raw from 'multiformats/codecs/raw'
-import * as Digest from 'multiformats/hashes/digest'
+import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
+import { findStrayTables } from '../../../base/storage/check-files.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { salvage } from '../../../base/storage/salvage.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import { BlockIndex, INDEX_DIRECTORY, type BlockIndexInit, type Change } from './block-index.ts'
 import { matches } from './hashes.ts'
+import type { BlockStoreInit } from './options.ts'
+import { cidOf } from './row.ts'
 import { rename } from '../../../base/system/files.ts'
 
 /**
  * Opens the index of the block store, and replaces it when it is damaged. The new index gets every small block of the
  * old one that still matches its hash. The other rows are rebuilt from the files and packs, as in any new index.
  *
- * @param onDamage - told why the index is replaced
+ * LevelDB deletes a table that its manifest does not name. Somebody may have put that table back after the index was
+ * replaced, so it is set aside first, and gives up the blocks that pins need.
  */
 export async function openIndex(
-  path: string,
+  { path, onIndexDamaged, pinnedBytes }: BlockStoreInit,
   init: BlockIndexInit,
-  onDamage?: (error: unknown) => void,
 ): Promise<BlockIndex> {
-  const aside = join(path, `${INDEX_DIRECTORY}.damaged`)
-  try {
-    return await openAndFill(new BlockIndex(path, init), aside)
-  } catch (error) {
-    if (codeOf(error) !== 'E_STORAGE_CORRUPT') throw storageError(error, path, 'content.path')
-    onDamage?.(error)
+  const [directory, damaged, stray] = ['', '.damaged', '.stray'].map((end) => join(path, INDEX_DIRECTORY + end)) as [
+    string,
+    string,
+    string,
+  ]
+  const isPinned = async (cid: CID): Promise<boolean> => (await pinnedBytes?.(cid)) !== undefined
+  const open = async (): Promise<BlockIndex> => {
+    const index = new BlockIndex(path, init)
+    try {
+      await index.state()
+      for await (const _ of index.packEntries());
+      await fill(index, damaged, async () => true)
+      await fill(index, stray, isPinned)
+      return index
+    } catch (error) {
+      await index.close()
+      throw error
+    }
   }
   try {
-    await rm(aside, { recursive: true, force: true })
-    await rename(join(path, INDEX_DIRECTORY), aside)
+    for (const name of pinnedBytes === undefined ? [] : findStrayTables(directory)) {
+      await mkdir(stray, { recursive: true, mode: 0o700 })
+      await rename(join(directory, name), join(stray, name))
+    }
+    return await open()
+  } catch (error) {
+    if (codeOf(error) !== 'E_STORAGE_CORRUPT') throw storageError(error, path, 'content.path')
+    onIndexDamaged?.(error)
+  }
+  try {
+    // An earlier salvage was interrupted, and its files are still unread.
+    if (existsSync(damaged)) await rename(damaged, join(directory, 'earlier'))
+    await rename(directory, damaged)
     await syncDirectory(path)
-    return await openAndFill(new BlockIndex(path, init), aside)
+    return await open()
   } catch (error) {
     throw storageError(error, path, 'content.path')
   }
 }
 
 /** Each old file goes once its blocks are in the new index: the disk needs no room for both, and a crash loses nothing. */
-async function openAndFill(index: BlockIndex, aside: string): Promise<BlockIndex> {
-  try {
-    await index.state()
-    for await (const _ of index.packEntries());
-    if (!existsSync(aside)) return index
-    for await (const { file, entries } of salvage(aside, 'packed')) {
-      const changes = new Map<string, Change>()
-      for (const [key, bytes] of entries) {
-        if (!(await isBlock(key, bytes)) || (await index.row(key)) !== undefined) continue
-        const row = { bytes: bytes.length, packed: true, codecs: [] }
-        changes.set(keyOf(key), { key, row, before: undefined, bytes })
-      }
-      await index.commit([...changes.values()])
-      await rm(file)
+async function fill(index: BlockIndex, aside: string, isWanted: (cid: CID) => Promise<boolean>): Promise<void> {
+  if (!existsSync(aside)) return
+  await fill(index, join(aside, 'earlier'), isWanted)
+  for await (const { file, entries } of salvage(aside, 'packed')) {
+    const changes = new Map<string, Change>()
+    for (const [key, bytes] of entries) {
+      if (!(await isBlock(key, bytes)) || (await index.row(key)) !== undefined) continue
+      if (!(await isWanted(cidOf(key, undefined)))) continue
+      const row = { bytes: bytes.length, packed: true, codecs: [] }
+      changes.set(keyOf(key), { key, row, before: undefined, bytes })
     }
-    await rm(aside, { recursive: true })
-    return index
-  } catch (error) {
-    await index.close()
-    throw error
+    await index.commit([...changes.values()])
+    await rm(file)
   }
+  await rm(aside, { recursive: true })
 }
 
 async function isBlock(multihash: Uint8Array, bytes: Uint8Array): Promise<boolean> {
   try {
-    return await matches(CID.createV1(raw.code, Digest.decode(multihash)), bytes)
+    return await matches(cidOf(multihash, undefined), bytes)
   } catch {
     // The key itself is damaged.
     return false

@@ -1,4 +1,3 @@
-/** A block that is forgotten beyond this many is found again by its next read. */
 const MAX_BLOCKS = 65_536
 /** A read of a bad sector can take many seconds, so the questions that follow a failure share its result. */
 const RETRY_AFTER_MS = 1000
@@ -7,6 +6,8 @@ const RETRY_FACTOR = 20
 
 /** The blocks whose last read failed. They count as absent but stay on the disk, because the error may pass. */
 export class UnreadableBlocks {
+  /** There were too many to remember, so only a read shows whether another block is readable. */
+  hasForgotten = false
   readonly #retryAtMs = new Map<string, number>()
 
   has(key: string): boolean {
@@ -19,7 +20,9 @@ export class UnreadableBlocks {
 
   add(key: string, tookMs = 0): void {
     this.#retryAtMs.set(key, performance.now() + RETRY_AFTER_MS + RETRY_FACTOR * tookMs)
-    if (this.#retryAtMs.size > MAX_BLOCKS) this.#retryAtMs.delete(this.#retryAtMs.keys().next().value!)
+    if (this.#retryAtMs.size <= MAX_BLOCKS) return
+    this.#retryAtMs.delete(this.#retryAtMs.keys().next().value!)
+    this.hasForgotten = true
   }
 
   delete(key: string): boolean {

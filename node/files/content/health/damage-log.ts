@@ -5,10 +5,10 @@ import type { Sublevel } from '../../../base/storage/sublevel.ts'
 const KEY = 'damage'
 /** The counts begin again after this long without damage. */
 const REMEMBERED_MS = 7 * 86_400_000
-/** The repair of further blocks is not counted, and further pins are named when these have healed. */
+/** Further blocks are only counted, and further pins are named when these have healed. */
 const MAX_BLOCKS = 65_536
 export const MAX_PINS = 100
-/** The repair of this many blocks is still counted after a restart. */
+/** This many blocks are still known after a restart. */
 const STORED_BLOCKS = 64
 
 export interface RecentDamage {
@@ -71,8 +71,19 @@ export class DamageLog {
     this.#save()
   }
 
-  noteStored({ multihash }: CID): void {
-    if (this.#blocks.size === 0 || !this.#blocks.delete(keyOf(multihash.bytes))) return
+  /** @param isPinned - a pin counts a block only after it was stored, so such a block has been lost */
+  noteStored(cid: CID, isPinned: (cid: CID) => Promise<boolean>): void {
+    const hasUnknown = (): boolean =>
+      this.#recent !== undefined && this.#recent.found - this.#recent.healed > this.#blocks.size
+    if (this.#blocks.size > 0 && this.#blocks.delete(keyOf(cid.multihash.bytes))) this.#noteHealed()
+    else if (hasUnknown())
+      isPinned(cid).then(
+        (is) => is && hasUnknown() && this.#noteHealed(),
+        () => undefined,
+      )
+  }
+
+  #noteHealed(): void {
     if (this.#recent !== undefined) this.#recent.healed += 1
     this.onCount('healed')
     this.#save()

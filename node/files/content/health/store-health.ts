@@ -1,9 +1,12 @@
 import { CID } from 'multiformats/cid'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { BlockStore } from '../blocks/index.ts'
 import type { LocalPins } from '../pins/index.ts'
 import { DamageLog, MAX_PINS } from './damage-log.ts'
+
+const RETRY_MS = 500
 
 export interface StoreHealthInit {
   store: BlockStore
@@ -20,6 +23,8 @@ export class StoreHealth {
   readonly damage: DamageLog
   #stopped = new AbortController()
   #searching: Promise<void> | undefined
+  #comparing: Promise<void> | undefined
+  #retrying: Promise<void> | undefined
   #checking: Promise<string | undefined> | undefined
 
   constructor(init: StoreHealthInit) {
@@ -34,8 +39,41 @@ export class StoreHealth {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    await Promise.all([this.#searching, this.#checking])
+    await Promise.all([this.#searching, this.#checking, this.#comparing, this.#retrying])
     await this.damage.settled()
+  }
+
+  /**
+   * Compares the pins with the store, so that none passes for whole after a loss that the start can see.
+   *
+   * @returns how many pins have lost blocks
+   */
+  async checkAtStart(): Promise<number> {
+    const [{ store, local }, { signal }] = [this.parts, this.#stopped]
+    const wasBroken = store.isUnsure && this.damage.pins.size > 0
+    let [broken, isStarting] = [0, true]
+    const checkRest = await store.checkIfNew(async () => {
+      if (isStarting) broken = await local.recheck()
+      else await local.findUnlisted({})
+    })
+    await local.traced()
+    isStarting = false
+    this.#comparing = (async () => {
+      // An earlier release did not note in which packs it had found the damage.
+      if (wasBroken) await store.takeBack(signal)
+      await checkRest?.(signal)
+    })().catch(() => undefined)
+    return broken
+  }
+
+  /** Has the broken pins look again soon, once for all the blocks that return meanwhile. */
+  noteReturned(): void {
+    this.#retrying ??= rest(RETRY_MS, this.#stopped.signal)
+      .then(() => {
+        this.#retrying = undefined
+        return this.#stopped.signal.aborted ? undefined : this.parts.local.retryBroken()
+      })
+      .catch(() => undefined)
   }
 
   /** @returns why the store cannot be written, or undefined if it can. It writes only after a write has failed. */

@@ -59,7 +59,7 @@ export class GcWhenFull {
       await rest(Math.max(0, this.#notBefore - performance.now()), undefined, { signal: this.#init.signal() })
       begun = performance.now()
       for await (const row of this.#init.gc()) {
-        freed = row.freedBytes
+        freed = Math.max(row.removedBytes ?? 0, row.freedBytes)
         if (freed - told < ENOUGH_BYTES) continue
         told = freed
         this.#tell(true)

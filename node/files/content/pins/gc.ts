@@ -29,8 +29,10 @@ type Listed = Awaited<ReturnType<PinStore['list']>>[number]
  * Leases} says why that is enough). A crash leaves a store that the next run goes on with.
  */
 export async function* collectGarbage(init: GcInit, isThorough: boolean): AsyncGenerator<GcRow> {
-  const row: GcRow = { done: false, examined: 0, removed: 0, freedBytes: 0, spared: 0, sparedBytes: 0 }
-  const { store } = init
+  const row = { done: false, examined: 0, removed: 0, removedBytes: 0, freedBytes: 0, spared: 0, sparedBytes: 0 }
+  const { store, signal } = init
+  const onFreed = (bytes: number): void => void (row.freedBytes += bytes)
+  await store.reviewPacks?.(signal)
   let reads = store.reads
   let page = await store.list({ limit: GC_PAGE_BLOCKS_BUSY })
   while (page.length > 0) {
@@ -38,9 +40,9 @@ export async function* collectGarbage(init: GcInit, isThorough: boolean): AsyncG
     const begun = performance.now()
     const counted = await countedOf(page, init.sublevel)
     const free = page.filter(({ cid }) => !counted.has(keyOf(cid.multihash.bytes)))
-    const taken = await take(free, init)
+    const taken = await take(free, init, onFreed)
     row.removed += taken.length
-    row.freedBytes += bytesOf(taken)
+    row.removedBytes += bytesOf(taken)
     row.spared += free.length - taken.length
     row.sparedBytes += bytesOf(free) - bytesOf(taken)
     row.examined += page.length
@@ -51,18 +53,19 @@ export async function* collectGarbage(init: GcInit, isThorough: boolean): AsyncG
     reads = store.reads
     page = await store.list({ after: page.at(-1)!.cid.multihash.bytes, limit })
   }
-  const hasRemains = (await store.reclaim?.({ isThorough, signal: init.signal })) === false
-  yield { ...row, done: true, ...(hasRemains && { hasRemains }) }
+  const hasRemains = (await store.reclaim?.({ isThorough, signal, onFreed })) === false
+  yield { ...row, freedBytes: Math.max(0, row.freedBytes), done: true, ...(hasRemains && { hasRemains }) }
 }
 
-function bytesOf(blocks: readonly Listed[]): number {
-  return blocks.reduce((sum, { bytes }) => sum + bytes, 0)
+function bytesOf(blocks: readonly { bytes?: number }[]): number {
+  return blocks.reduce((sum, { bytes = 0 }) => sum + bytes, 0)
 }
 
 /** @returns those that were free, and are gone */
-export async function take<Block extends { cid: CID }>(
+export async function take<Block extends { cid: CID; bytes?: number }>(
   blocks: readonly Block[],
   { sublevel, leases, sparing, store }: GcInit,
+  onFreed?: (bytes: number) => void,
 ): Promise<Block[]> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     await sparing.update()
@@ -71,7 +74,8 @@ export async function take<Block extends { cid: CID }>(
       // A pin was agreed on just now: what it needs is not known yet.
       if (!sparing.isCurrent) return undefined
       const gone = free.filter((_, at) => counts[at] === undefined)
-      await store.deleteAll(gone.map(({ cid }) => cid))
+      const freedBytes = await store.deleteAll(gone.map(({ cid }) => cid))
+      onFreed?.(freedBytes ?? bytesOf(gone))
       return gone
     })
     if (gone !== undefined) return gone

@@ -113,7 +113,7 @@ export async function end(
 /**
  * A block that a pin counts is gone: it is wanted again, with its links, and the pin is what `change` says.
  *
- * @returns false where the pin or its row of the block is gone meanwhile
+ * @returns false if the pin knew that, or if the pin or its row of the block is gone meanwhile
  */
 export async function lose(
   tx: Transaction,
@@ -123,7 +123,8 @@ export async function lose(
 ): Promise<boolean> {
   const member = await tx.get(rows.memberKey(root, multihash.bytes))
   const mark = (await readPin(tx, root))?.state === 'pinned' && { wasWhole: true as const }
-  if (member === undefined || (await end(tx, root, { ...change, ...mark })) === undefined) return false
+  if (member === undefined || (!mark && member.length === 0)) return false
+  if ((await end(tx, root, { ...change, ...mark })) === undefined) return false
   const codecs = rows.decodeVarints(member)
   // Its depth is not known any more, and was within the limits.
   for (const codec of codecs) tx.put(rows.wantedKey(root, rows.cidOf(multihash.bytes, codec)), rows.encodeVarints([0]))

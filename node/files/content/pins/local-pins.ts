@@ -4,7 +4,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import { PIN_LIMITS } from './constants.ts'
+import { PAGE_ROWS, PIN_LIMITS } from './constants.ts'
 import { discard } from './discard.ts'
 import { ExpectedRoots, SweepLeases, storedBlocks } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
@@ -13,7 +13,7 @@ import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot, isLeaf } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
-import { recheckPins } from './recheck.ts'
+import { describeLoss, findLacking, type RecheckInit } from './recheck.ts'
 import * as rows from './records.ts'
 import type { PinRecord } from './records.ts'
 import { stopping, unknown } from './refusals.ts'
@@ -50,7 +50,6 @@ class PinIndex implements LocalPins {
   readonly #sublevel: Sublevel
   readonly #store: PinStore
   readonly #onSettled: (root: CID, isPinned: boolean) => void
-  readonly #onBroken: (root: CID) => void
   readonly #now: () => number
   readonly #limits: WalkLimits
   readonly #ledger: Ledger
@@ -60,6 +59,8 @@ class PinIndex implements LocalPins {
   readonly #room = new MemoryBudget()
   readonly #sweeps: GcWhenFull
   readonly #lost: LostBlockScan
+  readonly #parts: RecheckInit
+  #losses = 0
   #onLost: (root: CID) => void = () => {}
   #onDamaged: (block: CID) => void = () => {}
   #isKnown: (() => Promise<void>) | undefined
@@ -72,7 +73,6 @@ class PinIndex implements LocalPins {
     this.#sublevel = init.sublevel
     this.#store = init.store
     this.#onSettled = init.onSettled ?? (() => {})
-    this.#onBroken = init.onBroken ?? (() => {})
     this.#now = init.now ?? machineTime
     this.#limits = { ...PIN_LIMITS, ...init.limits }
     this.#ledger = new Ledger(init.sublevel)
@@ -83,11 +83,13 @@ class PinIndex implements LocalPins {
       stat: () => this.stat(),
       gc: () => this.gc(this.#closing, { isThorough: false }),
     })
-    const parts = { sublevel: init.sublevel, ledger: this.#ledger, turns: this.#turns, store, now }
+    this.#parts = { sublevel: init.sublevel, ledger: this.#ledger, store, now }
     this.#lost = new LostBlockScan({
-      ...parts,
+      ...this.#parts,
+      turns: this.#turns,
       onLost: (root) => {
-        this.#onBroken(root)
+        this.#losses += 1
+        init.onBroken?.(root)
         this.#onLost(root)
       },
     })
@@ -141,6 +143,15 @@ class PinIndex implements LocalPins {
   }
 
   async get(cid: CID): Promise<LocalPin | undefined> {
+    const isInDoubt = this.#store.isSearching === true || this.#lost.isInDoubt(cid)
+    const pin = await this.#recorded(cid)
+    if (isInDoubt && pin?.state === 'pinned' && !this.#closing.aborted)
+      for await (const [lacking] of findLacking(this.#parts, cid.bytes, undefined, this.#closing))
+        return { ...pin, state: 'failed', error: describeLoss(lacking!), wasWhole: true }
+    return pin
+  }
+
+  async #recorded(cid: CID): Promise<LocalPin | undefined> {
     const bytes = await this.#sublevel.get(rows.pinKey(cid.bytes))
     return bytes === undefined ? undefined : rows.localPin(cid.bytes, rows.decodePin(bytes))
   }
@@ -208,9 +219,26 @@ class PinIndex implements LocalPins {
     return this.#lost.settled()
   }
 
-  recheck(): Promise<number> {
-    const parts = { sublevel: this.#sublevel, ledger: this.#ledger, store: this.#store, now: this.#now }
-    return recheckPins({ ...parts, onBroken: this.#onBroken }, this.#closing)
+  get isTracing(): boolean {
+    return this.#lost.isInDoubt()
+  }
+
+  async recheck(): Promise<number> {
+    this.#lost.add(undefined, this.#closing)
+    await this.#lost.settled()
+    if (this.isTracing) throw stopping()
+    return this.#losses
+  }
+
+  async retryBroken(): Promise<void> {
+    if ((await this.stat()).pins.failed === 0) return
+    const limit = PAGE_ROWS
+    for (
+      let page = await this.list({ limit });
+      page.length > 0;
+      page = await this.list({ limit, after: page.at(-1)!.cid })
+    )
+      for (const { cid, state, wasWhole } of page) if (wasWhole && state === 'failed') this.#onLost(CID.parse(cid))
   }
 
   guardGc(isKnown: () => Promise<void>): void {
@@ -275,7 +303,7 @@ class PinIndex implements LocalPins {
 
   async *verify(cid: CID | undefined, options: VerifyOptions): AsyncGenerator<VerifyRow> {
     this.#checkOpen()
-    if (cid !== undefined && (await this.get(cid)) === undefined) throw unknown(cid)
+    if (cid !== undefined && (await this.#recorded(cid)) === undefined) throw unknown(cid)
     const pages = cid === undefined ? this.#allBlocks() : pagesOf((page) => this.blocksOf(cid, page))
     const isPinned = (block: CID): Promise<boolean> => this.isPinned(block)
     const onMissing = (block: CID): void => this.damaged(block)
@@ -288,7 +316,7 @@ class PinIndex implements LocalPins {
 
   async #pin(cid: CID, options: PinWalkOptions): Promise<LocalPin> {
     const isDirect = options.mode === 'direct'
-    const known = await this.get(cid)
+    const known = await this.#recorded(cid)
     if (!isDirect && known?.mode === 'direct') await this.#dropBelow(cid)
     const begin = (tx: Transaction): Promise<PinRecord> => steps.begin(tx, cid, options.mode, this.#now())
     const isNew = known === undefined && !isDirect
@@ -404,6 +432,11 @@ class PinIndex implements LocalPins {
 
   async isPinned(cid: CID): Promise<boolean> {
     return this.#sublevel.has(rows.countKey(cid.multihash.bytes))
+  }
+
+  async pinnedBytes({ multihash }: Pick<CID, 'multihash'>): Promise<number | undefined> {
+    const count = await this.#sublevel.get(rows.countKey(multihash.bytes))
+    return count && rows.decodeCount(count).bytes
   }
 
   #checkOpen(): void {

@@ -1,4 +1,4 @@
-import { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import * as steps from './index-transactions.ts'
 import type { Ledger } from './ledger.ts'
@@ -9,43 +9,47 @@ import type { PinStore } from './types.ts'
 export interface RecheckInit {
   sublevel: Sublevel
   ledger: Ledger
-  store: Pick<PinStore, 'has'>
+  store: Pick<PinStore, 'has' | 'isSearching'>
   now: () => number
-  onBroken: (root: CID) => void
+}
+
+/** Yields, page by page, those of a pin's blocks that the store lacks. @param among - undefined stands for all */
+export async function* findLacking(
+  { sublevel, store }: RecheckInit,
+  root: Uint8Array,
+  among: CID[] | undefined,
+  signal: AbortSignal,
+): AsyncGenerator<CID[]> {
+  const toCid = (key: Uint8Array): CID => rows.cidOf(rows.keyEnd(key, root).slice())
+  for await (const page of among ? [undefined] : pagesOfKeys(sublevel, rows.membersOf(root), signal)) {
+    const lacking: CID[] = []
+    for (const cid of among ?? page!.map(toCid)) if (!(await store.has(cid))) lacking.push(cid)
+    if (lacking.length > 0) yield lacking
+  }
+}
+
+export function describeLoss(cid: CID): { code: string; message: string } {
+  return { code: 'E_BLOCK_CORRUPT', message: `block ${cid} of it is damaged or cannot be read` }
 }
 
 /**
- * Compares every pin with a store that may have lost any number of blocks. A pin that lacks one becomes `failed`, and
- * fetches what it lacks when it is pinned again. Nothing else may change pins meanwhile.
+ * Compares a pin with the store. If it lacks a block, it becomes `failed`, and fetches what it lacks when it is pinned
+ * again. The caller must hold the pin's turn.
  *
- * @returns how many pins lack a block
+ * @returns whether the pin lacks a block of which it did not know
  */
-export async function recheckPins(init: RecheckInit, signal: AbortSignal): Promise<number> {
-  let broken = 0
-  for await (const keys of pagesOfKeys(init.sublevel, rows.allPins(), signal)) {
-    const lacking = await Promise.all(keys.map((key) => recheckPin(init, rows.keyEnd(key).slice(), signal)))
-    broken += lacking.filter(Boolean).length
-  }
-  return broken
-}
-
-async function recheckPin(
-  { sublevel, ledger, store, now, onBroken }: RecheckInit,
+export async function recheckPin(
+  init: RecheckInit,
   root: Uint8Array,
+  among: CID[] | undefined,
   signal: AbortSignal,
-) {
-  let isLacking = false
-  for await (const keys of pagesOfKeys(sublevel, rows.membersOf(root), signal)) {
-    const lost: CID[] = []
-    for (const cid of keys.map((key) => rows.cidOf(rows.keyEnd(key, root).slice())))
-      if (!(await store.has(cid))) lost.push(cid)
-    if (lost.length === 0) continue
-    isLacking = true
-    const error = { code: 'E_BLOCK_CORRUPT', message: `its block ${lost[0]} was lost when the block store was damaged` }
-    await ledger.run(async (tx) => {
-      for (const cid of lost) await steps.lose(tx, root, cid, { state: 'failed', since: now(), error })
+): Promise<boolean> {
+  let hasLost = false
+  for await (const lacking of findLacking(init, root, among, signal)) {
+    const change = { state: 'failed' as const, since: init.now(), error: describeLoss(lacking[0]!) }
+    await init.ledger.run(async (tx) => {
+      for (const cid of lacking) if (await steps.lose(tx, root, cid, change)) hasLost = true
     })
   }
-  if (isLacking) onBroken(CID.decode(root))
-  return isLacking
+  return hasLost
 }

@@ -7,6 +7,10 @@ export interface PinStore {
   has(cid: CID): Promise<boolean>
   /** Whether `has` denies the block only because its last read failed. */
   isUnreadable?(cid: CID): boolean
+  /** Whether blocks are known to be lost, but not yet which. */
+  readonly isSearching?: boolean
+  /** Reads the packs that somebody else has changed. */
+  reviewPacks?(signal: AbortSignal): Promise<void>
   /** The size of a block that was just made durable. */
   freshSizeOf?(cid: CID): number | undefined
   /** How many blocks were read so far: gc makes way where somebody reads. */
@@ -18,10 +22,10 @@ export interface PinStore {
   delete(cid: CID): Promise<void>
   /** The total size of all blocks. Without this method, no room is made for a pin. */
   usedBytes?(): Promise<number>
-  /** Each CID must appear once. Missing blocks are ignored. */
-  deleteAll(cids: readonly CID[]): Promise<void>
+  /** Each CID must appear once. Missing blocks are ignored. @returns the bytes that need no `reclaim`, unless all do */
+  deleteAll(cids: readonly CID[]): Promise<number | void>
   /** Returns the space of deleted blocks to the disk. @returns false if the disk has prevented some of it */
-  reclaim?(options: { isThorough: boolean; signal: AbortSignal }): Promise<boolean>
+  reclaim?(options: { isThorough: boolean; signal: AbortSignal; onFreed?: (bytes: number) => void }): Promise<boolean>
   /** A page in a stable order (by multihash, for speed alone), after the block with this multihash. */
   list(page: { after?: Uint8Array; limit: number }): Promise<{ cid: CID; bytes: number }[]>
 }
@@ -109,6 +113,7 @@ export interface LocalPins {
   listExpected(roots: () => AsyncIterable<string>): void
   /** Tells the running sweeps that the source of `listExpected` has gained a root. */
   expectListed(cid: string): void
+  /** While a loss is being traced, a pin is `pinned` only if the store has all its blocks. */
   get(cid: CID): Promise<LocalPin | undefined>
   /** In the order of the CIDs' bytes. */
   list(page: { after?: string; limit: number }): Promise<LocalPin[]>
@@ -122,6 +127,8 @@ export interface LocalPins {
   storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID>
   /** Whether a pin holds the block. */
   isPinned(cid: CID): Promise<boolean>
+  /** The size of a block that a pin holds, or undefined for any other block. It works before `open`. */
+  pinnedBytes(cid: Pick<CID, 'multihash'>): Promise<number | undefined>
   /** Whether a pin or a lease holds the block. */
   isHeld(cid: CID): Promise<boolean>
   /** Whether the store has the block, held or not, even if its last read failed. */
@@ -139,8 +146,12 @@ export interface LocalPins {
   findUnlisted(range: { after?: Uint8Array | undefined; last?: Uint8Array | undefined }): Promise<void>
   /** Resolves when the pins of all damaged blocks have been found. */
   traced(): Promise<void>
-  /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many */
+  /** Whether some pin may not know of its loss. After `close`, this says whether the next start must find out. */
+  readonly isTracing: boolean
+  /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many did not know that */
   recheck(): Promise<number>
+  /** Calls the listener of `onLost` for each failed pin that has been whole, because its blocks may be back. */
+  retryBroken(): Promise<void>
   /** Every gc waits for `isKnown`, and fails with it: nothing is collected while it is in doubt what must be kept. */
   guardGc(isKnown: () => Promise<void>): void
   /**

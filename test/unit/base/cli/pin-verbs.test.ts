@@ -240,7 +240,7 @@ describe('verbs of pins', () => {
         /50 %, 1 blocks checked, 10 B, [\d.]+ \wi?B?\/s/,
       )
       const gc = await run('repo gc', { columns: 100 })
-      expect(gc.stderr).to.match(/50 %, 600 blocks examined, \d+\/s, 300 B freed/)
+      expect(gc.stderr).to.match(/50 %, 600 blocks examined, \d+\/s, 300 B removed/)
       expect(gc.stdout).to.equal('5 of 1200 blocks removed, 2.0 KiB freed; 2 of no pin yet, 1.0 KiB, are in use\n')
       const rows = await run('repo gc', json)
       expect(documents(rows.stdout).map(({ done }) => done)).to.deep.equal([false, true])

@@ -240,14 +240,10 @@ describe('small blocks', () => {
       await expectExactly([...blocks, ...later])
     })
 
-    it('are searched for when a start misses their pack', async () => {
+    it('are reported when a start misses their pack, which asks for a check of the pins', async () => {
       await add(1)
-      await store.close()
-      await rm(join(path, 'packs'), { recursive: true })
-      const onDirectoryGone = mock.fn()
-      store = await openBlockStore(path, { onDirectoryGone })
-      await asksForCheck()
-      expect([onDirectoryGone.mock.callCount(), await countReadable(await add(1))]).to.deep.equal([1, 1])
+      await restart(() => rm(join(path, 'packs'), { recursive: true }))
+      expect([damaged.length, await asksForCheck(), await countReadable(await add(1))]).to.deep.equal([1, true, 1])
     })
 
     it('go on after a write that filled the disk, and erase what it left', async () => {
