@@ -24,6 +24,12 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [['node/files/pins/status.ts', 'return said.copy', "return { ...said.copy, status: 'pinned' }"]],
     check: /pin status counts a copy that does not exist/,
   },
+  'start-trusts-packs': {
+    changes: [
+      ['node/files/content/blocks/block-storage.ts', 'await this.check.reviewPacks(false).catch(ignoreDiskError)', ''],
+    ],
+    check: /a start counts a copy whose pack is lost/,
+  },
   'writes-not-synced': {
     changes: [['node/base/storage/database.ts', 'batch(operations, { sync })', 'batch(operations, { sync: false })']],
     check: /an acknowledged write is lost|a store breaks on a sound disk/,
