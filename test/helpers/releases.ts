@@ -8,6 +8,12 @@ export const RELEASES: readonly string[] = ['6a3f853', '5d40c5f', '754b92c', '1d
 
 export const isSince = (release: string, first: string): boolean => RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 
+/** The tier `full` runs these releases beside today's nodes, and opens the stores of all releases. */
+export const RECENT_RELEASES: readonly string[] = RELEASES.slice(-2)
+
+/** The tier `long` runs these releases beside today's nodes. */
+export const OLDER_RELEASES: readonly string[] = RELEASES.slice(0, -2)
+
 /** What a program that was written against a release can rely on. */
 export interface Surface {
   commands: Record<

@@ -1,4 +1,4 @@
 import { testRollingUpgrade } from '../faults/rolling-upgrade.ts'
-import { RELEASES } from '../helpers/releases.ts'
+import { OLDER_RELEASES } from '../helpers/releases.ts'
 
-for (const release of RELEASES.slice(1, -1)) testRollingUpgrade(release)
+for (const release of OLDER_RELEASES) testRollingUpgrade(release)

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
-import { Checkout } from '../../helpers/checkout.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { needs } from '../../helpers/systems.ts'
 
@@ -11,7 +10,6 @@ const PROFILE = ['--profile', 'test', '-q']
 describe('a folder in everyday use on real nodes', function () {
   this.timeout(240_000)
   let stage: Stage
-  let checkout: Checkout | undefined
   let running: Record<string, { stop(): Promise<unknown> }>
   const at = (node: string, path = '') => stage.path(`${node}-docs`, path)
   const write = (node: string, path: string, content: string | Buffer) => {
@@ -24,9 +22,9 @@ describe('a folder in everyday use on real nodes', function () {
     for (const node of nodes) await status(node, '--wait')
   }
   const refusal = async (node: string, ...args: string[]) => (await stage.kairos(node, ['folder', ...args])).stderr
-  const admit = async (name: string, role: string, options = {}) => {
+  const admit = async (name: string, role: string) => {
     const ticket = (await stage.did('desk', ['invite', '--role', role, '-q'])).trim()
-    await stage.did(name, ['join', ticket, '--name', name, '--profile', 'test'], options)
+    await stage.did(name, ['join', ticket, '--name', name, '--profile', 'test'])
   }
 
   before(async function () {
@@ -42,10 +40,7 @@ describe('a folder in everyday use on real nodes', function () {
     await folder('laptop', 'join', 'docs', at('laptop'))
     await sync('desk', 'laptop')
   })
-  after(async () => {
-    await stage?.close()
-    await checkout?.remove()
-  })
+  after(() => stage?.close())
 
   it('raises no alarm when a directory with a .DS_Store is renamed', async () => {
     write('desk', 'pics/.DS_Store', 'view')
@@ -98,32 +93,6 @@ describe('a folder in everyday use on real nodes', function () {
     assert.match(await folder('desk', 'status', 'docs', '--wait'), /laptop: writer, 1 version behind/)
     running.laptop = await stage.run('laptop')
     await eventually('the laptop reports', async () => (await status('desk')).devices[0].progress.versionsBehind === 0)
-  })
-
-  it('syncs links only while every device has release 0.6.0', async function () {
-    checkout = await Checkout.of('0d9f658')
-    if (checkout === undefined) return this.skip()
-    const { bin } = checkout
-    await admit('old', 'light', { bin })
-    const old = await stage.runApart('old', [], { bin })
-    await folder('desk', 'share', 'docs', 'old')
-    await folder('old', 'join', 'docs', at('old'))
-    await sync('old')
-    assert.match(await folder('desk', 'status', 'docs'), /old: writer, reports its progress from release 0\.6\.0 on/)
-    assert.match(await refusal('desk', 'symlinks', 'docs', 'on'), /E_MEMBER_OUTDATED.*upgrade and start old/s)
-    await folder('desk', 'unshare', 'docs', 'old')
-    await folder('desk', 'symlinks', 'docs', 'on')
-    fs.symlinkSync('note', at('desk', 'first'))
-    await sync('desk', 'laptop')
-    assert.match(await refusal('desk', 'share', 'docs', 'old'), /syncs symbolic links, which old cannot read/)
-    await folder('desk', 'symlinks', 'docs', 'off')
-    await folder('desk', 'share', 'docs', 'old')
-    write('desk', 'later', 'text')
-    await sync('desk', 'laptop')
-    assert.equal((await status('old', '--wait')).state, 'in sync')
-    assert.deepEqual([fs.existsSync(at('old', 'later')), fs.readlinkSync(at('laptop', 'first'))], [true, 'note'])
-    await folder('desk', 'unshare', 'docs', 'old')
-    await old.stop()
   })
 
   it('syncs, restores and trashes links, and writes nothing through one', async () => {

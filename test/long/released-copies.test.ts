@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { Checkout } from '../../helpers/checkout.ts'
-import { PinNodes } from '../../helpers/content/pin-nodes.ts'
-import { rot } from '../../helpers/content/block-rot.ts'
-import { eventually, Stage } from '../../helpers/processes.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { PinNodes } from '../helpers/content/pin-nodes.ts'
+import { rot } from '../helpers/content/block-rot.ts'
+import { eventually, Stage } from '../helpers/processes.ts'
 
 describe('a holder of release 0.5.0, which cannot be asked to hash its copy', function () {
   this.timeout(600_000)

@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import type { EpochDocument, ValidatorsDocument } from '../../../node/app/start/operations.ts'
-import { Checkout } from '../../helpers/checkout.ts'
-import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../../helpers/processes.ts'
-import { MainsSensors } from '../../helpers/sensing/mains-sensors.ts'
+import type { EpochDocument, ValidatorsDocument } from '../../node/app/start/operations.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../helpers/processes.ts'
+import { MainsSensors } from '../helpers/sensing/mains-sensors.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
 const PATIENT = { KAIROS_PHASE_STALE_PERIODS: '8' }

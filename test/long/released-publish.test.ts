@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
-import { Checkout } from '../../helpers/checkout.ts'
-import { carOf, directory, writeTree } from '../../helpers/content/gateway.ts'
-import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { carOf, directory, writeTree } from '../helpers/content/gateway.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../helpers/processes.ts'
 
 describe('publishing in a cell with a member of release 754b92c', () => {
   let checkout, stage, oldNode

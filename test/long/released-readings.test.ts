@@ -1,8 +1,8 @@
 import { expect } from 'chai'
-import { Checkout } from '../../helpers/checkout.ts'
-import { freePort } from '../../helpers/ports.ts'
-import { eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../../helpers/processes.ts'
-import { handedIn, pushLines, QUICK_HAND_IN, someReadings } from '../../helpers/sensing/kept-readings.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { freePort } from '../helpers/ports.ts'
+import { eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../helpers/processes.ts'
+import { handedIn, pushLines, QUICK_HAND_IN, someReadings } from '../helpers/sensing/kept-readings.ts'
 
 const START_MS = Date.UTC(2025, 5, 1)
 const FIRST_FIVE = '--to 2025-06-01T00:00:05Z --yes'

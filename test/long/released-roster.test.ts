@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { Household } from '../../helpers/cell/household.ts'
-import { Checkout } from '../../helpers/checkout.ts'
-import { eventually } from '../../helpers/processes.ts'
+import { Household } from '../helpers/cell/household.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { eventually } from '../helpers/processes.ts'
 
 describe('the roster beside nodes of 0.5.0', function () {
   this.timeout(300_000)

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { Checkout } from '../../helpers/checkout.ts'
-import { kairosHere } from '../../helpers/here.ts'
-import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { kairosHere } from '../helpers/here.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../helpers/processes.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
 

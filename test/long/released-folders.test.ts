@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { Checkout } from '../../helpers/checkout.ts'
-import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
-import { eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
+import { Checkout } from '../helpers/checkout.ts'
+import { blockFilesOf, rot } from '../helpers/content/rot.ts'
+import { eventually, Stage, type RunningProcess } from '../helpers/processes.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
 
