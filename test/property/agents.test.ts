@@ -2,9 +2,10 @@ import { expect } from 'chai'
 import { Schedule } from '../../node/compute/agents/settings.ts'
 import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { AgentSimulation } from '../simulation/agents.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 describe('agents in a simulated cell', () => {
-  it('handle every acknowledged message once, fence former owners, and fire no cron slot twice', async () => {
+  inFull.it('handle every acknowledged message once, fence former owners, and fire no cron slot twice', async () => {
     let [fenced, acknowledged] = [0, 0]
     for (const seed of newSeeds(rounds(8))) {
       const simulation = new AgentSimulation(seed)

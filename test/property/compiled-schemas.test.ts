@@ -10,7 +10,7 @@ import type { Codec } from '../../protocols/shared/codec.ts'
 import { encode } from '../../protocols/shared/dag-cbor.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { COMPILE_AFTER_USES } from '../../protocols/shared/schema-parser.ts'
-import { rounds, SEED } from '../helpers/seeds.ts'
+import { IS_SAMPLE, rounds, SEED } from '../helpers/seeds.ts'
 
 const modules = await Promise.all(FEATURES.map(({ commands }) => commands?.() ?? { COMMANDS: [] }))
 const DEFINITIONS: AnyDefinition[] = [...CORE_COMMANDS, ...modules.flatMap(({ COMMANDS }) => COMMANDS)]
@@ -164,7 +164,7 @@ function usedCodec({ jitless }: { jitless: boolean }): Codec<unknown> {
 describe('a member that has compiled the schema of commands, and one that has not', () => {
   const [compiled, uncompiled] = [usedCodec({ jitless: false }), usedCodec({ jitless: true })]
 
-  for (const definition of DEFINITIONS)
+  for (const definition of DEFINITIONS.filter((_, at) => !IS_SAMPLE || at % 10 === 0))
     it(`decode or refuse ${definition.type} alike, whatever is changed in it`, () => {
       const sample = sampleOf(definition)
       for (const codec of [compiled, uncompiled]) deepStrictEqual(codec.decode(encode(sample)), sample)

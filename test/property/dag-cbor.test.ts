@@ -5,7 +5,7 @@ import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { decodeUsual } from '../../protocols/shared/dag-cbor-decode.ts'
 import { encode, encodesTo } from '../../protocols/shared/dag-cbor.ts'
-import { SEED } from '../helpers/seeds.ts'
+import { IS_SAMPLE, rounds, SEED } from '../helpers/seeds.ts'
 
 const CID_TEXT = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
 
@@ -37,7 +37,7 @@ const value = fc.letrec((tie) => ({
 describe('dag-cbor', () => {
   it('has the bytes of the library, or its error', () => {
     const isSame = (one: unknown) => void expect(outcome(encode, one)).to.equal(outcome(dagCbor.encode, one))
-    fc.assert(fc.property(value, isSame), { seed: SEED, numRuns: 2_000 })
+    fc.assert(fc.property(value, isSame), { seed: SEED, numRuns: rounds(2_000) })
   })
 
   it('goes on after what could not be encoded, and gives bytes that are nobody else’s', () => {
@@ -86,8 +86,8 @@ describe('dag-cbor, decoded without the library', () => {
       decoded += 1
       deepStrictEqual(ours, dagCbor.decode(bytes))
     }
-    fc.assert(fc.property(encoded, edits, isSame), { seed: SEED, numRuns: 4_000 })
-    expect(decoded).to.be.above(1_000)
+    fc.assert(fc.property(encoded, edits, isSame), { seed: SEED, numRuns: rounds(4_000) })
+    expect(decoded).to.be.above(IS_SAMPLE ? 100 : 1_000)
   })
 
   it('takes a usual message, and keeps none of its bytes', () => {

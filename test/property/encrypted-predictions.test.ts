@@ -5,6 +5,7 @@ import { Evaluator, maxRowNormOf } from '../../node/compute/learn/encrypted/eval
 import { isAnswer, isRequest, Layout, SLOTS } from '../../node/compute/learn/encrypted/layout.ts'
 import { findSeal } from '../../node/compute/learn/encrypted/library.ts'
 import { Key, Scheme } from '../../node/compute/learn/encrypted/scheme.ts'
+import { inFull } from '../helpers/in-full.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 
 const never = new AbortController().signal
@@ -45,7 +46,7 @@ describe('encrypted predictions', () => {
     fc.assert(shapes, { seed: SEED, numRuns: rounds(50) })
   })
 
-  it('equal the plain scores', async () => {
+  inFull.it('equal the plain scores', async () => {
     const sizes = [fc.integer({ min: 2, max: 4097 }), fc.integer({ min: 2, max: 4 }), fc.nat(1000)] as const
     const agreement = fc.asyncProperty(...sizes, async (width, classes, phase) => {
       const wave = (length, from) => Array.from({ length }, (_, at) => Math.sin(from + at * at) / 4)
@@ -77,7 +78,7 @@ describe('encrypted predictions', () => {
     expect(await scoresOf(modelOf(2, [0, 0, 0, 0]), [[1, 1]], flip).catch(String)).to.include('damaged')
   })
 
-  it('take only requests and answers of the exact form', async () => {
+  inFull.it('take only requests and answers of the exact form', async () => {
     using key = new Key(scheme, new Layout(2, 2))
     const good = key.encrypt([])
     expect(isRequest(good)).to.equal(true)

@@ -87,6 +87,6 @@ describe('ignore rules beside git check-ignore', () => {
         expected,
       )
     }
-    fc.assert(fc.property(rules, agrees), { numRuns: rounds(150) })
+    fc.assert(fc.property(rules, agrees), { numRuns: rounds(150, 8) })
   })
 })

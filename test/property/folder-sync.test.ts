@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { plan } from '../../node/files/folders/sync/plan.ts'
 import type { Step } from '../../node/files/folders/sync/plan.ts'
 import { Device, MemoryVersions } from '../helpers/content/folder-devices.ts'
+import { inFull } from '../helpers/in-full.ts'
 import { diskError } from '../helpers/storage/memory-disk.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 
@@ -144,10 +145,10 @@ const DEFECTS: Record<string, typeof plan> = {
 }
 
 describe('folder sync in a simulation', function () {
-  this.timeout(rounds(120_000))
+  this.timeout(rounds(120_000, 120_000))
 
   it('converges and loses no edit under kills, full disks, rollbacks and a disk that folds case', async () => {
-    for (let seed = SEED; seed < SEED + rounds(40); seed++) {
+    for (let seed = SEED; seed < SEED + rounds(40, 1); seed++) {
       await new Simulation(seed, plan).run().catch((error: Error) => {
         error.message = `seed ${seed}: ${error.message}`
         throw error
@@ -156,7 +157,7 @@ describe('folder sync in a simulation', function () {
   })
 
   for (const [defect, planner] of Object.entries(DEFECTS)) {
-    it(`notices when ${defect}`, async () => {
+    inFull.it(`notices when ${defect}`, async () => {
       let failure: Error | undefined
       for (let seed = 1; seed <= 200 && failure === undefined; seed++) {
         await new Simulation(seed, planner).run().catch((error: Error) => (failure = error))

@@ -250,6 +250,6 @@ describe('keys, against a model of etcd', () => {
       const bytes = present.reduce((sum, kv) => sum + (kv.key.length + kv.value.length) / 2, 0)
       expect(cell.store.view.meta).to.include({ keys: present.length, bytes, events: kept.length })
     })
-    await fc.assert(property, { seed: SEED, numRuns: rounds(25) })
+    await fc.assert(property, { seed: SEED, numRuns: rounds(25, 2) })
   })
 })

@@ -7,6 +7,7 @@ import { verifyBytes } from '../../protocols/shared/signature.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 import { assertRefused } from '../helpers/refused.ts'
 import { CREATED, LightChain } from '../helpers/chain/light-chain.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 const MUTATIONS = rounds(1_000)
 const now = CREATED + 3_600_000
@@ -44,7 +45,7 @@ describe('a file of an epoch that was changed on its way', () => {
     })
   }
 
-  it('is refused at every length that it is cut to', () => {
+  inFull.it('is refused at every length that it is cut to', () => {
     for (let length = 0; length < file.length; length++) {
       assertRefused(() => verifyExport(file.subarray(0, length), trusts.genesis), 'E_LIGHT_FILE')
     }

@@ -4,6 +4,7 @@ import { MemorySublevel } from '../helpers/storage/memory-sublevel.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 import { Machine, VirtualMesh } from '../helpers/time/virtual-clocks.ts'
 import { Dice } from '../simulation/dice.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 const MINUTE = 60_000
 /** Rounding of Unix milliseconds in a double. */
@@ -84,7 +85,7 @@ function liesOf(random) {
 }
 
 describe('the mesh clock under a virtual clock', () => {
-  it(
+  inFull.it(
     'encloses the honest median and UTC at all times, with drift, asymmetric delay and liars',
     forSeeds(8, (random) => {
       const sizes = Array.from({ length: random(0, 1) < 0.5 ? 4 : 7 }, () => (random(0, 1) < 0.2 ? 3 : 1))
@@ -103,7 +104,7 @@ describe('the mesh clock under a virtual clock', () => {
     }),
   )
 
-  it(
+  inFull.it(
     'agrees within a fraction of a millisecond on a quiet LAN, and so do followers',
     forSeeds(5, (random) => {
       const { cells, all, mesh } = meshOf(random, [3, 1, 1, 1], { followers: 2 })
@@ -113,7 +114,7 @@ describe('the mesh clock under a virtual clock', () => {
     }),
   )
 
-  it(
+  inFull.it(
     'is not dragged away from UTC by two liars of seven',
     forSeeds(1, (random) => {
       const { cells, mesh } = meshOf(random, [1, 1, 1, 1, 1, 1, 1], { delayMs: 10 })

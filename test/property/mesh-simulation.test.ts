@@ -1,9 +1,10 @@
 import { expect } from 'chai'
-import { newSeeds } from '../helpers/seeds.ts'
+import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { replayOf } from '../simulation/mesh/command.ts'
 import { meshMutantOf } from '../simulation/mesh/mutants.ts'
 import { OPTIONS, type MeshScheduleOptions } from '../simulation/mesh/options.ts'
 import { huntMesh, simulateMesh } from '../simulation/mesh/run.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 /** Of four nodes, one alone decides. It passes on extensions that nobody else takes, or none, which could halt the mesh. */
 const ONCE_FAILED = [122, 224, 511_569_626]
@@ -26,13 +27,18 @@ async function holds(options: MeshScheduleOptions): Promise<void> {
 
 describe('whole meshes under virtual time, network and disk', () => {
   for (const [nodes, faulty, schedules] of [
-    [4, 'one', 6],
+    [4, 'one', rounds(6)],
     [7, 'two', 3],
     [10, 'three', 2],
   ] as const) {
-    it(`of ${nodes} keep one valid chain in ${schedules} schedules, whatever ${faulty} of them do, and go on once healed`, async () => {
-      for (const seed of newSeeds(schedules)) await holds({ ...OPTIONS, nodes, seed })
-    })
+    // Each schedule of a larger mesh takes about a second.
+    const define = nodes === 4 ? it : inFull.it
+    define(
+      `of ${nodes} keep one valid chain in ${schedules} schedules, whatever ${faulty} of them do, and go on once healed`,
+      async () => {
+        for (const seed of newSeeds(schedules)) await holds({ ...OPTIONS, nodes, seed })
+      },
+    )
   }
 
   it('fork with two of four at fault: the simulation would see it', async () => {
@@ -43,7 +49,7 @@ describe('whole meshes under virtual time, network and disk', () => {
     expect(seed).to.be.at.most(FORKS_WITHIN)
   })
 
-  it('replay byte for byte from their seed', async () => {
+  inFull.it('replay byte for byte from their seed', async () => {
     for (const seed of newSeeds(2)) {
       const [first, second] = [await simulateMesh({ ...OPTIONS, seed }), await simulateMesh({ ...OPTIONS, seed })]
       expect(second).to.deep.equal(first)
@@ -52,14 +58,14 @@ describe('whole meshes under virtual time, network and disk', () => {
   })
 
   for (const [mutant, seed] of Object.entries(MUTANTS)) {
-    it(`tell the planted defect ${mutant}`, async () => {
+    inFull.it(`tell the planted defect ${mutant}`, async () => {
       expect(await huntMesh({ ...OPTIONS, seed, lie: meshMutantOf(mutant).lie, mutant }, BUDGET_MS))
         .to.have.property('violation')
         .that.is.an('object')
     })
   }
 
-  it('hold in the schedules that once failed', async () => {
+  inFull.it('hold in the schedules that once failed', async () => {
     for (const seed of ONCE_FAILED) await holds({ ...OPTIONS, seed })
   })
 })

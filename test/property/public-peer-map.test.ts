@@ -2,6 +2,8 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { ServerMap } from '../../node/files/public-peer/server-map.ts'
 import { makeServers, placeKey, searchClosest } from '../helpers/content/model-dht.ts'
+import { inFull } from '../helpers/in-full.ts'
+import { rounds } from '../helpers/seeds.ts'
 
 const makeKeys = (count) => Array.from({ length: count }, (_, at) => Buffer.from(`key ${at}`))
 const listPlaces = (servers) => servers.map(({ place }) => place).join()
@@ -29,10 +31,10 @@ describe('the map of DHT servers', () => {
       fc.asyncProperty(fc.oneof(fc.nat(45), fc.nat(3000)), fc.nat(), async (size, seed) => {
         expect(await expectClosest(makeServers(size + 1, seed), makeKeys(150))).to.be.at.most(6 + size / 8)
       }),
-      { numRuns: 12, examples: [18, 19, 20].map((size) => [size, 0]) },
+      { numRuns: rounds(12), examples: [18, 19, 20].map((size) => [size, 0]) },
     ))
 
-  it('needs a lookup for about 13 of 5000 servers, or one for each key if the keys are few', async () => {
+  inFull.it('needs a lookup for about 13 of 5000 servers, or one for each key if the keys are few', async () => {
     expect(await expectClosest(makeServers(5000), makeKeys(2000))).to.be.below(420)
     expect(await expectClosest(makeServers(5000), makeKeys(10))).to.be.at.most(12)
   })
@@ -43,7 +45,7 @@ describe('the map of DHT servers', () => {
     await expectClosest([...makeServers(100), ...crowd], keys)
   })
 
-  it('reaches all servers that a reader would ask, when a third of the servers are gone', async () => {
+  inFull.it('reaches all servers that a reader would ask, when a third of the servers are gone', async () => {
     const servers = makeServers(2000).map((one, at) => ({ ...one, hasAnswered: at % 3 > 0 }))
     const { lookups, find } = openMap(servers)
     for (const key of makeKeys(600)) {

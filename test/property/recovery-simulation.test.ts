@@ -1,8 +1,9 @@
 import { expect } from 'chai'
-import { newSeeds } from '../helpers/seeds.ts'
+import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { RECOVERY_MUTANTS, simulateRecovery } from '../simulation/recovery/run.ts'
+import { inFull } from '../helpers/in-full.ts'
 
-const SCHEDULES = 4
+const SCHEDULES = rounds(4)
 const HUNTED = 60
 /** Before the recovery, at the same moment, while the survivor is alone, and while the cell grows again. */
 const RETURNS_MS = [-1000, 0, 50, 3000]
@@ -17,7 +18,7 @@ describe('cell recover under virtual time, with old members that return', () => 
   })
 
   for (const mutant of RECOVERY_MUTANTS) {
-    it(`tells the planted defect ${mutant}`, async () => {
+    inFull.it(`tells the planted defect ${mutant}`, async () => {
       for (let seed = 1; seed <= HUNTED; seed++) if ((await simulateRecovery({ seed, mutant })).violation) return
       expect.fail(`${HUNTED} schedules hold with it`)
     })

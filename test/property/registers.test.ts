@@ -8,6 +8,7 @@ import { candidatesOf } from '../../node/state/registers/rules.ts'
 import { answerCodec, bodyCodec, entryCodec } from '../../protocols/registers/index.ts'
 import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { Dice } from '../simulation/dice.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 const SPACE = 'ab'.repeat(16)
 const KEYS = ['a', 'b', 'c']
@@ -62,7 +63,7 @@ async function run(seed, act) {
 }
 
 describe('registers', () => {
-  it('converge under any order, loss and partition to the writes that no other write has seen', async () => {
+  inFull.it('converge under any order, loss and partition to the writes that no other write has seen', async () => {
     for (const seed of newSeeds(rounds(60))) {
       const pasts = new Map()
       const { dice, log, healed } = await run(seed, ({ dice, nodes, at, step, now }) => {
@@ -180,7 +181,7 @@ describe('registers', () => {
     }
   })
 
-  it('find one difference among 20 000 entries with less than 4 kB', async () => {
+  inFull.it('find one difference among 20 000 entries with less than 4 kB', async () => {
     const entries = Array.from({ length: 20_000 }, (_, n) => ({
       id: idOf(`${n}`),
       writer: writerOf(1),

@@ -1,11 +1,12 @@
 import { expect } from 'chai'
-import { newSeeds } from '../helpers/seeds.ts'
+import { newSeeds, rounds } from '../helpers/seeds.ts'
 import type { ScheduleOptions } from '../simulation/options.ts'
 import { hunt, simulate } from '../simulation/run.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 const OPTIONS: ScheduleOptions = { seed: 1, nodes: 5, seconds: 10, mutant: undefined, verbose: false }
 const BUDGET_MS = 60_000
-const SCHEDULES = 15
+const SCHEDULES = rounds(15, 1)
 
 describe('whole cells under virtual time, network and disk', () => {
   it(`keep every invariant in ${SCHEDULES} schedules of five nodes, and are one again when healed`, async () => {
@@ -32,7 +33,7 @@ describe('whole cells under virtual time, network and disk', () => {
     expect(struck).to.be.above(0)
   })
 
-  it('replay byte for byte from their seed', async () => {
+  inFull.it('replay byte for byte from their seed', async () => {
     for (const seed of newSeeds(2)) {
       const [first, second] = [await simulate({ ...OPTIONS, seed }), await simulate({ ...OPTIONS, seed })]
       expect(second).to.deep.equal(first)

@@ -8,6 +8,7 @@ import { parseRules, validateRules } from '../../node/state/tokens/policy-rules.
 import { Policy } from '../../node/state/tokens/policy.ts'
 import { checkGrant, covers, parseRights, rightText } from '../../node/base/http/right-list.ts'
 import { mintToken, narrowToken, readToken } from '../../node/state/tokens/token.ts'
+import { inFull } from '../helpers/in-full.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 
 const EXPIRES = 2_000_000_000_000
@@ -171,7 +172,7 @@ describe('a policy', () => {
     expect(policyOf(when('9223372036854775807 + 1 < 0')).forbidding('shop', 'kv.read', 'a')).to.include('rule 1')
   })
 
-  it('is accepted, or refused with a line, after any edit', () => {
+  inFull.it('is accepted, or refused with a line, after any edit', () => {
     const property = fc.property(edited(RULE), (given) => {
       const error = (() => {
         try {
@@ -208,7 +209,7 @@ describe('a policy', () => {
     expect(others.forbidding('agent:jury.1', 'kv.read', 'a')).to.equal('rule 1 (line 1)')
   })
 
-  it('works at its limits, and names the limit that it exceeds', () => {
+  inFull.it('works at its limits, and names the limit that it exceeds', () => {
     const nested = (depth: number, inner: string) => `${'('.repeat(depth)}${inner}${')'.repeat(depth)}`
     const chain = (count: number) => `${'principal == App::"a" || '.repeat(count)}true`
     for (const inner of [

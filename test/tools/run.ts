@@ -9,18 +9,18 @@ import { JOBS } from './runner/jobs.ts'
 import { MOCHA, runMocha, runSeparately } from './runner/mocha.ts'
 import { slowestFirst } from './runner/order.ts'
 import { runInPool } from './runner/pool.ts'
-import { filesOf, findPlace, TIERS, type Mode } from './tiers.ts'
+import { filesOf, findPlace, QUICK, TIERS, type Mode } from './tiers.ts'
 
 /**
  * Runs the tiers, the features, or the folders and files of `test/` that its arguments name.
- * Flags other than `--coverage` go to mocha.
+ * `--sample` runs them at the size of the tier `quick`. Flags other than this one and `--coverage` go to mocha.
  * `TEST_PASSED` names a list of files to skip, to which each file that passes is added.
  * `TEST_TOTALS` names a file that collects the counts of several runs.
  */
 const { TEST_PASSED: passedList, TEST_TOTALS: totalsFile, CI } = process.env
 
 const args = process.argv.slice(2).filter((word) => word !== '--coverage')
-const given = [...args]
+const given = args.filter((word) => word !== '--sample')
 const firstFlag = given.findIndex((word) => word.startsWith('-'))
 const flags = firstFlag < 0 ? [] : given.splice(firstFlag)
 const ignored: string[] = []
@@ -28,6 +28,7 @@ while (flags.includes('--ignore')) ignored.push(flags.splice(flags.indexOf('--ig
 // CI must install what a test needs, so a test that skips itself there is a failure.
 if (CI === 'true') flags.push('--forbid-pending')
 const names = given.length > 0 ? given : ['quick']
+process.env['TEST_SAMPLE'] = String(args.includes('--sample') || names.every((name) => name === 'quick'))
 const selections = names.map((name) => (filesOf(name).length > 0 ? filesOf(name) : findFeatureTests(name)))
 const unknown = names.find((_, at) => selections[at]!.length === 0)
 if (unknown !== undefined) {
@@ -74,7 +75,10 @@ for (const [name, tier] of Object.entries(TIERS)) {
 
 const direct = files.filter((file) => findPlace(file).tier.launcher === undefined)
 const withMode = (...modes: Mode[]) => direct.filter((file) => modes.includes(findPlace(file).mode))
-await runTogether(withMode('shared'), ['--parallel', '--jobs', String(JOBS)])
+// Some unit tests measure the heap, so they share no worker with the nodes of the slower tiers.
+const isQuick = (file: string) => findPlace(file).tier === TIERS['quick'] || QUICK.includes(file)
+for (const some of [withMode('shared').filter(isQuick), withMode('shared').filter((file) => !isQuick(file))])
+  await runTogether(some, ['--parallel', '--jobs', String(JOBS)])
 await runInPool(withMode('separate', 'simulated').values(), JOBS, runOne)
 await runTogether(withMode('serial'), [])
 

@@ -1,4 +1,4 @@
-import { existsSync, globSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { sep } from 'node:path'
 
 /**
@@ -20,7 +20,7 @@ interface Tier {
 
 const CHROMIUM = 'test/browser/chromium.ts'
 
-/** Every folder of `test/` that has tests belongs to exactly one tier. */
+/** Every folder of `test/` that has tests belongs to exactly one tier. `full` also takes the files that `quick` samples. */
 export const TIERS: Record<string, Tier> = {
   quick: { folders: { property: 'shared', unit: 'shared' } },
   full: {
@@ -39,24 +39,13 @@ export const TIERS: Record<string, Tier> = {
 }
 
 /** The integration tests of `npm test`: the README's tour, and short files with real nodes. Slower ones are in `test:full`. */
-const QUICK = [
+export const QUICK = [
   'app/main-job',
   'app/tour',
-  'compute/models',
-  'files/content/files',
   'files/ipfs-clients',
-  'files/names',
-  'mesh/mesh-clock',
   'mesh/network/connect',
-  'ops/alerts',
   'ops/query',
-  'ops/upkeep',
-  'released/released-754b92c',
-  'sensing/glyphs',
-  'sensing/signals',
   'state/etcd',
-  'state/registers-topics',
-  'state/tokens',
 ].map((name) => `test/integration/${name}.test.ts`)
 
 /** This file limits the time of an election, which holds only on an idle machine. */
@@ -66,10 +55,17 @@ const TIMED = 'test/long/cell.test.ts'
 export function filesOf(name: string): string[] {
   if (!Object.hasOwn(TIERS, name)) return findTests(name)
   const files = Object.keys(TIERS[name]!.folders).flatMap(findTests)
-  if (name !== 'quick') return files.filter((file) => !QUICK.includes(file))
+  const own = files.filter((file) => !QUICK.includes(file))
+  if (name === 'full') return [...own, ...filesOf('quick').filter(isSampled)]
+  if (name !== 'quick') return own
   const missing = QUICK.find((file) => !existsSync(file))
   if (missing !== undefined) throw new Error(`test/tools/tiers.ts names ${missing}, which does not exist`)
   return [...QUICK, ...files]
+}
+
+/** Tells whether the tier `quick` runs only a part of the file. The tier `full` then runs the whole of it. */
+export function isSampled(file: string): boolean {
+  return /^import \{[^}]*\b(inFull|rounds|IS_SAMPLE)\b/m.test(readFileSync(file, 'utf8'))
 }
 
 /** Finds the row of the table that has the file's folder. */

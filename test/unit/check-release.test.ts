@@ -6,6 +6,7 @@ import { ROOT } from '../helpers/kairos.ts'
 import { runSuites } from '../tools/release/run.ts'
 import { SUITES } from '../tools/release/suites.ts'
 import { TIERS } from '../tools/tiers.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 describe('the check of a release', () => {
   let folder: string
@@ -36,7 +37,7 @@ describe('the check of a release', () => {
     expect([accepted.isGreen, ran()]).to.deep.equal([true, 'abcbc'])
   })
 
-  it('keeps the passed files of a failed suite for the same commit, and for another only on request', () => {
+  inFull.it('keeps the passed files of a failed suite for the same commit, and for another only on request', () => {
     const suites = [suite('a', 'printf x >> "$TEST_PASSED"; false')]
     const run = (commit: string, acceptEarlier = false) => {
       runSuites(suites, { folder, commit, only: [], acceptEarlier })

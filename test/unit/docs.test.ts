@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { referencePages } from '../tools/reference.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const PAGES = ['*.md', '.github/*.md', '{docs,node,consensus,protocols,wasm,bootstrap,test}/**/*.md']
@@ -24,7 +25,7 @@ describe('documents', () => {
   const pages = found(PAGES)
   const sources = found(SOURCES)
 
-  it('link to pages and sections that exist', () => {
+  inFull.it('link to pages and sections that exist', () => {
     const broken = pages.flatMap((page) =>
       [...prose(page).matchAll(LINK)].flatMap(([link, path = '', anchor]) => {
         const target = path === '' ? page : relative(ROOT, join(ROOT, dirname(page), path))
@@ -42,7 +43,7 @@ describe('documents', () => {
     expect(unlisted).to.deep.equal(['docs/README.md'])
   })
 
-  it('and comments name files and folders of the code that exist', () => {
+  inFull.it('and comments name files and folders of the code that exist', () => {
     const texts = [...pages.map((page) => [page, prose(page)]), ...sources.map((file) => [file, comments(read(file))])]
     const missing = texts.flatMap(([file, text]) =>
       [...text!.matchAll(CODE_PATH)]
@@ -52,14 +53,14 @@ describe('documents', () => {
     expect(missing.join('\n')).to.equal('')
   })
 
-  it('are there, with the section, where a comment cites them', () => {
+  inFull.it('are there, with the section, where a comment cites them', () => {
     const broken = sources.flatMap((file) =>
       [...comments(read(file)).matchAll(CITATION)].flatMap(([, page, parts]) => missingParts(file, page!, parts!)),
     )
     expect(broken.join('\n')).to.equal('')
   })
 
-  it('exist wherever a message, a script or a package file names one', () => {
+  inFull.it('exist wherever a message, a script or a package file names one', () => {
     const missing = [...sources, ...pages, ...found(OTHER_FILES)].flatMap((file) =>
       [...read(file).matchAll(MANUAL_PAGE)]
         .filter(([page]) => !existsSync(join(ROOT, page)))
@@ -68,7 +69,7 @@ describe('documents', () => {
     expect(missing.join('\n')).to.equal('')
   })
 
-  it('include a reference that matches the code (node test/tools/reference.ts writes it)', async () => {
+  inFull.it('include a reference that matches the code (node test/tools/reference.ts writes it)', async () => {
     for (const [page, text] of Object.entries(await referencePages())) expect(read(page), page).to.equal(text)
   })
 

@@ -5,6 +5,7 @@ import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { ERRORS } from '../../node/features.ts'
 import { errorBody, exitCodeOf, kindOf } from '../../node/base/host/errors.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const SOURCES = ['node', 'protocols', 'consensus', 'wasm', 'bootstrap']
@@ -25,12 +26,12 @@ async function codesInSources(): Promise<Map<string, string>> {
 }
 
 describe('error codes', () => {
-  it('of the sources are all in the table', async () => {
+  inFull.it('of the sources are all in the table', async () => {
     const missing = [...(await codesInSources())].filter(([code]) => !(code in ERRORS))
     expect(missing).to.deep.equal([])
   })
 
-  it('of the table are all in the sources', async () => {
+  inFull.it('of the table are all in the sources', async () => {
     const codes = await codesInSources()
     expect(Object.keys(ERRORS).filter((code) => !codes.has(code))).to.deep.equal([])
   })

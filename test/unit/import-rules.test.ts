@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { ROOT } from '../helpers/kairos.ts'
 import config from '../tools/dependency-cruiser.cjs'
+import { inFull } from '../helpers/in-full.ts'
 
 const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', 'app']
 
@@ -33,7 +34,7 @@ const PLANTED = {
 }
 const ALLOWED = ['consensus/raft/good.ts', 'protocols/shared/x.ts', 'wasm/x.ts']
 
-describe('the import rules', () => {
+inFull.describe('the import rules', () => {
   let modules
   const brokenBy = (file: string) =>
     modules.find(({ source }) => source === file).dependencies.map(({ rules = [] }) => rules.map(({ name }) => name))

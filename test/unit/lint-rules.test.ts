@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { inFull } from '../helpers/in-full.ts'
 import { ROOT } from '../helpers/kairos.ts'
 
 const REFUSED = [
@@ -29,7 +30,7 @@ const ALLOWED = [
 ]
 
 describe('the lint rule against matches on English', () => {
-  it('refuses every way to decide by a sentence, and nothing else', () => {
+  inFull.it('refuses every way to decide by a sentence, and nothing else', () => {
     const directory = mkdtempSync(join(tmpdir(), 'kairos-lint-'))
     const lines = [...ALLOWED, ...REFUSED]
     try {

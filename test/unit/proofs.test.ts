@@ -2,17 +2,18 @@ import { spawnSync } from 'node:child_process'
 import { expect } from 'chai'
 import { hasExpression } from '../proofs/check.ts'
 import { verdictOf } from '../proofs/spin.ts'
+import { inFull } from '../helpers/in-full.ts'
 
 describe('npm run prove', () => {
   const prove = (...args: string[]) =>
     spawnSync(process.execPath, ['test/tools/prove.ts', ...args], { encoding: 'utf8', env: { PATH: '/nonexistent' } })
 
-  it('says what to install when a tool is missing', () => {
+  inFull.it('says what to install when a tool is missing', () => {
     const { status, stderr } = prove()
     expect([status, stderr.includes('apt-get install spin gcc z3')]).to.eql([2, true])
   })
 
-  it('names the models when it does not know one', () => {
+  inFull.it('names the models when it does not know one', () => {
     expect(prove('leese').stderr).to.include('no model named leese').and.include('lease|recovery')
   })
 

@@ -1,11 +1,27 @@
 import { expect } from 'chai'
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { FEATURES, findFeatureTests } from '../tools/runner/features.ts'
-import { filesOf, TIERS } from '../tools/tiers.ts'
+import { filesOf, isSampled, TIERS } from '../tools/tiers.ts'
+
+const withoutSlowGroups = (source) => source.replaceAll(/^( *)inFull\.describe\(.*?^\1\}\)/gms, '')
 
 describe('the tiers of the tests', () => {
-  it('have every test file exactly once', () => {
-    expect(Object.keys(TIERS).flatMap(filesOf).toSorted()).to.deep.equal(filesOf('.'))
+  it('have every test file once, except that full repeats those that quick samples', () => {
+    const sampled = filesOf('quick').filter(isSampled)
+    expect(sampled).to.include.members(['test/property/simulation.test.ts', 'test/unit/import-rules.test.ts'])
+    expect(Object.keys(TIERS).flatMap(filesOf).toSorted()).to.deep.equal([...filesOf('.'), ...sampled].toSorted())
+  })
+
+  it('are sampled only by test files, because full would not find a sample in a module that they import', () => {
+    const modules = globSync('test/{helpers,property,unit}/**/*.ts').filter((file) => !file.endsWith('.test.ts'))
+    expect(modules.filter(isSampled).map((file) => basename(file))).to.deep.equal(['in-full.ts'])
+  })
+
+  it('leave some tests of every feature in quick', () => {
+    const quick = new Set(filesOf('quick'))
+    const runsInQuick = (file) => quick.has(file) && /^ +it\(/m.test(withoutSlowGroups(readFileSync(file, 'utf8')))
+    expect(FEATURES.filter((folder) => !findFeatureTests(folder).some(runsInQuick))).to.deep.equal([])
   })
 
   it('can be run for one feature, whichever it is', () => {

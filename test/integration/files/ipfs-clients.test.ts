@@ -4,6 +4,7 @@ import { RealCell } from '../../helpers/cell/cell.ts'
 import { startDnsServer } from '../../helpers/content/dns-server.ts'
 import { block, startSource, writeTree } from '../../helpers/content/gateway.ts'
 import { ALL_RIGHTS, startForClients } from '../../helpers/content/ipfs-clients.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 
 /** What Kubo makes of "hello world\n", of an empty file and of an empty directory. */
@@ -201,7 +202,7 @@ describe('the APIs of other IPFS programs', () => {
     await pins(ann, 'DELETE', `/${requestid}`)
   })
 
-  it('keeps requests over a restart', async () => {
+  inFull.it('keeps requests over a restart', async () => {
     const listed = async () =>
       (await pins(ann, 'GET', `?${EVERY_STATUS}`)).json.results.map(({ requestid }) => requestid)
     const before = await listed()
@@ -212,7 +213,7 @@ describe('the APIs of other IPFS programs', () => {
   })
 })
 
-describe('pinning requests in a cell of three', () => {
+inFull.describe('pinning requests in a cell of three', () => {
   let cell
   before(async () => (cell = await RealCell.of(3)))
   after(() => cell.close())

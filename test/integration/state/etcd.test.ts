@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { METHODS } from '../../../node/state/etcd-api/messages.ts'
 import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/keys/etcd-client.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { needs } from '../../helpers/systems.ts'
 
@@ -107,7 +108,7 @@ describe('etcd’s gRPC protocol', () => {
     stream.http.close()
   })
 
-  it('loses no event of a client that stops reading, and splits large responses on request', async () => {
+  inFull.it('loses no event of a client that stops reading, and splits large responses on request', async () => {
     const stream = await watch({ ...under('big'), prevKv: true, fragment: true })
     stream.http.pause()
     for (let n = 0; n < 14; n++) await put(`big/${n % 4}`, Buffer.alloc(500_000, n))

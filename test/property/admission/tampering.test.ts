@@ -25,6 +25,7 @@ import {
   type Identity,
   type Mesh,
 } from '../../unit/protocols/admission/fixtures.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const RUNS = { numRuns: rounds(400) }
 
@@ -90,7 +91,7 @@ describe('admission: tampering', () => {
     )
   })
 
-  it('throws nothing but coded errors at garbage', () => {
+  inFull.it('throws nothing but coded errors at garbage', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 512 }), fc.string(), fc.json(), (bytes, text, json) => {
         // A few bytes may be a value, such as a chain without certificates.
@@ -106,7 +107,7 @@ describe('admission: tampering', () => {
     expect(formatTicket({ ...body, signature })).to.equal(ticketText)
   })
 
-  it('writes a genesis that survives text, or refuses it, whatever the weights', async () => {
+  inFull.it('writes a genesis that survives text, or refuses it, whatever the weights', async () => {
     const people = await Promise.all(Array.from({ length: 6 }, () => identity()))
     const weights = fc.array(fc.integer({ min: 1, max: 1000 }), { minLength: 1, maxLength: 6 })
     fc.assert(

@@ -16,6 +16,7 @@ import {
 import { rounds } from '../../helpers/seeds.ts'
 import { bytes, commandOf, peer, type Body } from '../../unit/consensus/cell-state/cell.ts'
 import { cidOf } from '../../unit/consensus/cell-state/pins.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const peerId = fc.constantFrom('A', 'B', 'C', 'D', 'E').map(peer)
 const small = fc.nat(3)
@@ -124,7 +125,7 @@ function replay(
 }
 
 describe('histories of 1000 commands', () => {
-  it('end in one root and in the same results, however they are cut into batches, and across restarts', () => {
+  inFull.it('end in one root and in the same results, however they are cut into batches, and across restarts', () => {
     fc.assert(
       fc.property(history, cuts, (history, cuts) => {
         const whole = replay(history, [1000])
@@ -140,7 +141,7 @@ describe('histories of 1000 commands', () => {
     )
   })
 
-  it('leave on a disk that follows the changes exactly what the tree holds', () => {
+  inFull.it('leave on a disk that follows the changes exactly what the tree holds', () => {
     fc.assert(
       fc.property(history, cuts, (history, cuts) => {
         const { state, disk } = replay(history, cuts)
@@ -171,7 +172,7 @@ describe('histories of 1000 commands', () => {
     )
   })
 
-  it('never give a raft id twice, keep names unique, and apply no command twice', () => {
+  inFull.it('never give a raft id twice, keep names unique, and apply no command twice', () => {
     fc.assert(
       fc.property(history, (history) => {
         const { state, results } = replay(history, [64])

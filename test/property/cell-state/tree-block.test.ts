@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { decodeNode, encodeNode, type NodeBlock } from '../../../consensus/cell-state/tree-block.ts'
 import { cidOfDigest } from '../../../consensus/cell-state/tree-node.ts'
+import { IS_SAMPLE, rounds } from '../../helpers/seeds.ts'
 
 const key = fc.string({ unit: fc.constantFrom('a', '/', '0', '~'), minLength: 1, maxLength: 640, size: 'max' })
 const value = fc.uint8Array({ maxLength: 300, size: 'max' })
@@ -31,7 +32,7 @@ describe('the block of a node of the state tree', () => {
         expect(Buffer.compare(block, encode([layer, keys, values, cids]))).to.equal(0)
         expect(plain(decodeNode(block))).to.deep.equal(plain(node))
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(300) },
     )
   })
 
@@ -64,8 +65,8 @@ describe('the block of a node of the state tree', () => {
           expect(error).to.be.instanceOf(RangeError)
         }
       }),
-      { numRuns: 5_000 },
+      { numRuns: rounds(5_000) },
     )
-    expect(taken).to.be.greaterThan(100)
+    expect(taken).to.be.greaterThan(IS_SAMPLE ? 10 : 100)
   })
 })

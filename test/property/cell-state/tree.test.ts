@@ -13,6 +13,8 @@ import {
   size,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
+import { inFull } from '../../helpers/in-full.ts'
+import { rounds } from '../../helpers/seeds.ts'
 
 // Few keys, so that deletes hit; a prefix walk over a hash-like alphabet, so that all layers occur.
 const key = fc.nat(400).map((at) => `k/${at * 7919}`)
@@ -46,7 +48,7 @@ describe('state tree under random edits', () => {
         expect(size(tree)).to.equal(model.length)
         expect(get(tree, start)).to.deep.equal(model.find(([key]) => key === start)?.[1])
       }),
-      { numRuns: 200 },
+      { numRuns: rounds(200) },
     )
   })
 
@@ -61,7 +63,7 @@ describe('state tree under random edits', () => {
         expect(root(edits.reduce(apply, EMPTY)).toString()).to.equal(expected)
         expect(root(other).toString()).to.equal(expected)
       }),
-      { numRuns: 200 },
+      { numRuns: rounds(200) },
     )
   })
 
@@ -74,11 +76,11 @@ describe('state tree under random edits', () => {
         expect([...entries(again)]).to.deep.equal([...entries(tree)])
         expect(root(second.reduce(apply, again)).equals(root(second.reduce(apply, tree)))).to.equal(true)
       }),
-      { numRuns: 100 },
+      { numRuns: rounds(100) },
     )
   })
 
-  it('makes new blocks only on the way to what has changed', () => {
+  inFull.it('makes new blocks only on the way to what has changed', () => {
     const base = fromSorted(
       Array.from({ length: 20_000 }, (_, at) => [`n/${at + 100_000}`, new Uint8Array(8)] as const),
     )
@@ -90,7 +92,7 @@ describe('state tree under random edits', () => {
         // A path, and where a key of a high layer goes, the seam below it.
         expect(fresh.length).to.be.at.most(edits.length * 10)
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(300) },
     )
   })
 })

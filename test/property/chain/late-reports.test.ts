@@ -4,6 +4,8 @@ import { reportersAfter, type MeshState } from '../../../consensus/chain/index.t
 import { recompute } from '../../../consensus/chain/reports.ts'
 import { agree } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { keysOf, TestMesh } from '../../unit/consensus/chain/mesh.ts'
+import { inFull } from '../../helpers/in-full.ts'
+import { rounds } from '../../helpers/seeds.ts'
 
 const SEED = 39
 const SIZES = { alpha: 3, beta: 2, gamma: 1 }
@@ -53,7 +55,7 @@ describe('late and lost reports', () => {
     return fc.sample(scene, { seed: SEED, numRuns: version === 2 ? 200 : 20 }).filter(isForged).length
   }
 
-  it('no subset of the reports phase-locks a mesh that all of them leave unlocked', () => {
+  inFull.it('no subset of the reports phase-locks a mesh that all of them leave unlocked', () => {
     expect(forgedLocks(2)).to.equal(0)
   })
 
@@ -78,6 +80,6 @@ describe('late and lost reports', () => {
         late = reports
       }
     })
-    fc.assert(property, { seed: SEED, numRuns: 10 })
+    fc.assert(property, { seed: SEED, numRuns: rounds(10) })
   })
 })

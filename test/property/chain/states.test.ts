@@ -14,6 +14,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { rounds } from '../../helpers/seeds.ts'
 import { keysOf, TestMesh, type TestNode } from '../../unit/consensus/chain/mesh.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const BLOCKS = 200
 const CELLS = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -71,7 +72,7 @@ function quorum(mesh: TestMesh, { pick }: Step): TestNode[] {
 }
 
 describe('epoch: the chain', () => {
-  it(`has every node at the same state, byte for byte, after ${BLOCKS} random epochs`, () => {
+  inFull.it(`has every node at the same state, byte for byte, after ${BLOCKS} random epochs`, () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: BLOCKS, maxLength: BLOCKS }), (steps) => {
         const mesh = new TestMesh({ a: 2, b: 1, c: 1, d: 1 })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { blockStep, createBlocks, falseAlarm, gaussian, mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { newSeeds } from '../../helpers/seeds.ts'
 
 type Signal = (random: () => number) => () => number
@@ -48,7 +49,7 @@ function powers(signal: Signal, block: number, cycle: number, seed: number): num
 describe('coherence P5: the false alarm holds for raw samples', () => {
   const [seed = 1] = newSeeds(1)
   for (const [name, signal] of Object.entries(SIGNALS)) {
-    it(`${name} shows no more coherence than it says`, () => {
+    inFull.it(`${name} shows no more coherence than it says`, () => {
       const all = BLOCKS.flatMap(([block, cycle]) => powers(signal, block, cycle, seed))
       for (const threshold of [0.2, 0.3]) {
         const rate = all.filter((power) => power >= threshold).length / all.length

@@ -8,6 +8,7 @@ import {
   step,
 } from '../../../node/sensing/coherence/index.ts'
 import { phaseSample, power, run, samplesOf } from '../../unit/sensing/coherence/signals.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 /** Part of `trials` independent leaky windows of pure noise that show |T|² ≥ c, for each c. */
 function exceedances(nEff: number, thresholds: number[], trials: number): number[] {
@@ -28,7 +29,7 @@ function exceedances(nEff: number, thresholds: number[], trials: number): number
 }
 
 describe('coherence P5, P9: noise and what is not noise', () => {
-  it('P5 P(|T|² ≥ c) ≤ √(1+4πcN)·e^{-cN} on simulated noise, for the leaky window', () => {
+  inFull.it('P5 P(|T|² ≥ c) ≤ √(1+4πcN)·e^{-cN} on simulated noise, for the leaky window', () => {
     const thresholds = [0.1, 0.2, 0.3, 0.5, 0.7]
     for (const nEff of [3, 6, 10]) {
       for (const [k, rate] of exceedances(nEff, thresholds, 30_000).entries()) {
@@ -48,7 +49,7 @@ describe('coherence P5, P9: noise and what is not noise', () => {
     expect([falseAlarm(0), falseAlarm(1e6)]).to.deep.equal([1, 0])
   })
 
-  it('P5 a shipped-size window is never phase-locked on two hundred thousand samples of noise', () => {
+  inFull.it('P5 a shipped-size window is never phase-locked on two hundred thousand samples of noise', () => {
     const random = mulberry32(55)
     const window = { tau: 10 }
     let state = createTransducer({ omega: 2, step: 1, window })
@@ -75,7 +76,7 @@ describe('coherence P5, P9: noise and what is not noise', () => {
       expect(run(createTransducer(config), replayed).collapsed).to.equal(true)
     })
 
-    it('P9 neither passes a keyed reference: to them it is noise', () => {
+    inFull.it('P9 neither passes a keyed reference: to them it is noise', () => {
       for (const signal of [tone, replayed, samplesOf(() => 0, 0.01, 2000)]) {
         let state = keyed()
         for (const sample of signal) {
@@ -86,7 +87,7 @@ describe('coherence P5, P9: noise and what is not noise', () => {
       }
     })
 
-    it('P9 a recording of the keyed signal fails when it is replayed later, or to another node', () => {
+    inFull.it('P9 a recording of the keyed signal fails when it is replayed later, or to another node', () => {
       const answer = (time: number) => {
         const y = honest(Math.round(time / 0.01))
         return 2 * time + Math.atan2(y.im, y.re)

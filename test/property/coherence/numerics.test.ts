@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
 import type { CoherenceKernels, LeakyBankParams } from '../../../wasm/index.ts'
 import { farthest, loadAll } from '../../unit/wasm/engines.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const RUN = 1 << 15
 const SAMPLES = 100 * RUN
@@ -70,7 +71,7 @@ describe('coherence P10: numerics', () => {
   let engines: CoherenceKernels[]
   before(async () => (engines = await loadAll()))
 
-  it('P10 the leaky integrator in f64 stays within 1e-15 of double-double over three million samples', () => {
+  inFull.it('P10 the leaky integrator in f64 stays within 1e-15 of double-double over three million samples', () => {
     const [step, tau] = [0.01, 0.25]
     const decay = Math.exp(-step / tau)
     const random = mulberry32(10)
@@ -86,7 +87,7 @@ describe('coherence P10: numerics', () => {
     })
   })
 
-  it('P10 a tone at ω stays in phase in the leaky bank over three million samples', () => {
+  inFull.it('P10 a tone at ω stays in phase in the leaky bank over three million samples', () => {
     const [omega, step] = [2.5, 0.01]
     advanceFor(
       engines,
@@ -96,7 +97,7 @@ describe('coherence P10: numerics', () => {
     )
   })
 
-  it('P10 a tone at ω stays in phase in the Goertzel bank over a block of three million samples', () => {
+  inFull.it('P10 a tone at ω stays in phase in the Goertzel bank over a block of three million samples', () => {
     const cycles = 1000
     for (const kernels of engines) {
       const bank = kernels.goertzelBank({ angles: [(2 * Math.PI * cycles) / SAMPLES], maxValues: SAMPLES })

@@ -14,6 +14,8 @@ import {
 } from '../../../node/sensing/coherence/index.ts'
 import { farthest, loadAll } from '../../unit/wasm/engines.ts'
 import { collapseIndex, phaseSample, power, run, samplesOf } from '../../unit/sensing/coherence/signals.ts'
+import { inFull } from '../../helpers/in-full.ts'
+import { rounds } from '../../helpers/seeds.ts'
 
 const TWO_ULP = 2 * Number.EPSILON
 const anyNumber = fc.oneof(
@@ -49,11 +51,11 @@ describe('coherence P1–P6: the operator', () => {
           expect(magnitude(state.t)).to.be.at.most(1 + TWO_ULP)
         }
       }),
-      { numRuns: 500 },
+      { numRuns: rounds(500) },
     )
   })
 
-  it('P1 holds at the edge too: ten thousand coherent samples never push |T| over', () => {
+  inFull.it('P1 holds at the edge too: ten thousand coherent samples never push |T| over', () => {
     for (const window of [{ tau: 0.25 }, { samples: 333 }]) {
       let state = createTransducer({ omega: 2, step: 0.01, window })
       for (const sample of samplesOf((t) => 2 * t, 0.01, 10_000)) {
@@ -109,7 +111,7 @@ describe('coherence P1–P6: the operator', () => {
         const wanted = (1 - a) ** 2 / (1 - 2 * a * Math.cos(delta * h) + a * a)
         expect(power(steady(delta))).to.be.closeTo(wanted, 1e-9)
       }),
-      { numRuns: 20 },
+      { numRuns: rounds(20) },
     )
     const edge = 0.229416 / tau
     for (const sign of [1, -1]) {
@@ -118,7 +120,7 @@ describe('coherence P1–P6: the operator', () => {
     }
   })
 
-  it('P4 phase noise of σ takes |T|² to e^{-σ²}; .226480 rad is the limit', () => {
+  inFull.it('P4 phase noise of σ takes |T|² to e^{-σ²}; .226480 rad is the limit', () => {
     const random = mulberry32(4)
     const jittered = (sigma: number) => {
       const state = createTransducer({ omega: 2, step: 0.01, window: { samples: 200_000 } })
@@ -133,7 +135,7 @@ describe('coherence P1–P6: the operator', () => {
     expect(Math.exp(-(0.22648 ** 2))).to.be.closeTo(0.95, 1e-6)
   })
 
-  it('P6 heals: 3.676 tau from 0, 4.369 from -1, 1.393/2.942/3.663 after a step of 30/60/90°', () => {
+  inFull.it('P6 heals: 3.676 tau from 0, 4.369 from -1, 1.393/2.942/3.663 after a step of 30/60/90°', () => {
     const [h, tau] = [0.001, 1]
     const taus = (samples: Sample[], from = leaky(h, tau, 0)) => (collapseIndex(from, samples) ?? NaN) * (h / tau)
     expect(taus(samplesOf(() => 0, h, 6000))).to.be.closeTo(3.676, 1e-3)

@@ -6,6 +6,7 @@ import { TableReader } from '../../../node/sensing/coherence/ingest/table.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { newSeeds } from '../../helpers/seeds.ts'
 import { saved } from '../../unit/sensing/coherence/recorded.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 /** Times and values of an input that comes in pieces of any length. */
 async function read(bytes: Uint8Array, size: () => number): Promise<number[]> {
@@ -25,7 +26,7 @@ async function read(bytes: Uint8Array, size: () => number): Promise<number[]> {
 describe('coherence: the reader of recordings', () => {
   const [seed = 1] = newSeeds(1)
 
-  it('reads a number as JavaScript does, to the last bit', () => {
+  inFull.it('reads a number as JavaScript does, to the last bit', () => {
     const random = mulberry32(seed)
     for (let n = 0; n < 20_000; n++) {
       const text = ((random() - 0.5) * 10 ** Math.floor(12 * random())).toFixed(Math.floor(12 * random()))
@@ -36,7 +37,7 @@ describe('coherence: the reader of recordings', () => {
     }
   })
 
-  it('reads the same however the input is cut into pieces', async () => {
+  inFull.it('reads the same however the input is cut into pieces', async () => {
     const random = mulberry32(seed)
     const note = (k: number) => (k % 7 === 0 ? 'one\r\n"two", é€😀' : '')
     for (const encoding of ['utf8', 'utf16le', 'utf16be', 'latin1'] as const) {
@@ -49,7 +50,7 @@ describe('coherence: the reader of recordings', () => {
     }
   })
 
-  it('loses what was damaged, or refuses the input with a cause, whatever the damage', async () => {
+  inFull.it('loses what was damaged, or refuses the input with a cause, whatever the damage', async () => {
     const random = mulberry32(seed)
     const below = (limit: number) => Math.floor(limit * random())
     let lost = 0

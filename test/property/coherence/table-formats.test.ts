@@ -7,6 +7,7 @@ import { united } from '../../../node/sensing/readings/format/table.ts'
 import { batchesOf, encodeName, pairBytes } from '../../../node/sensing/readings/import/pairs.ts'
 import { asText } from '../../../node/sensing/readings/import/parquet.ts'
 import { admitImport } from '../../../node/sensing/readings/site/admit-import.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { SEED } from '../../helpers/seeds.ts'
 
 const [START_MS, DAY_MS] = [Date.UTC(2025, 4, 1), 86_400_000]
@@ -78,7 +79,7 @@ async function read(file, options) {
 }
 
 describe('a table as CSV, NDJSON and Parquet', () => {
-  it('gives the same readings, whatever its other columns hold', async () => {
+  inFull.it('gives the same readings, whatever its other columns hold', async () => {
     const random = mulberry32(SEED)
     const pick = (list) => list[Math.floor(random() * list.length)]
     for (let round = 0; round < 60; round++) {

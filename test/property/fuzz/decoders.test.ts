@@ -6,11 +6,12 @@ import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
 import { formatTicket, parseGenesis, parseTicket } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { rounds, SEED } from '../../helpers/seeds.ts'
 import { SAMPLES, TICKET } from './samples.ts'
 import { DECODERS } from './decoders.ts'
 
-const MUTATIONS = rounds(1_000)
+const MUTATIONS = rounds(1_000, 50)
 /** fast-check shows with a failure how to get there from this seed. */
 const RUNS = { seed: SEED, numRuns: MUTATIONS }
 const MAX_ALLOCATION_BYTES = 16 * 1024 * 1024
@@ -85,7 +86,7 @@ describe('decoders of what peers send', () => {
       fc.assert(
         fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
           expect(uncoded(() => decoder.decode(mutate(sample, edits)))).to.equal(undefined)
-          if (++runs % 1000 !== 0) return
+          if (++runs % Math.min(MUTATIONS, 1000) !== 0) return
           const now = process.memoryUsage().arrayBuffers
           expect(now - before).to.be.lessThan(MAX_ALLOCATION_BYTES)
           before = now
@@ -127,7 +128,7 @@ describe('decoders of what peers send', () => {
     }
   })
 
-  it('a field of another type gives a value or a coded refusal', () => {
+  inFull.it('a field of another type gives a value or a coded refusal', () => {
     for (const decoder of DECODERS.filter(({ name }) => !name.startsWith('blocks ')))
       for (const other of [null, Uint8Array.of(1), 'text', -1.5, [], {}])
         for (const value of withOneField(decode(SAMPLES[decoder.name]!), other))

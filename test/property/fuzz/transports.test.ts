@@ -5,9 +5,10 @@ import { parseWithinLimits } from '../../../node/app/rpc/graphql/documents.ts'
 import { LineReader } from '../../../node/app/rpc/line-reader.ts'
 import { errorText, parseMessage } from '../../../node/app/rpc/rpc-messages.ts'
 import { openRpc } from '../../helpers/api/rpc.ts'
+import { rounds } from '../../helpers/seeds.ts'
 import { startScene, TOKEN } from '../../unit/app/rpc/scene.ts'
 
-const RUNS = { seed: 40, numRuns: 1000 }
+const RUNS = { seed: 40, numRuns: rounds(1000) }
 const value = fc.jsonValue({ maxDepth: 2 })
 const orAny = (...usual) => fc.oneof({ weight: 4, arbitrary: fc.constantFrom(...usual) }, value)
 const params = fc.dictionary(fc.constantFrom('id', 'items', 'token', 'window', 'text', 'from'), orAny(1, 2, TOKEN))

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import type { CoherenceKernels } from '../../../wasm/index.ts'
 import { loadAll, outcome, withArrays } from '../../unit/wasm/engines.ts'
+import { rounds } from '../../helpers/seeds.ts'
 
 const ONE = 2 ** 30
 
@@ -120,7 +121,7 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
   it('Q1.30 of any values, ties and refusals too', () => {
     fc.assert(
       fc.property(fc.array(value, { maxLength: 40 }), (values) => void same((kernels) => quantised(kernels, values))),
-      { numRuns: 400 },
+      { numRuns: rounds(400) },
     )
   })
 
@@ -143,7 +144,7 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
     )
     fc.assert(
       fc.property(mesh, threshold, (rows, threshold) => void same((kernels) => agreementOf(kernels, rows, threshold))),
-      { numRuns: 1000 },
+      { numRuns: rounds(1000) },
     )
   })
 
@@ -175,7 +176,7 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
         ]
         same((kernels) => agreementOf(kernels, rows, threshold))
       }),
-      { numRuns: 500 },
+      { numRuns: rounds(500) },
     )
   })
 

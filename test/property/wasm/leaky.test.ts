@@ -4,6 +4,7 @@ import { createTransducer, step } from '../../../node/sensing/coherence/index.ts
 import type { CoherenceKernels, Form, LeakyBankParams, Precision } from '../../../wasm/index.ts'
 import { bitsOf, farthest, loadAll } from '../../unit/wasm/engines.ts'
 import { lost, phaseSample } from '../../unit/sensing/coherence/signals.ts'
+import { rounds } from '../../helpers/seeds.ts'
 
 interface Case {
   readonly params: LeakyBankParams
@@ -100,7 +101,7 @@ describe('wasm coherence: the leaky bank', () => {
           expect(bitsOf(plain!)).to.deep.equal(bitsOf(simd!))
           expect(farthest(simd!, typescript!)).to.be.at.most(precision === 'f64' ? 1e-12 : 3e-6)
         }),
-        { numRuns: 150 },
+        { numRuns: rounds(150) },
       )
     })
 
@@ -113,7 +114,7 @@ describe('wasm coherence: the leaky bank', () => {
             expect(apart, kernels.engine).to.be.at.most(precision === 'f64' ? 1e-12 : 3e-6)
           }
         }),
-        { numRuns: 150 },
+        { numRuns: rounds(150) },
       )
     })
 
@@ -129,7 +130,7 @@ describe('wasm coherence: the leaky bank', () => {
             }
           }
         }),
-        { numRuns: 150 },
+        { numRuns: rounds(150) },
       )
     })
   }

@@ -2,6 +2,8 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import type { CoherenceKernels, Floats, GoertzelBankParams, Precision } from '../../../wasm/index.ts'
 import { bitsOf, farthest, loadAll, withArrays } from '../../unit/wasm/engines.ts'
+import { inFull } from '../../helpers/in-full.ts'
+import { rounds } from '../../helpers/seeds.ts'
 
 const TAU = 2 * Math.PI
 const strange = fc.constantFrom(NaN, Infinity, -Infinity, 0, -0, 5e-324, -1e6, 1e6, 1e6 + 1e-9, 1e15, -1e15, 1.7e308)
@@ -46,7 +48,7 @@ describe('wasm coherence: kernels with trigonometry', () => {
         fc.property(phasesOf(precision), (phases) => {
           near((kernels) => phasors(kernels, precision, phases), BOUND[precision])
         }),
-        { numRuns: 300 },
+        { numRuns: rounds(300) },
       )
     })
 
@@ -65,7 +67,7 @@ describe('wasm coherence: kernels with trigonometry', () => {
             expect(bitsOf([...cosines!, ...sines!]), kernels.engine).to.deep.equal(bitsOf(whole))
           }
         }),
-        { numRuns: 300 },
+        { numRuns: rounds(300) },
       )
     })
 
@@ -181,11 +183,11 @@ describe('wasm coherence: kernels with trigonometry', () => {
           expect(farthest([simd![k]!, simd![phases.length + k]!], wanted)).to.be.at.most(bound)
         }
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(300) },
     )
   })
 
-  it('floats of tones right at a frequency stay within the bound of the Goertzel bank', () => {
+  inFull.it('floats of tones right at a frequency stay within the bound of the Goertzel bank', () => {
     const angles = Array.from({ length: 64 }, (_, f) => (f + 0.37) * 0.0489)
     const [simd] = engines
     const bank = simd!.goertzelBank({ angles, maxValues: 4096 }, 'f32')
@@ -241,7 +243,7 @@ describe('wasm coherence: kernels with trigonometry', () => {
         for (const value of [...Array.from(depths), ...Array.from(scores)]) expect(value).to.be.within(0, 1)
         near((kernels) => withArrays(kernels, (arrayOf) => [kernels.fieldCoherence(arrayOf('f64', values))]), 1e-12)
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(300) },
     )
     const breath = [0, 2, 4, 7, 10, -3, NaN, Infinity]
     const depths = near((kernels) => mapped(kernels, breath, 'breathing'), 1e-12)

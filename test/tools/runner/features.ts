@@ -10,6 +10,7 @@ export const FEATURES = globSync('node/*/*/')
 /** The other names that the tests of a feature bear. */
 const ALIASES: Record<string, string[]> = {
   admin: ['services', 'base/run'],
+  attest: ['collateral', 'confidential-reports'],
   autoscale: ['swarm', 'rollups'],
   channels: ['ops/push', 'alerts'],
   'cluster-api': ['ipfs-clients'],
@@ -22,11 +23,12 @@ const ALIASES: Record<string, string[]> = {
   'pinning-api': ['ipfs-clients'],
   recover: ['recovery'],
   resolutions: ['governance'],
+  sealing: ['envelope'],
   tasks: ['scheduler'],
   tpm: ['attest', 'sealing'],
 }
 
-let candidates: string[] | undefined
+let candidates: { file: string; words: string }[] | undefined
 
 /** Finds the folders of the code that a name stands for. It may be `pins`, `files/pins`, `node/files/pins` or a group. */
 export function findFeatures(name: string): string[] {
@@ -37,8 +39,8 @@ export function findFeatures(name: string): string[] {
 export function findFeatureTests(name: string): string[] {
   const features = findFeatures(name).map((folder) => basename(folder))
   const wanted = [name, ...features, ...features.flatMap((feature) => ALIASES[feature] ?? [])].map(toWords)
-  candidates ??= ['quick', 'full'].flatMap(filesOf)
-  return candidates.filter((file) => wanted.some((words) => toWords(file).includes(words)))
+  candidates ??= [...new Set(['quick', 'full'].flatMap(filesOf))].map((file) => ({ file, words: toWords(file) }))
+  return candidates.filter(({ words }) => wanted.some((part) => words.includes(part))).map(({ file }) => file)
 }
 
 function toWords(path: string): string {

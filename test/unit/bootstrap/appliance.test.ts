@@ -6,6 +6,7 @@ import { Script } from 'node:vm'
 import { expect } from 'chai'
 import { ensureKeys } from '../../../bootstrap/appliance/build.ts'
 import { missingPrograms } from '../../../bootstrap/appliance/tools.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 describe('npm run build:image', () => {
   const build = (...args: string[]) =>
@@ -14,13 +15,13 @@ describe('npm run build:image', () => {
       env: { PATH: '/nonexistent' },
     })
 
-  it('says what this machine lacks', () => {
+  inFull.it('says what this machine lacks', () => {
     const { status, stderr } = build()
     expect(status).to.equal(1)
     expect(stderr).to.match(/lacks:\n {2}(mmdebstrap: install the package mmdebstrap|Linux on x86-64)/)
   })
 
-  it('refuses a version that cannot name a slot', () => {
+  inFull.it('refuses a version that cannot name a slot', () => {
     expect(build('--version', '1.2.3+4').stderr).to.include('must look like 1.2.3')
   })
 
@@ -29,7 +30,7 @@ describe('npm run build:image', () => {
     expect(() => new Script(source)).to.not.throw()
   })
 
-  it('keeps its Secure Boot key private, and never replaces it', function () {
+  inFull.it('keeps its Secure Boot key private, and never replaces it', function () {
     if (process.platform !== 'linux' || missingPrograms({ openssl: 'openssl' }).length > 0) this.skip()
     const folder = mkdtempSync(join(tmpdir(), 'k-'))
     const key = join(folder, 'secure-boot.key')

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { bundle } from '../../../bootstrap/build/bundle.js'
+import { inFull } from '../../helpers/in-full.ts'
 
 const BIN = join(import.meta.dirname, '../../../node/bin.js')
 const FRESH_BUNDLE = join(import.meta.dirname, '../../../node/fresh-bundle.js')
@@ -22,7 +23,7 @@ describe('the bundle that a checkout starts', () => {
     expect([...new Set(keys)]).to.deep.equal(['module'])
   })
 
-  it('runs a small command without the parts of Node that are slow to load', async () => {
+  inFull.it('runs a small command without the parts of Node that are slow to load', async () => {
     await bundle()
     const listLoaded = `data:text/javascript,process.on('exit', () => console.log(process.moduleLoadList.join()))`
     const args = ['--import', listLoaded, BIN, '--path', root, 'status']

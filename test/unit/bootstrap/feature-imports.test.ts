@@ -4,6 +4,7 @@ import { dirname, join, relative } from 'node:path'
 import { expect } from 'chai'
 import { withDirectImports } from '../../../bootstrap/build/direct-imports.js'
 import { root } from '../../../node/fresh-bundle.js'
+import { inFull } from '../../helpers/in-full.ts'
 
 const STATIC_IMPORT = /(?:^|; )(?:import|export) (?!type )(?:\{[^}]*\}|\*(?: as \w+)?|\w+) from '([^']+)'/gm
 const indexes = globSync('node/*/*/index.ts', { cwd: root })
@@ -30,7 +31,7 @@ describe('the index of a feature', () => {
     }
   })
 
-  it('loads neither itself again nor the table of features', () => {
+  inFull.it('loads neither itself again nor the table of features', () => {
     for (const index of indexes) {
       const loaded = loadedWith(index, source)
       expect(loaded, index).not.to.include(index)
@@ -48,7 +49,7 @@ describe('the index of a feature', () => {
     )
   })
 
-  it('is not loaded by any built file, neither at once nor on first use', () => {
+  inFull.it('is not loaded by any built file, neither at once nor on first use', () => {
     const anyImport = new RegExp(`${STATIC_IMPORT.source}|import\\('([^']+)'`, 'gm')
     const loadsIndex = (file: string) =>
       [...built(file).matchAll(anyImport)].some(([, now, later]) =>
@@ -67,7 +68,7 @@ describe('the index of a feature', () => {
 })
 
 describe('the library of a whole node', () => {
-  it('loads in a process that has not loaded the features yet', () => {
+  inFull.it('loads in a process that has not loaded the features yet', () => {
     const { status, stderr } = spawnSync(process.execPath, [join(root, 'node/index.ts')], { encoding: 'utf8' })
     expect(status, stderr).to.equal(0)
   })

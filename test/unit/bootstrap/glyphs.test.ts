@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { pinGlyphs } from '../../../bootstrap/local-mesh/glyphs.ts'
 import type { PlacedNode } from '../../../bootstrap/local-mesh/prepare.ts'
 import { fakeOperations } from '../../helpers/api/fake-operations.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { fakeNode } from '../../helpers/node-directory.ts'
 
 describe('glyphs of the local mesh', () => {
@@ -23,7 +24,7 @@ describe('glyphs of the local mesh', () => {
     return calls
   }
 
-  it('are pinned where there is none, and not where there are some, which may have been changed', async () => {
+  inFull.it('are pinned where there is none, and not where there are some, which may have been changed', async () => {
     const [pin] = (await fakeOperations().pins.list({}, { limit: 1 }, signal)).pins
     expect(await pinnedWhere([pin!])).to.deep.equal([])
     expect(await pinnedWhere([]))

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { copyFile, lstat, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { inFull } from '../../helpers/in-full.ts'
 import { needs } from '../../helpers/systems.ts'
 
 const LINK_BIN = join(import.meta.dirname, '../../../bootstrap/build/link-bin.js')
@@ -24,7 +25,7 @@ describe('the command of a checkout', () => {
     return join(root, 'node_modules', '.bin', 'kairos')
   }
 
-  it('is a link, and two small programs on Windows, where links need rights', async function () {
+  inFull.it('is a link, and two small programs on Windows, where links need rights', async function () {
     needs(this, 'POSIX')
     const command = prepare('linux')
     expect((await lstat(command)).isSymbolicLink()).to.equal(true)

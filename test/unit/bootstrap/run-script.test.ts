@@ -4,6 +4,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, wri
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { inFull } from '../../helpers/in-full.ts'
 
 const RUN_SCRIPT = new URL('../../../node/run-script.js', import.meta.url)
 
@@ -32,13 +33,13 @@ describe('the script that a node runs from', () => {
 
   const cacheFile = (): string => globSync(join(root, 'cache/*/script-*'))[0]!
 
-  it('is compiled once, and again when it has changed but is as long', () => {
+  inFull.it('is compiled once, and again when it has changed but is as long', () => {
     expect([run(), run()]).to.deep.equal(['one compiled', 'one cached'])
     write('two')
     expect([run(), run()]).to.deep.equal(['two compiled', 'two cached'])
   })
 
-  it('replaces a cache that is empty, torn or damaged', () => {
+  inFull.it('replaces a cache that is empty, torn or damaged', () => {
     run()
     const whole = readFileSync(cacheFile())
     for (const damaged of ['', whole.subarray(0, 100), whole.with(100, whole[100]! ^ 1)]) {
@@ -47,7 +48,7 @@ describe('the script that a node runs from', () => {
     }
   })
 
-  it('keeps the caches of the last eight installations', () => {
+  inFull.it('keeps the caches of the last eight installations', () => {
     run()
     const own = cacheFile()
     const others = Array.from({ length: 10 }, (_, age) => join(dirname(own), `script-${age}`))
@@ -60,7 +61,7 @@ describe('the script that a node runs from', () => {
     expect(globSync(join(dirname(own), 'script-*'))).to.have.members([own, ...others.slice(0, 7)])
   })
 
-  it('runs without a cache, and where none can be written', () => {
+  inFull.it('runs without a cache, and where none can be written', () => {
     expect([run({}), run()]).to.deep.equal(['one compiled', 'one compiled'])
     const file = cacheFile()
     rmSync(file)

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { deleteUnread, removeIgnoreFiles, writeIgnoreFiles } from '../../../bootstrap/build/slim.js'
 import { OLDEST_NODE, requireNodeVersion } from '../../../node/base/host/node-version.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 
 const packages = {
@@ -47,7 +48,7 @@ describe('the package', () => {
   })
   afterEach(() => rmSync(root, { recursive: true }))
 
-  it('is packed without the sources of its libraries, which stay in their places', () => {
+  inFull.it('is packed without the sources of its libraries, which stay in their places', () => {
     const manifest = { name: 'a', version: '1.0.0', ...packages[''], bundleDependencies: true }
     writeFileSync(join(root, 'package.json'), JSON.stringify(manifest))
     writeFileSync(pathOf('helia/package.json'), '{"name":"helia","version":"1.0.0"}')

@@ -5,6 +5,7 @@ import { expect } from 'chai'
 import { checkPlatform, collateralIn } from '../../../node/mesh/attest/collateral.ts'
 import { LEVEL, makeIntel, makeSnp } from '../../helpers/confidential.ts'
 import { kairosHere } from '../../helpers/here.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { temporaryDirectory } from '../../helpers/node-directory.ts'
 
 describe('Intel’s collateral', () => {
@@ -19,7 +20,7 @@ describe('Intel’s collateral', () => {
     ])
 
   for (const [kind, version] of Object.entries({ SGX: 3, TDX: 4 }))
-    it(`accepts a current platform of ${kind}, and refuses an outdated one`, async () => {
+    inFull.it(`accepts a current platform of ${kind}, and refuses an outdated one`, async () => {
       expect(checking(version, await rated(kind, 'UpToDate'))()).to.eql({ status: 'UpToDate', advisories: [] })
       expect(checking(version, await rated(kind, 'OutOfDate'))).to.throw('outdated platform (OutOfDate, TEST-SA-1)')
       expect(checking(version, await intel.collateral(kind, [[LEVEL + 1, 'UpToDate']]))).to.throw('reaches no level')

@@ -4,6 +4,7 @@ import * as varint from 'uint8-varint'
 import { FrameBytes } from '../../../protocols/shared/frame-bytes.ts'
 import { heldBytes } from '../../helpers/content/held-bytes.ts'
 import { codeThrown } from '../../helpers/content/content-node.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const MAX = 2_097_152
 
@@ -17,7 +18,7 @@ function framed(bytes: Uint8Array): Uint8Array {
 }
 
 describe('the bytes of frames', () => {
-  it('cost no more than they are, and come out whole, where each comes by itself', () => {
+  inFull.it('cost no more than they are, and come out whole, where each comes by itself', () => {
     const frame = body(1_500_000)
     const all = framed(frame)
     const bytes = new FrameBytes()
@@ -32,7 +33,7 @@ describe('the bytes of frames', () => {
     expect(bytes.byteLength).to.equal(0)
   })
 
-  it('are cut where frames end, whatever the pieces are', () => {
+  inFull.it('are cut where frames end, whatever the pieces are', () => {
     const frames = [0, 1, 127, 128, 4_095, 4_096, 4_097, 70_000, 3, 16_384].map(body)
     const all = new Uint8ArrayList(...frames.map(framed)).subarray()
     for (const size of [1, 2, 3, 4_095, 4_096, 5_000, 65_536, all.byteLength]) {

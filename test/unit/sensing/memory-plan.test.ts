@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { divide, findFloor, listDistinct, planRoots } from '../../../node/sensing/memory/plan.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const DAY_MS = 86_400_000
 
@@ -8,7 +9,7 @@ describe('the plan for the roots of memory', () => {
   const createRoot = (stretches, level = 0) => ({ pin: { cid: `${made++}` }, block: { level, locator: '', stretches } })
   const seal = (time: number) => createRoot([{ stretch: `${made++}`, times: [time, time], bytes: 10 }])
 
-  it('keeps every stretch of three daily sealers in under 100 roots for a year', () => {
+  inFull.it('keeps every stretch of three daily sealers in under 100 roots for a year', () => {
     let roots = []
     for (let now = 0; now < 365 * DAY_MS; now += DAY_MS) {
       roots.push(seal(now), seal(now + 1), seal(now + 2))

@@ -10,6 +10,7 @@ import { Disk } from '../../simulation/system/disk/disk.ts'
 import { disks, list, makeDirectories, ROOT } from '../../simulation/system/disk/tree.ts'
 import { running, Task, tester } from '../../simulation/system/kernel.ts'
 import { levelBinding } from '../../simulation/system/level/binding.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const realBinding = createRequire(import.meta.url)('classic-level/binding.js')
 const BUFFERS = { keyEncoding: 'buffer', valueEncoding: 'buffer', keys: true, values: true }
@@ -75,7 +76,7 @@ describe('the stand-in for LevelDB', () => {
   })
   afterEach(() => rmSync(real, { recursive: true }))
 
-  it('answers random calls as LevelDB does', async () => {
+  inFull.it('answers random calls as LevelDB does', async () => {
     expect(await exercise(levelBinding, simulated)).to.deep.equal(await exercise(realBinding, real))
   })
 

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { Dice } from '../../simulation/dice.ts'
 import type { Operation } from '../../simulation/linearizability.ts'
 import { checkLinearizable } from '../../simulation/linearizability.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 type Kind = Operation['kind']
 
@@ -54,7 +55,7 @@ describe('the linearizability checker', () => {
     expect(checkLinearizable([set(1, 1, 2), other, { ...get(5, 5, 6), key: 1 }])).to.include({ ok: false, key: 1 })
   })
 
-  it('accepts 60 histories made by a real register, of up to 8 clients with lost answers', () => {
+  inFull.it('accepts 60 histories made by a real register, of up to 8 clients with lost answers', () => {
     for (let seed = 0; seed < 60; seed++) {
       expect(checkLinearizable(honest(seed)), `seed ${seed}`).to.deep.equal({ ok: true })
     }

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
 import { decodeMessage } from '../../../wasm/bft/messages.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { BftMesh, contradictions, hex, type Member, restless, valueOf } from './bft-mesh.ts'
 
 const SEEDS = 90
@@ -67,21 +68,24 @@ const valuesOf = (message: ReturnType<typeof decodeMessage>): Uint8Array[] =>
   message.type === 'proposal' ? [message.value] : []
 
 describe('wasm bft: chaos', () => {
-  it(`${SEEDS} heights of lost messages, crashes and lies: one value, no contradiction, nobody honest accused`, async () => {
-    const bft = await loadBft({ variant: 'tokens' })
-    let decided = 0
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const chaos = new Chaos(bft, seed)
-      chaos.run()
-      const { honest } = chaos
-      const values = honest.flatMap((member) => (member.decided === undefined ? [] : [hex(member.decided.value)]))
-      expect(new Set(values).size, `seed ${seed}`).to.be.at.most(1)
-      for (const member of honest) expect(contradictions(member), `seed ${seed}`).to.deep.equal([])
-      const accused = honest.flatMap(({ evidence }) => evidence.map(({ first }) => hex(first.validator)))
-      for (const { key } of honest) expect(accused, `seed ${seed}`).not.to.include(hex(key))
-      decided += Number(values.length > 0)
-      chaos.mesh.free()
-    }
-    expect(decided).to.be.above(SEEDS * 0.9)
-  })
+  inFull.it(
+    `${SEEDS} heights of lost messages, crashes and lies: one value, no contradiction, nobody honest accused`,
+    async () => {
+      const bft = await loadBft({ variant: 'tokens' })
+      let decided = 0
+      for (let seed = 1; seed <= SEEDS; seed++) {
+        const chaos = new Chaos(bft, seed)
+        chaos.run()
+        const { honest } = chaos
+        const values = honest.flatMap((member) => (member.decided === undefined ? [] : [hex(member.decided.value)]))
+        expect(new Set(values).size, `seed ${seed}`).to.be.at.most(1)
+        for (const member of honest) expect(contradictions(member), `seed ${seed}`).to.deep.equal([])
+        const accused = honest.flatMap(({ evidence }) => evidence.map(({ first }) => hex(first.validator)))
+        for (const { key } of honest) expect(accused, `seed ${seed}`).not.to.include(hex(key))
+        decided += Number(values.length > 0)
+        chaos.mesh.free()
+      }
+      expect(decided).to.be.above(SEEDS * 0.9)
+    },
+  )
 })

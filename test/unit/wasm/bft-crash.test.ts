@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
 import { type EngineEffect, EngineRefusal } from '../../../wasm/bft/types.ts'
 import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { BftMesh, contradictions, HOST, hex, type Member, MESH, restless, valueOf } from './bft-mesh.ts'
 
 /** Two runs: the first proposer is heard, or keeps silent until another takes its place. */
@@ -18,29 +19,32 @@ describe('wasm bft: a crash', () => {
   })
 
   for (const [name, carries] of Object.entries(RUNS)) {
-    it(`before any record of any member is durable: nobody contradicts itself, and all decide one value ${name}`, () => {
-      let crashes = 0
-      for (let at = 0; at < 4; at++) {
-        for (let kept = 0; ; kept++) {
-          const mesh = new BftMesh(bft, { host: restless() })
-          mesh.carries = carries
-          let crashed = 0
-          mesh.onLog = (member) => member.at === at && member.log.length === kept && crashed++ === 0
-          mesh.start()
-          const one = mesh.members[at]!
-          mesh.decide(one)
-          mesh.catchUp(one)
-          const values = new Set(mesh.members.map(({ decided }) => decided && hex(decided.value)))
-          const which = `member ${at}, record ${kept}`
-          expect([values.size, values.has(undefined)], which).to.deep.equal([1, false])
-          for (const member of mesh.members) expect(contradictions(member), which).to.deep.equal([])
-          mesh.free()
-          if (crashed === 0) break
-          crashes++
+    inFull.it(
+      `before any record of any member is durable: nobody contradicts itself, and all decide one value ${name}`,
+      () => {
+        let crashes = 0
+        for (let at = 0; at < 4; at++) {
+          for (let kept = 0; ; kept++) {
+            const mesh = new BftMesh(bft, { host: restless() })
+            mesh.carries = carries
+            let crashed = 0
+            mesh.onLog = (member) => member.at === at && member.log.length === kept && crashed++ === 0
+            mesh.start()
+            const one = mesh.members[at]!
+            mesh.decide(one)
+            mesh.catchUp(one)
+            const values = new Set(mesh.members.map(({ decided }) => decided && hex(decided.value)))
+            const which = `member ${at}, record ${kept}`
+            expect([values.size, values.has(undefined)], which).to.deep.equal([1, false])
+            for (const member of mesh.members) expect(contradictions(member), which).to.deep.equal([])
+            mesh.free()
+            if (crashed === 0) break
+            crashes++
+          }
         }
-      }
-      expect(crashes).to.be.at.least(4 * 8)
-    })
+        expect(crashes).to.be.at.least(4 * 8)
+      },
+    )
   }
 
   it('after the decision decides the same again, asks for no extension and logs nothing', () => {

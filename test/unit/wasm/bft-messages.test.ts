@@ -4,10 +4,12 @@ import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
 import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import { type BftMessage, type Engine, EngineRefusal, MAX_EXTENSION_BYTES } from '../../../wasm/bft/types.ts'
 import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
+import { rounds } from '../../helpers/seeds.ts'
 import { makeEdgeSignatures } from '../../helpers/chain/edge-signatures.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { BftMesh, HEIGHT, hex, valueOf } from './bft-mesh.ts'
 
-const MUTATIONS = 10_000
+const MUTATIONS = rounds(10_000)
 const fixtures = new URL('../../fixtures/', import.meta.url)
 const read = <T>(name: string): T => JSON.parse(readFileSync(new URL(name, fixtures), 'utf8')) as T
 
@@ -77,7 +79,7 @@ describe('wasm bft: messages', () => {
     mesh.free()
   })
 
-  it('random bytes are refused', () => {
+  inFull.it('random bytes are refused', () => {
     const mesh = new BftMesh(bft)
     const engine: Engine = mesh.createEngine(mesh.members[0]!.seed)
     engine.input({ type: 'start' })

@@ -3,6 +3,7 @@ import { type Bft, loadBft } from '../../../wasm/bft/load.ts'
 import { decodeMessage } from '../../../wasm/bft/messages.ts'
 import type { CommitCertificate, Vote } from '../../../wasm/bft/types.ts'
 import { voteBytes, extensionBytes } from '../../../wasm/bft/signed-bytes.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { BftMesh, HEIGHT, hex, MESH, valueOf } from './bft-mesh.ts'
 
 for (const variant of [undefined, 'tokens'] as const) {
@@ -31,7 +32,7 @@ for (const variant of [undefined, 'tokens'] as const) {
       return decisions[0]!
     }
 
-    it('four validators decide twenty heights in round 0, with certificates that anybody can check', () => {
+    inFull.it('four validators decide twenty heights in round 0, with certificates that anybody can check', () => {
       for (let height = 1; height <= 20; height++) {
         const mesh = new BftMesh(bft, { height })
         mesh.start()

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { inFull } from '../../helpers/in-full.ts'
 
 const BUILD = join(import.meta.dirname, '../../../wasm/build')
 
@@ -11,7 +12,7 @@ describe('wasm build', () => {
     ['main.ts', ['--check']],
     ['check.ts', []],
   ] as const) {
-    it(`${[script, ...args].join(' ')} says in one line how to get Rust when there is none`, () => {
+    inFull.it(`${[script, ...args].join(' ')} says in one line how to get Rust when there is none`, () => {
       const { status, stdout, stderr } = start(script, args)
       expect(status).to.equal(1)
       expect(stdout).to.equal('')
@@ -22,7 +23,7 @@ describe('wasm build', () => {
     })
   }
 
-  it('says what it takes when a flag is unknown', () => {
+  inFull.it('says what it takes when a flag is unknown', () => {
     const { status, stderr } = start('main.ts', ['--chekc'])
     expect(status).to.equal(1)
     expect(stderr)

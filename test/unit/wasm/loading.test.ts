@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { KernelFault } from '../../../wasm/index.ts'
 import { loadCoherence } from '../../../wasm/index.ts'
+import { inFull } from '../../helpers/in-full.ts'
 import { builtModule, withModules } from './built.ts'
 import { withArrays } from './engines.ts'
 
@@ -54,7 +55,7 @@ describe('wasm coherence: loading', () => {
     expect(value).to.be.closeTo(1, 1e-15)
   })
 
-  it('by itself it takes SIMD where the machine has it, and each load has memory of its own', async () => {
+  inFull.it('by itself it takes SIMD where the machine has it, and each load has memory of its own', async () => {
     const [one, other] = await Promise.all([loadCoherence(), loadCoherence()])
     expect([one.engine, other.engine]).to.deep.equal(['simd', 'simd'])
     const [a, b] = [one.f64(4), other.f64(4)]
@@ -93,7 +94,7 @@ describe('wasm coherence: loading', () => {
       expect((await loadCoherence()).engine).to.equal('simd')
     })
 
-    it('is read from the environment of a process', () => {
+    inFull.it('is read from the environment of a process', () => {
       const face = pathToFileURL(fileURLToPath(new URL('../../../wasm/index.ts', import.meta.url)))
       const code = `import('${face.href}').then(async ({ loadCoherence }) => console.log((await loadCoherence()).engine))`
       const found = spawnSync(process.execPath, ['--disable-warning=ExperimentalWarning', '-e', code], {

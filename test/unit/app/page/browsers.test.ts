@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { expect } from 'chai'
 import { BROWSERS, TARGET } from '../../../../bootstrap/build/browsers.js'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const read = (path: string) => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8')
 const [listedFor, ...newer] = read('test/fixtures/newer-features.txt').trim().split('\n')
@@ -23,7 +24,7 @@ const OPTIONAL = `AbortSignal.timeout Error.captureStackTrace #clipControlEXT #c
   #multiDrawElementsWEBGL #requestDevice #toHex css:accent-color css:paint-order css:text-wrap css:user-select`
 
 describe('the built pages', () => {
-  it('use nothing that one of the oldest supported browsers lacks', () => {
+  inFull.it('use nothing that one of the oldest supported browsers lacks', () => {
     const [scripts, styles] = [built('.js'), built('.css')]
     const found = (text: string, pattern: RegExp, before = '') =>
       [...text.matchAll(pattern)].map(([, one]) => before + one)

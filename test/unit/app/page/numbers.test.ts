@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { expect } from 'chai'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const VIEW = new URL('../../../../node/app/page/browser/rooms/coherence/signals.ts', import.meta.url)
 
 describe('the numbers of the page', () => {
-  it('have a decimal comma in German lags', () => {
+  inFull.it('have a decimal comma in German lags', () => {
     const lags = [
       null,
       { degrees: 31.24, errorDegrees: 0.4, ms: 1730 },

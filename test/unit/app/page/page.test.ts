@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { existsSync } from 'node:fs'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -9,6 +10,8 @@ import { rangeOf, typeOf } from '../../../../node/base/http/preview.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
 import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { ask, startApi, type Answer } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
+import { IS_SAMPLE } from '../../../helpers/seeds.ts'
 
 const JSON_BODY = { 'content-type': 'application/json' }
 const NO_TOKEN = { authorization: undefined }
@@ -18,7 +21,8 @@ describe('the page: who is signed in', () => {
   let api: Api
 
   before(async () => {
-    await buildPage()
+    // `npm install` has built the page, and `full` checks a new build.
+    if (!IS_SAMPLE || !existsSync('dist/page/index.html')) await buildPage()
     const operations = fakeOperations({
       async *events(_cursor, signal) {
         yield { cursor: 1, time: 0, type: 'node', data: {} }
@@ -82,7 +86,7 @@ describe('the page: who is signed in', () => {
     expect(headers['set-cookie']![0]).to.match(/=read\..*Max-Age=2592000/)
   })
 
-  it('lets a page that was opened to look change nothing', async () => {
+  inFull.it('lets a page that was opened to look change nothing', async () => {
     const headers = { ...NO_TOKEN, cookie: await signIn('read'), origin: api.url }
     expect(JSON.parse((await ask(api, '/api/v1/page/rights', { headers })).body)).to.deep.equal({ right: 'read' })
     for (const { method, path, policy } of CORE_ROUTES.filter(({ policy }) => policy === 'admin')) {

@@ -6,6 +6,7 @@ import { inStep } from '../../../../node/app/page/browser/rooms/practice/in-step
 import { LEAST_BREATHS, Listening } from '../../../../node/app/page/browser/rooms/practice/listening.ts'
 import { intervalsOf, MAX_BYTES } from '../../../../node/app/page/browser/rooms/practice/recording.ts'
 import { pacedBreath } from '../../../../node/sensing/glyphs/breath.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const CYCLE_S = 10
 
@@ -88,7 +89,7 @@ describe('practice: a person that is heard', () => {
     [200, 250].flatMap((swing) => [5, 8, 10, 12].map((cycle) => [mean, swing, cycle] as const)),
   )
 
-  it('keeps every beat of strong, regular breathing', () => {
+  inFull.it('keeps every beat of strong, regular breathing', () => {
     for (const [mean, swing, cycle] of deep) {
       const [listening, intervals] = [new Listening(cycle), swinging(mean, swing, cycle)]
       listening.beats(intervals)

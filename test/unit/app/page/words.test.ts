@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { de } from '../../../../node/app/page/browser/words/de.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const FOLDER = fileURLToPath(new URL('../../../../node/app/page/browser/', import.meta.url))
 
@@ -13,7 +14,7 @@ describe('the texts of the page', () => {
     for (const [english, german] of texts) expect(valuesIn(german), english).to.deep.equal(valuesIn(english))
   })
 
-  it('are said somewhere', () => {
+  inFull.it('are said somewhere', () => {
     const files = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'))
     const code = files.filter((name) => !name.startsWith('words')).map((name) => readFileSync(FOLDER + name, 'utf8'))
     const said = code.join('\n')

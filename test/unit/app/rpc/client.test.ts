@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { connect } from '../../../../node/app/library/client-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { eventually } from '../../../helpers/processes.ts'
 import { startScene, TOKEN } from './scene.ts'
 
@@ -29,7 +30,7 @@ describe('kairos-mesh/client', () => {
     expect(await failureOf(connect({ url: scene.url, token: 'wrong' }))).to.include({ code: 'E_UNAUTHORIZED' })
   })
 
-  it('resumes a watch without losing or repeating a change, even before the first one', async () => {
+  inFull.it('resumes a watch without losing or repeating a change, even before the first one', async () => {
     const changes = mesh.kv.watch()[Symbol.asyncIterator]()
     await until('it watches', ({ watchers }) => watchers === 1)
     await mesh.echo({ text: '' })

@@ -7,6 +7,7 @@ import { createSchema, fieldNameOf } from '../../../../node/app/rpc/graphql/sche
 import { methodsOf } from '../../../../node/base/http/methods.ts'
 import { eventually } from '../../../helpers/processes.ts'
 import { ROUTES } from '../../../helpers/api/routes.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { startScene, TOKEN } from './scene.ts'
 
 describe('the methods of the route table', () => {
@@ -24,7 +25,7 @@ describe('the methods of the route table', () => {
     expect(methods.filter(({ name }) => /^(rpc|call|close|methods|then)(\.|$)/.test(name))).to.deep.equal([])
   })
 
-  it('make a valid GraphQL schema', () => {
+  inFull.it('make a valid GraphQL schema', () => {
     const schema = createSchema({ methods: methodsOf(ROUTES) })
     expect(validateSchema(schema)).to.deep.equal([])
     expect(schema.getQueryType().getFields()).to.include.keys('status', 'namesGet', 'journal').and.not.keys('logTail')
@@ -50,7 +51,7 @@ describe('GraphQL', () => {
   const clientOf = (token) =>
     createClient({ url: `${scene.url}/api/v1/graphql/ws`, connectionParams: { token }, retryAttempts: 0 })
 
-  it('passes every audit of graphql-http', async () => {
+  inFull.it('passes every audit of graphql-http', async () => {
     const results = await auditServer({ url: `${scene.url}/api/v1/graphql`, fetchFn })
     expect(results.length).to.be.above(50)
     expect(results.filter(({ status }) => status !== 'ok').map(({ name }) => name)).to.deep.equal([])
@@ -67,7 +68,7 @@ describe('GraphQL', () => {
     expect([refused.status, (await refused.json()).errors[0].extensions.code]).to.deep.equal([401, 'E_UNAUTHORIZED'])
   })
 
-  it('names the limit that a document or an answer exceeds', async () => {
+  inFull.it('names the limit that a document or an answer exceeds', async () => {
     const doubling = Array.from({ length: 40 }, (_, at) => `fragment f${at} on Query { ...f${at + 1} ...f${at + 1} }`)
     const cases = [
       [`{ __typename ${' '.repeat(16_384)} }`, '16384 bytes'],

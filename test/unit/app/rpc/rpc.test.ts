@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { expect } from 'chai'
 import { eventually } from '../../../helpers/processes.ts'
 import { codeIn, openRpc } from '../../../helpers/api/rpc.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { startScene, TOKEN } from './scene.ts'
 
 for (const transport of ['socket', 'url'])
@@ -32,7 +33,7 @@ for (const transport of ['socket', 'url'])
       expect(await scene.metrics.scrape()).to.include('kairos_transport_calls_total{transport="jsonrpc"} 4')
     })
 
-    it('runs nothing without a token, and closes after a wrong one or too many bytes', async () => {
+    inFull.it('runs nothing without a token, and closes after a wrong one or too many bytes', async () => {
       const [silent, wrong, flooding] = [await open(), await open('wrong'), await open()]
       expect(codeIn(await silent.ask('kv.put', { keys: ['a'] }))).to.equal('E_UNAUTHORIZED')
       expect(codeIn(wrong.admitted)).to.equal('E_UNAUTHORIZED')
@@ -41,7 +42,7 @@ for (const transport of ['socket', 'url'])
       expect(scene.state.revision).to.equal(0)
     })
 
-    it('takes large calls right behind the token, and refuses a message over 3 MiB', async () => {
+    inFull.it('takes large calls right behind the token, and refuses a message over 3 MiB', async () => {
       const rpc = await open()
       rpc.send('rpc.authenticate', { token: TOKEN })
       expect((await rpc.ask('echo', { text: 'x'.repeat(3_000_000) })).result.text).to.have.length(3_000_000)
@@ -62,21 +63,24 @@ for (const transport of ['socket', 'url'])
       await until('the watcher has gone', ({ watchers }) => watchers === 0)
     })
 
-    it('runs 256 calls at a time, lets a cancellation overtake the others, and refuses a 257th stream', async () => {
-      const rpc = await open(TOKEN)
-      const streams = Array.from({ length: 257 }, () => rpc.send('kv.watch'))
-      expect((await rpc.response(streams.at(-1))).error.message).to.include('256')
-      const calls = Array.from({ length: 300 }, () => rpc.send('slowRead'))
-      await rpc.ask('rpc.cancel', { id: calls.at(-1) })
-      expect(codeIn(await rpc.response(calls.at(-1)))).to.equal('E_ABORTED')
-      await until('256 calls run', ({ waiting }) => waiting === 256)
-      scene.release()
-      await until('the others run', ({ slowCalls }) => slowCalls === 299)
-      rpc.close()
-      await until('all handlers have ended', ({ waiting, watchers }) => waiting + watchers === 0)
-    })
+    inFull.it(
+      'runs 256 calls at a time, lets a cancellation overtake the others, and refuses a 257th stream',
+      async () => {
+        const rpc = await open(TOKEN)
+        const streams = Array.from({ length: 257 }, () => rpc.send('kv.watch'))
+        expect((await rpc.response(streams.at(-1))).error.message).to.include('256')
+        const calls = Array.from({ length: 300 }, () => rpc.send('slowRead'))
+        await rpc.ask('rpc.cancel', { id: calls.at(-1) })
+        expect(codeIn(await rpc.response(calls.at(-1)))).to.equal('E_ABORTED')
+        await until('256 calls run', ({ waiting }) => waiting === 256)
+        scene.release()
+        await until('the others run', ({ slowCalls }) => slowCalls === 299)
+        rpc.close()
+        await until('all handlers have ended', ({ waiting, watchers }) => waiting + watchers === 0)
+      },
+    )
 
-    it('pauses a stream while the client does not read, and loses nothing', async () => {
+    inFull.it('pauses a stream while the client does not read, and loses nothing', async () => {
       const [rpc, other] = [await open(TOKEN), await open(TOKEN)]
       rpc.socket.pause()
       const id = rpc.send('count', { to: 400, width: 100_000 })

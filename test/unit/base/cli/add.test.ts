@@ -11,10 +11,11 @@ import { collect } from '../../../helpers/collect.ts'
 import { FAKE_CID, FAKE_TEXT, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 import { startApi } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 describe('kairos add', () => {
-  it('tells why the node refused a file that is still being sent', async () => {
+  inFull.it('tells why the node refused a file that is still being sent', async () => {
     const { content } = fakeOperations()
     const full: Partial<typeof content> = {
       async *add(entries) {

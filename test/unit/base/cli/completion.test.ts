@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { execFileSync, spawnSync } from 'node:child_process'
 import type { Command } from 'commander'
 import { completionScript, SHELLS } from '../../../../node/base/cli/completion.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { createWholeProgram } from '../../../helpers/whole-program.ts'
 import { memoryIo } from '../../../helpers/memory-io.ts'
 import { needs } from '../../../helpers/systems.ts'
@@ -25,11 +26,11 @@ describe('completion', () => {
     return execFileSync('bash', ['--norc'], { input: script, encoding: 'utf8' }).trim().split('\n')
   }
 
-  it('in bash knows every verb', () => {
+  inFull.it('in bash knows every verb', () => {
     expect(offered('')).to.include.members(program.commands.map((command) => command.name()))
   })
 
-  it('in bash knows what follows a verb, also behind flags', () => {
+  inFull.it('in bash knows what follows a verb, also behind flags', () => {
     expect(offered('sta')).to.deep.equal(['status', 'stat', 'state', 'stable'])
     expect(offered('peers', 'p')).to.deep.equal(['ping'])
     expect(offered('--json', 'config', 's')).to.deep.equal(['show', 'set'])

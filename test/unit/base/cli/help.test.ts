@@ -3,9 +3,10 @@ import { useOverview } from '../../../../node/base/cli/help.ts'
 import { createProgram } from '../../../../node/base/cli/program.ts'
 import { VERBS } from '../../../../node/app/start/verb-table.ts'
 import { kairosHere } from '../../../helpers/here.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('kairos help', () => {
-  it('explains ten common verbs first, and then names every verb', async () => {
+  inFull.it('explains ten common verbs first, and then names every verb', async () => {
     const { stdout } = await kairosHere(['help'])
     const lines = stdout.trimEnd().split('\n')
     expect(stdout).to.match(/\nCommon commands:\n(  \w+  +\w+ .*\n){10}\nAll commands:/)

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { shownVerbs } from '../../../../node/base/cli/help.ts'
 import { verbIn } from '../../../../node/base/cli/typed-words.ts'
 import { kairosHere } from '../../../helpers/here.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { memoryIo } from '../../../helpers/memory-io.ts'
 import { createWholeProgram } from '../../../helpers/whole-program.ts'
 
@@ -25,7 +26,7 @@ function faultsOf(group, path: string): string[] {
 }
 
 describe('the names of commands', () => {
-  it('follow the rule of the manual in every verb', async () => {
+  inFull.it('follow the rule of the manual in every verb', async () => {
     expect(faultsOf(await createWholeProgram(memoryIo()), 'kairos')).to.deep.equal([])
   })
 

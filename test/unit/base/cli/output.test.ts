@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { createWhole, writeOutput } from '../../../../node/base/cli/output.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 const DATA = [Buffer.from('par'), Buffer.from('cel')]
@@ -54,7 +55,7 @@ describe('cli: the output that -o names', () => {
   })
 
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-    it(`leaves nothing behind when ${signal} ends the process`, async () => {
+    inFull.it(`leaves nothing behind when ${signal} ends the process`, async () => {
       const script = `
         import { writeOutput } from '${import.meta.resolve('../../../../node/base/cli/output.ts')}'
         async function* endless() {

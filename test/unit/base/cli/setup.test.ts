@@ -22,6 +22,7 @@ import {
   NOW,
   redeem,
 } from '../../protocols/admission/fixtures.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('command line: making a node', () => {
   let directory: Awaited<ReturnType<typeof temporaryDirectory>>
@@ -138,7 +139,7 @@ describe('command line: making a node', () => {
     await database.close()
   }
 
-  it('makes no mesh that promises strangers what no node gives them', async () => {
+  inFull.it('makes no mesh that promises strangers what no node gives them', async () => {
     const entry = join(directory.path, 'entry.json')
     await writeFile(entry, await init('--founder'))
     expect(await codeThrownBy(() => kairos('genesis', 'create', entry, '--open'))).to.equal('commander.unknownOption')

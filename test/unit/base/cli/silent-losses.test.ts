@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { expect } from 'chai'
 import { kairosHere } from '../../../helpers/here.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { BIN, cleanEnv } from '../../../helpers/kairos.ts'
 import { needs } from '../../../helpers/systems.ts'
 
@@ -24,7 +25,7 @@ describe('cli: input and output are never dropped silently', () => {
     expect((await kairosHere(['epoch', 'verify', '-'])).stderr).to.include('/dev/stdin')
   })
 
-  it('reports that stdout is on a full disk', function () {
+  inFull.it('reports that stdout is on a full disk', function () {
     needs(this, 'Linux')
     const full = openSync('/dev/full', 'w')
     const { status, stderr } = spawnSync(process.execPath, [BIN, 'version'], {

@@ -3,6 +3,7 @@ import { createProgram } from '../../../../node/base/cli/program.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 import { FAKE_CID as CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { startApi, TOKEN } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('what a person typed', () => {
   it('is what a refusal names: the flag and the verb, not the parameter of the API', async () => {
@@ -39,7 +40,7 @@ describe('what a person typed', () => {
     expect((await kairosHere(line)).stderr).to.match(/is not a directory\n +give --certificate a new/)
   })
 
-  it('may be a verb of another program: ours is named', async () => {
+  inFull.it('may be a verb of another program: ours is named', async () => {
     const hint = async (line: string) => (await kairosHere(line.split(' '))).stderr.split('\n')[1]?.trim()
     for (const line of ['recover --lost', 'recover --new-key --stolen laptop'])
       expect(await hint(line)).not.to.include('pin recover')

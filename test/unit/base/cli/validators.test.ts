@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { motionsText, motionText, validatorsText } from '../../../../node/mesh/chain/text.ts'
 import { motion, MOTION, VALIDATORS } from '../../../helpers/chain/fake-chain-operations.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { verbStarter } from '../../../helpers/verb-starter.ts'
 
 const PEER = VALIDATORS.operators[0]!.members[0]!.peerId
@@ -67,7 +68,7 @@ describe('verbs of validators', () => {
     expect(await moved(line)).to.deep.equal([`mesh.move ${JSON.stringify(change)} {"effectiveAt":90,"expiresIn":10}`])
   })
 
-  it('count the time of --for in epochs', async () => {
+  inFull.it('count the time of --for in epochs', async () => {
     const { run } = await start()
     const { epochMs } = JSON.parse((await run('validators', { flags: { json: true } })).stdout).policy
     expect((await moved('remove-operator delta --for 1h')).at(-1)).to.contain(`{"expiresIn":${3_600_000 / epochMs}}`)

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { memoryIo } from '../../../helpers/memory-io.ts'
 import { createWholeProgram } from '../../../helpers/whole-program.ts'
 import { loadCases } from '../../../verbs/scene.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 /** A group such as `pin` is no verb of its own, unless it has an action. */
 function verbsOf(group, prefix = '') {
@@ -13,7 +14,7 @@ function verbsOf(group, prefix = '') {
 }
 
 describe('the cases that test/integration/app/verbs.test.ts runs', () => {
-  it('are one for each verb and subcommand', async () => {
+  inFull.it('are one for each verb and subcommand', async () => {
     const verbs = verbsOf(await createWholeProgram(memoryIo()))
     const cases = Object.keys(await loadCases())
     expect(

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { ALLOCATOR_ENV } from '../../../../node/base/host/allocator.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { ROOT } from '../../../helpers/kairos.ts'
 
 describe('the settings of the allocator', () => {
@@ -11,7 +12,7 @@ describe('the settings of the allocator', () => {
       expect(readFileSync(join(ROOT, file), 'utf8')).to.contain(`GLIBC_TUNABLES=${ALLOCATOR_ENV.GLIBC_TUNABLES}`)
   })
 
-  it("reach no program that a node starts, unless they are the operator's own", () => {
+  inFull.it("reach no program that a node starts, unless they are the operator's own", () => {
     const program = `
       import { forgetAllocatorSettings } from '${new URL('../../../../node/base/host/allocator.ts', import.meta.url)}'
       forgetAllocatorSettings()

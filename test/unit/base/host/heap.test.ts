@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { expect } from 'chai'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const HEAP = new URL('../../../../node/base/host/heap.ts', import.meta.url).href
 
 describe('the heap', () => {
-  it('has its young objects collected after each 4 MiB of buffers', () => {
+  inFull.it('has its young objects collected after each 4 MiB of buffers', () => {
     const program = `
       import { countBuffers } from '${HEAP}'
       import { ownProcess } from '${new URL('own-process.ts', HEAP).href}'
@@ -16,7 +17,7 @@ describe('the heap', () => {
     expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(60, 64)
   })
 
-  it('shrinks once when a process that has grown stays calm', () => {
+  inFull.it('shrinks once when a process that has grown stays calm', () => {
     const program = `
       import { fitHeapToLoad } from '${HEAP}'
       let now = 0, worked = 0, collections = 0
@@ -33,7 +34,7 @@ describe('the heap', () => {
     expect(counts).to.equal('0\n0\n0\n1\n')
   })
 
-  it('keeps a task of nextTick alive through a shrink, but nothing that later tasks hold', () => {
+  inFull.it('keeps a task of nextTick alive through a shrink, but nothing that later tasks hold', () => {
     const program = `
       import { createHook } from 'node:async_hooks'
       import { keepTickShape, shrinkHeap } from '${HEAP}'
@@ -50,7 +51,7 @@ describe('the heap', () => {
     expect(alive).to.equal('true,false\n')
   })
 
-  it('does not shrink while the process gives beats', () => {
+  inFull.it('does not shrink while the process gives beats', () => {
     const program = `
       import { fitHeapToLoad } from '${HEAP}'
       import { Beats } from '${new URL('../../sensing/signals/acting/beats.ts', HEAP).href}'
@@ -69,8 +70,10 @@ describe('the heap', () => {
     expect(counts).to.equal('0\n1\n')
   })
 
-  it('grows its young generation beyond 8 MiB only while the process has work, even if it gets no CPU time', () => {
-    const program = `
+  inFull.it(
+    'grows its young generation beyond 8 MiB only while the process has work, even if it gets no CPU time',
+    () => {
+      const program = `
       import v8 from 'node:v8'
       import { fitHeapToLoad } from '${HEAP}'
       let now = 0, worked = 0
@@ -91,11 +94,12 @@ describe('the heap', () => {
         const half = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')
         console.log((half.space_used_size + half.space_available_size) / 2 ** 19)
       }`
-    const sizes = execFileSync(process.execPath, ['--expose-gc', '--input-type=module', '-e', program], {
-      encoding: 'utf8',
-    })
-    const [calm, busy] = sizes.split('\n').map(Number)
-    expect(calm).to.be.at.most(9)
-    expect(busy).to.be.above(24)
-  })
+      const sizes = execFileSync(process.execPath, ['--expose-gc', '--input-type=module', '-e', program], {
+        encoding: 'utf8',
+      })
+      const [calm, busy] = sizes.split('\n').map(Number)
+      expect(calm).to.be.at.most(9)
+      expect(busy).to.be.above(24)
+    },
+  )
 })

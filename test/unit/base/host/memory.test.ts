@@ -4,6 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { ProgramMemory, programMemory } from '../../../../node/base/host/memory.ts'
 import { beside, Runner } from '../../../../node/compute/sandbox/runner.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 const MIB = 2 ** 20
@@ -45,7 +46,7 @@ describe('the memory for programs', () => {
     expect(seen).to.deep.equal([0])
   })
 
-  it('is taken from the agents that were used least recently when a job reserves it', async () => {
+  inFull.it('is taken from the agents that were used least recently when a job reserves it', async () => {
     const engine = new Engine(Date.now)
     const files = { 'a.js': 'export default { fill() { globalThis.kept = new Uint8Array(10 * 2 ** 20) } }' }
     const guests = ['old', 'new'].map((name) => ({

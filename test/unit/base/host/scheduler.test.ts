@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { Scheduler } from '../../../../node/base/host/scheduler.ts'
 import { create } from '../../../../node/ops/tasks/checks.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
 describe('the scheduler', () => {
@@ -58,7 +59,7 @@ describe('the scheduler', () => {
     await punctual.stop()
   })
 
-  it('wakes once for tasks that are due together, although they began apart', async () => {
+  inFull.it('wakes once for tasks that are due together, although they began apart', async () => {
     const scheduler = open({ everyMs: 1000, delayMs: 1000 }, { gridMs: 1000 })
     const ran = []
     now = 730
@@ -77,7 +78,7 @@ describe('the scheduler', () => {
       while (!isDone()) await setImmediate()
     }
 
-    it('waits while the event loop is busy, and runs when it is idle', async () => {
+    inFull.it('waits while the event loop is busy, and runs when it is idle', async () => {
       const scheduler = open({ delayMs: 0, idleWithinMs: 600_000 })
       await busyUntil(() => scheduler.states()[0].phase !== 'scheduled')
       const end = performance.now() + 350

@@ -1,11 +1,13 @@
 import { hash } from 'node:crypto'
 import { expect } from 'chai'
+import { existsSync } from 'node:fs'
 import { buildPage } from '../../../../bootstrap/build/page.js'
 import { BYTES_TYPE, JSON_TYPE, type Route } from '../../../../node/base/http/route.ts'
 import { CORE_ROUTES as ROUTES } from '../../../helpers/api/routes.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
 import { FAKE_CID, FAKE_PEER, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { ask, LOG, startApi, TOKEN, type Asked } from '../../../helpers/api/start-api.ts'
+import { IS_SAMPLE } from '../../../helpers/seeds.ts'
 
 const TOKENS = [
   ['no token', undefined],
@@ -124,7 +126,8 @@ describe('API authorisation: every route of the table', () => {
   let api: Api
 
   before(async () => {
-    await buildPage()
+    // `npm install` has built the page, and `full` checks a new build.
+    if (!IS_SAMPLE || !existsSync('dist/page/index.html')) await buildPage()
     api = await startApi(operations)
     const signed = '/witness/add-checkpoint'
     await ask(api, signed, { method: 'POST', body: BODIES[signed]! })
@@ -139,7 +142,7 @@ describe('API authorisation: every route of the table', () => {
     expect(operations.calls).to.deep.equal([])
   }
 
-  for (const route of ROUTES) {
+  for (const route of ROUTES.filter((_, at) => !IS_SAMPLE || at % 10 === 0)) {
     let { path, ...asked } = good(route)
     const checks: Array<[string, () => Promise<void>]> = []
     const check = (...one: (typeof checks)[number]) => checks.push(one)

@@ -6,6 +6,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { statusDocument } from '../../../helpers/content/fake-pins.ts'
 import { ask, startApi, type Answer } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const rows = ({ body }: Answer) =>
   body
@@ -111,7 +112,7 @@ describe('API of pins', () => {
       expect(problem(await get(`/pins/statuses?${query}`)).slice(0, 2), query).to.deep.equal([400, 'E_PARAMETER'])
   })
 
-  it('gives what an operation refuses its status', async () => {
+  inFull.it('gives what an operation refuses its status', async () => {
     const { get } = await start()
     expect(problem(await get('/pins/get?path=nonsense')).slice(0, 2)).to.deep.equal([400, 'E_CID_INVALID'])
     const refusing = await start({ pins: NO_PINS, repo: NO_REPO })
@@ -241,13 +242,13 @@ describe('API of pins', () => {
       expect(rows(answer).at(-1)).to.deep.include({ imported: 1, refused: 1 })
     })
 
-    it('takes more than 1 MiB of lines', async () => {
+    inFull.it('takes more than 1 MiB of lines', async () => {
       const line = `${JSON.stringify({ cid: FAKE_CID, name: 'x'.repeat(200) })}\n`
       const { answer } = await importing(line.repeat(5000))
       expect(rows(answer).at(-1)).to.deep.equal({ type: 'end', imported: 5000, refused: 0 })
     })
 
-    it('rewrites replication and allocations, also to none', async () => {
+    inFull.it('rewrites replication and allocations, also to none', async () => {
       const line = JSON.stringify({ cid: FAKE_CID })
       const given = await importing(line, '?replicationMin=1&replicationMax=2&allocations=a,b')
       expect(given.calls[0]).to.equal('pins.import {"replicationMin":1,"replicationMax":2,"allocations":["a","b"]}')

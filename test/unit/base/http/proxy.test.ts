@@ -11,6 +11,7 @@ import { kairos, ROOT } from '../../../helpers/kairos.ts'
 import { startOldProxy } from '../../../helpers/servers/old-proxy.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('the API behind a proxy', () => {
   const started = []
@@ -45,7 +46,7 @@ describe('the API behind a proxy', () => {
     expect(await ask(proxy, `/kairos/api/v1/cat?path=${FAKE_CID}`).catch(({ code }) => code)).to.equal('ECONNRESET')
   })
 
-  it('fails a command whose answer the proxy passes on as complete, wherever it was cut', async () => {
+  inFull.it('fails a command whose answer the proxy passes on as complete, wherever it was cut', async () => {
     const row = { name: 'a', cid: FAKE_CID, type: 'file', size: 1 }
     const ls = async function* () {
       yield* [row, row]
@@ -106,7 +107,7 @@ describe('the API behind a proxy', () => {
       expect(await part({ 'if-range': other })).to.include({ status: 200, body: FAKE_TEXT })
   })
 
-  it('is asked by the health check directly, whatever proxy the environment names', async () => {
+  inFull.it('is asked by the health check directly, whatever proxy the environment names', async () => {
     const { api } = await start()
     let seen = 0
     const proxy = await stranger((_asked, answer) => answer.end(String(++seen)))

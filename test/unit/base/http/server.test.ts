@@ -8,6 +8,7 @@ import { ROUTES } from '../../../helpers/api/routes.ts'
 import { collect } from '../../../helpers/collect.ts'
 import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { ask, startApi, TOKEN } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const refusal = (promise: Promise<unknown>) =>
   promise.then(
@@ -45,7 +46,7 @@ describe('API server', () => {
     expect(await ask(api, '/healthz').catch((error: { code: string }) => error.code)).to.equal('ECONNREFUSED')
   })
 
-  it('answers while a thousand slow clients hold connections that they do not use', async () => {
+  inFull.it('answers while a thousand slow clients hold connections that they do not use', async () => {
     const api = await startApi(fakeOperations())
     const slow = Array.from({ length: 1000 }, () => connect(Number(new URL(api.url).port), '127.0.0.1'))
     try {
@@ -92,7 +93,7 @@ describe('API server', () => {
     }
   })
 
-  it('describes in OpenAPI 3.1 exactly the routes that it has', () => {
+  inFull.it('describes in OpenAPI 3.1 exactly the routes that it has', () => {
     const document = describeApi(ROUTES, '0.1.0') as { openapi: string; paths: Record<string, Record<string, unknown>> }
     const described = Object.entries(document.paths).flatMap(([path, methods]) =>
       Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
@@ -103,7 +104,7 @@ describe('API server', () => {
     )
   })
 
-  it('describes parameters, bodies and who may call', () => {
+  inFull.it('describes parameters, bodies and who may call', () => {
     const { paths } = describeApi(ROUTES, '0.1.0') as { paths: Record<string, Record<string, Record<string, unknown>>> }
     expect(paths['/api/v1/peers/ping']?.['get']?.['parameters']).to.deep.equal([
       {
@@ -195,7 +196,7 @@ describe('API paths that lead elsewhere', () => {
     '/api/v1/../v1/idx',
   ]
 
-  it(`answers each of ${corpus.length} with 400 or 404 and an error document`, async () => {
+  inFull.it(`answers each of ${corpus.length} with 400 or 404 and an error document`, async () => {
     const operations = fakeOperations()
     const api = await startApi(operations)
     try {

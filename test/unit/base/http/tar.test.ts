@@ -9,6 +9,7 @@ import { encodeHeader, pad } from '../../../../node/files/content/tar/header.ts'
 import { readTar } from '../../../../node/files/content/tar/read.ts'
 import { writeTar, type TarEntry } from '../../../../node/files/content/tar/write.ts'
 import { collect } from '../../../helpers/collect.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 const run = promisify(execFile)
@@ -43,7 +44,7 @@ const codeOf = (promise: Promise<unknown>) =>
   )
 
 describe('tar', () => {
-  it('reads what it wrote: any names, any content, any chunks', async () => {
+  inFull.it('reads what it wrote: any names, any content, any chunks', async () => {
     const name = fc
       .string({ unit: 'grapheme', minLength: 1, maxLength: 60 })
       .filter((text) => !/[/\\\0]/.test(text) && text !== '.' && text !== '..' && text.isWellFormed())

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { ask, TOKEN } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { echo, startToolkit } from './toolkit.ts'
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'echo' }
@@ -44,18 +45,27 @@ describe('upgrades and further listeners', () => {
     expect(JSON.parse(body)).to.include({ text: 'b' })
   })
 
-  it('serves only its own routes on another port, bounds upgraded connections apart, and closes them on stop', async () => {
-    const limits = { maxConnections: 2, maxUpgraded: 2 }
-    const listener = node.api.createListener({ name: 'more', host: '127.0.0.1', port: 0, handlers: [echo], ...limits })
-    await listener.start()
-    const closed = []
-    try {
-      for (let count = 0; count < 2; count++) closed.push(text(await upgrade(listener)))
-      expect((await ask(listener, '/echo', { headers: UPGRADE })).status).to.equal(503)
-      expect((await ask(listener, '/things/a')).status).to.equal(404)
-    } finally {
-      await listener.stop()
-    }
-    expect(await Promise.all(closed)).to.eql(['owner:', 'owner:'])
-  })
+  inFull.it(
+    'serves only its own routes on another port, bounds upgraded connections apart, and closes them on stop',
+    async () => {
+      const limits = { maxConnections: 2, maxUpgraded: 2 }
+      const listener = node.api.createListener({
+        name: 'more',
+        host: '127.0.0.1',
+        port: 0,
+        handlers: [echo],
+        ...limits,
+      })
+      await listener.start()
+      const closed = []
+      try {
+        for (let count = 0; count < 2; count++) closed.push(text(await upgrade(listener)))
+        expect((await ask(listener, '/echo', { headers: UPGRADE })).status).to.equal(503)
+        expect((await ask(listener, '/things/a')).status).to.equal(404)
+      } finally {
+        await listener.stop()
+      }
+      expect(await Promise.all(closed)).to.eql(['owner:', 'owner:'])
+    },
+  )
 })

@@ -7,9 +7,10 @@ import { readUpload } from '../../../../node/base/http/request.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { startApi, TOKEN } from '../../../helpers/api/start-api.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('an upload that is refused in the middle', () => {
-  it('gets its answer, and is cut off when it goes on and on', async () => {
+  inFull.it('gets its answer, and is cut off when it goes on and on', async () => {
     const { content } = fakeOperations()
     const full: Pick<typeof content, 'add'> = {
       async *add(entries) {

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { DATA_VERSION, openDatabase, type Database } from '../../../../node/base/storage/database.ts'
 import { directorySize } from '../../../../node/base/storage/directory-size.ts'
 import type { Range, Sublevel } from '../../../../node/base/storage/sublevel.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { collect } from './collect.ts'
 import { refused } from './refused.ts'
 import { eventually } from '../../../helpers/processes.ts'
@@ -229,7 +230,7 @@ describe('database', () => {
       await using(async (database) => expect(await keysOf(database.sublevel('s'))).to.have.lengthOf(20))
     })
 
-    it('table with a block of zeros, which LevelDB would read as empty: refused', async () => {
+    inFull.it('table with a block of zeros, which LevelDB would read as empty: refused', async () => {
       await using(async (database) => {
         for (let i = 0; i < 3000; i++) await database.sublevel('s').put(`more-${i}`, randomBytes(99), { sync: false })
       })

@@ -5,6 +5,7 @@ import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { acquireLock, lockHolder } from '../../../../node/base/storage/lock.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { refused } from './refused.ts'
 import { needs } from '../../../helpers/systems.ts'
 
@@ -39,7 +40,7 @@ describe('lock', () => {
     expect(await readdir(directory)).to.deep.equal([])
   })
 
-  it('is refused while another process lives, naming its pid, and taken when it was killed', async () => {
+  inFull.it('is refused while another process lives, naming its pid, and taken when it was killed', async () => {
     const child = startHolder(file)
     try {
       await once(child.stdout, 'data')

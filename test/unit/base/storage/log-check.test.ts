@@ -5,6 +5,7 @@ import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readLog } from '../../../../node/base/storage/log-check.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 /** A log that LevelDB itself wrote: batches of one value each, some over several 32 KiB blocks. */
 async function writeLog(sizes: number[]): Promise<Buffer> {
@@ -37,7 +38,7 @@ describe('write-ahead log check', () => {
     expect(findDamage(Buffer.alloc(0))).to.equal(undefined)
   })
 
-  it('finds every flipped bit that a later batch follows: header, length, type and data', () => {
+  inFull.it('finds every flipped bit that a later batch follows: header, length, type and data', () => {
     // The last batch is 50 bytes and its framing; everything before is followed by it.
     const guarded = log.length - 90
     const places = [
@@ -50,7 +51,7 @@ describe('write-ahead log check', () => {
         .that.is.at.most(at)
   })
 
-  it('passes a log cut anywhere: that is how a power cut leaves the batch being written', () => {
+  inFull.it('passes a log cut anywhere: that is how a power cut leaves the batch being written', () => {
     for (let length = 0; length < log.length; length += 997) {
       expect(findDamage(log.subarray(0, length)), `length ${length}`).to.equal(undefined)
     }

@@ -11,6 +11,7 @@ import { systemd } from '../../../../node/base/system/services/systemd.ts'
 import { taskScheduler } from '../../../../node/base/system/services/task-scheduler.ts'
 import { keep, supervisorLock } from '../../../../node/ops/admin/supervisor.ts'
 import { kairosHere } from '../../../helpers/here.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { standInManagers } from '../../../helpers/service-managers.ts'
 import { needs } from '../../../helpers/systems.ts'
 import { until } from '../../../helpers/until.ts'
@@ -81,7 +82,7 @@ describe('a node as a service', () => {
     const ask = (env: NodeJS.ProcessEnv, verb: string) =>
       kairosHere(['--path', join(home, `a "b" 5% ü`), 'service', verb, '--json'], { env })
 
-    it('is installed, shown and removed, and waits for a node that does not exist yet', async () => {
+    inFull.it('is installed, shown and removed, and waits for a node that does not exist yet', async () => {
       const { env, calls } = await standInManagers(home)
       const { stdout, stderr } = await ask(env, 'install')
       const { file, name, installed, running } = JSON.parse(stdout)
@@ -123,7 +124,7 @@ describe('a node as a service', () => {
       await keep({ ...service, command, env: process.env }, { file, signal, restartMs: 1, lookMs: 10, maxLogBytes })
     }
 
-    it('is started again after a crash but not after a final error, and has a bounded log', async () => {
+    inFull.it('is started again after a crash but not after a final error, and has a bounded log', async () => {
       const mark = JSON.stringify(join(home, 'mark'))
       const script = `console.log('x'.repeat(99)); process.exitCode = fs.existsSync(${mark}) ? 3 : 1; fs.writeFileSync(${mark}, '')`
       await kept(script, 50)

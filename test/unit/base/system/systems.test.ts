@@ -8,6 +8,7 @@ import { openBeacon } from '../../../../node/base/system/beacon.ts'
 import { isBadOnWindows, typedPath } from '../../../../node/base/system/names.ts'
 import { findOpenFile } from '../../../../node/base/system/output.ts'
 import { takeProof, withProof } from '../../../../node/ops/update/local-proof.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 describe('what differs between systems', () => {
@@ -71,7 +72,7 @@ describe('what differs between systems', () => {
     expect(taken).to.deep.equal([false, true, false])
   })
 
-  it('sets and reads access lists by the ids of accounts', async function () {
+  inFull.it('sets and reads access lists by the ids of accounts', async function () {
     needs(this, 'POSIX')
     const user = 'S-1-5-21-1-2-3-1001'
     const tool = (name: string, text: string) =>

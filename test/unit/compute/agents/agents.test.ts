@@ -7,6 +7,7 @@ import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { blameOf, Retries } from '../../../../node/compute/agents/retries.ts'
 import '../../../../node/features.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('a failed step of an agent', () => {
   /** Fails at every try for an hour. @returns the times of the tries, and whether the input was set aside */
@@ -28,24 +29,27 @@ describe('a failed step of an agent', () => {
     expect(tried('unavailable').times.at(-1)).to.be.within(300_000, 340_000)
   })
 
-  it('is not blamed on the script after a passing error of a skill, even if the script wraps the error', async () => {
-    const engine = new Engine(Date.now)
-    const source = `export default { poll: (code, me) => me.call(code).catch(() => { throw new Error('no') }) }`
-    const guest = {
-      code: 'code',
-      script: () => ({ main: 'a.js', files: { 'a.js': source } }),
-      opening: () => ({ name: 'a', index: null, args: {}, state: [] }),
-      call: ({ skill }) => Promise.reject(new CodedError(skill, 'failed')),
-      log() {},
-    }
-    try {
-      const expected = { E_NO_QUORUM: 'outage', E_CONTENT_NOT_FOUND: 'unavailable', E_FORBIDDEN: 'script' }
-      for (const [arg, blame] of Object.entries(expected))
-        expect(await engine.run(guest, { method: 'poll', arg, from: null }).catch(blameOf)).to.equal(blame)
-    } finally {
-      await engine.stop()
-    }
-  })
+  inFull.it(
+    'is not blamed on the script after a passing error of a skill, even if the script wraps the error',
+    async () => {
+      const engine = new Engine(Date.now)
+      const source = `export default { poll: (code, me) => me.call(code).catch(() => { throw new Error('no') }) }`
+      const guest = {
+        code: 'code',
+        script: () => ({ main: 'a.js', files: { 'a.js': source } }),
+        opening: () => ({ name: 'a', index: null, args: {}, state: [] }),
+        call: ({ skill }) => Promise.reject(new CodedError(skill, 'failed')),
+        log() {},
+      }
+      try {
+        const expected = { E_NO_QUORUM: 'outage', E_CONTENT_NOT_FOUND: 'unavailable', E_FORBIDDEN: 'script' }
+        for (const [arg, blame] of Object.entries(expected))
+          expect(await engine.run(guest, { method: 'poll', arg, from: null }).catch(blameOf)).to.equal(blame)
+      } finally {
+        await engine.stop()
+      }
+    },
+  )
 })
 
 describe('the read barrier of agents', () => {
@@ -65,7 +69,7 @@ describe('the read barrier of agents', () => {
 })
 
 describe('the runner of agents', () => {
-  it('has the priority of its node, so that it does not starve on a busy machine', async () => {
+  inFull.it('has the priority of its node, so that it does not starve on a busy machine', async () => {
     const engine = new Engine(Date.now)
     try {
       const script = { main: 'a.js', files: { 'a.js': 'export default { greet() {} }' } }

@@ -7,6 +7,7 @@ import { covers, parseRights } from '../../../../node/base/http/right-list.ts'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { createSkills, Fetcher } from '../../../../node/compute/agents/index.ts'
 import '../../../../node/features.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const PUBLIC = '203.0.113.7'
 const { signal } = new AbortController()
@@ -131,7 +132,7 @@ describe('the right fetch', () => {
     expect(received.map(Object.values)).to.deep.equal([['POST', '/', 'a.example', 'k', 'b']])
   })
 
-  it('lets a step of an agent send only GET, and anything else as an effect', async () => {
+  inFull.it('lets a step of an agent send only GET, and anything else as an effect', async () => {
     const skills = createSkills({}, async () => new Map(), callerOf('http://a.example/'), fetcher)
     const source = `export default { async go() { return [
       [...(await (await fetch('http://a.example/bytes')).bytes())],

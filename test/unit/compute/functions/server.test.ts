@@ -12,6 +12,7 @@ import { FunctionServer } from '../../../../node/compute/functions/server.ts'
 import { packScript } from '../../../../node/compute/sandbox/index.ts'
 import { APPS, REQUESTS, seenOf } from '../../../helpers/compute/function-apps.ts'
 import * as programs from '../../../helpers/compute/worker-programs.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/until.ts'
 
 const OWN = `let timers = 0
@@ -42,7 +43,7 @@ const ROUTES = {
 }
 export default { fetch: (request, ...rest) => ROUTES[new URL(request.url).pathname.slice(1)](request, ...rest) }`
 
-describe('the server of functions', () => {
+inFull.describe('the server of functions', () => {
   const [loaded, logs, fetcher] = [new Map(), [] as string[], new Fetcher()]
   const closers: (() => unknown)[] = []
   let [root, base] = ['', '']

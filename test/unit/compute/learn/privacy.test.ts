@@ -5,6 +5,7 @@ import { Noise } from '../../../../node/compute/learn/noise.ts'
 import { Slices } from '../../../../node/compute/learn/slices.ts'
 import { gradientOf } from '../../../../node/compute/learn/softmax.ts'
 import { planOf } from '../../../helpers/compute/learning.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const secrets = [8, 16, 24].map((n) => new Uint8Array(32).fill(n))
 const keys = secrets.map(publicKeyOf)
@@ -23,7 +24,7 @@ describe('privacy in a round', () => {
     expect(noiseMultiplier(3, 1e-5, 100)).to.be.closeTo(13.906, 1e-2)
   })
 
-  it('draws each integer as often as the discrete Gaussian says', () => {
+  inFull.it('draws each integer as often as the discrete Gaussian says', () => {
     const [noise, counts, draws] = [new Noise(new Uint8Array(32)), new Map(), 60_000]
     for (let n = 0; n < draws; n++) {
       const value = noise.gaussian(3)
@@ -65,7 +66,7 @@ describe('privacy in a round', () => {
     }
   })
 
-  it('lets other work run while it trains', async () => {
+  inFull.it('lets other work run while it trains', async () => {
     const inputs = new Float32Array(1000).fill(1)
     const examples = Array.from({ length: 2000 }, () => ({ line: 1, inputs, label: 0 }))
     let hasRun = false

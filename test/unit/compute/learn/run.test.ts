@@ -5,6 +5,7 @@ import { Run } from '../../../../node/compute/learn/run.ts'
 import { documentOf } from '../../../../node/compute/learn/terms.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { CELLS, keyOf, planOf } from '../../../helpers/compute/learning.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
@@ -110,7 +111,7 @@ class Party {
 }
 
 describe('a participant in a plan', () => {
-  it('shows one vector for each round and pays first, at whichever step it is killed', async () => {
+  inFull.it('shows one vector for each round and pays first, at whichever step it is killed', async () => {
     const counted = new Fuse()
     const whole = new Party()
     await Promise.all([whole.start(0, counted), whole.start(1), whole.start(2)])
@@ -134,21 +135,21 @@ describe('a participant in a plan', () => {
       }
   })
 
-  it('shows the same bytes again after its disk was put back', async () => {
+  inFull.it('shows the same bytes again after its disk was put back', async () => {
     const parties = [new Party(), new Party()]
     for (const party of parties) party.vector = (n) => new Float64Array(9).fill(n)
     await Promise.all(parties.map((party) => party.all()))
     expect(parties[0].shown).to.eql(parties[1].shown)
   })
 
-  it('keeps neither its key nor a vector when the plan is over', async () => {
+  inFull.it('keeps neither its key nor a vector when the plan is over', async () => {
     const party = new Party()
     await party.all()
     expect([...party.disks[0].keys()]).to.have.members([`run/${id}`, `post/${id}/4`])
     expect(party.runs[0].record.secret).to.equal(null)
   })
 
-  it('ends with the last model when a message is forged', async () => {
+  inFull.it('ends with the last model when a message is forged', async () => {
     const party = new Party()
     party.alter = (bytes, { cell, round }) =>
       cell === 'gamma' && round === 3 ? dagCbor.encode({ ...dagCbor.decode(bytes), body: new Uint8Array(72) }) : bytes

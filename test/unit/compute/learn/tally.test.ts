@@ -7,6 +7,7 @@ import { Tallies } from '../../../../node/compute/tally/tallies.ts'
 import { digestOf, Trustee } from '../../../../node/compute/tally/trustee.ts'
 import { decryptionCodec, shareCodec } from '../../../../protocols/learn/index.ts'
 import { CELLS, keyOf } from '../../../helpers/compute/learning.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
@@ -61,7 +62,7 @@ describe('a trustee of a tally', () => {
     for (const n of [0, 1]) await ask(n, 0, { type: 'seal', tally: { draft, shares } })
   })
 
-  it('decrypts one sum of at least three contributions, checkably', async () => {
+  inFull.it('decrypts one sum of at least three contributions, checkably', async () => {
     await contribute(0, [0, 70_000, 1])
     await contribute(1, [0, 2 ** 24 - 70_001, 2 ** 24 - 1])
     expect(await failure(decrypt(1))).to.include('fewer than 3')
@@ -117,7 +118,7 @@ describe('a trustee of a tally', () => {
   })
 
   for (const [whose, cell] of Object.entries({ 'the opener': 'alpha', 'the same operator': 'beta', nobody: undefined }))
-    it(`waits for a second other operator if the third contributor belongs to ${whose}`, async () => {
+    inFull.it(`waits for a second other operator if the third contributor belongs to ${whose}`, async () => {
       cells[3] = cell
       for (const n of [0, 1, 3]) await contribute(n, [n, 0, 0])
       for (const refusal of [decrypt(1), ask(1, 0, { type: 'holdings', id })].map(failure))

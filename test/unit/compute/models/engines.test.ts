@@ -9,6 +9,7 @@ import { Servers } from '../../../../node/compute/models/engines/servers.ts'
 import { installFakeLlama, listen } from '../../../helpers/compute/model-servers.ts'
 import { eventually } from '../../../helpers/processes.ts'
 import { tinyLlama } from '../../../helpers/compute/model-files.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('an MLX server', () => {
   it('gets no field and no part of a message that could name a file', async () => {
@@ -86,7 +87,7 @@ describe('an Ollama server', () => {
 })
 
 describe('llama-server', () => {
-  it('leaves no directory behind when its node is killed', async () => {
+  inFull.it('leaves no directory behind when its node is killed', async () => {
     const root = await mkdtemp(join(tmpdir(), 'kairos-'))
     const [temporary, file] = [join(root, 'tmp'), join(root, 'tiny.gguf')]
     await Promise.all([mkdir(temporary), writeFile(file, tinyLlama())])

@@ -5,6 +5,8 @@ import { checkPath } from '../../../../node/compute/models/formats/paths.ts'
 import { chooseVariant } from '../../../../node/compute/models/formats/variant.ts'
 import { Importer } from '../../../../node/compute/models/importer.ts'
 import { gguf, safetensors, safetensorsHeader, tinyLlama } from '../../../helpers/compute/model-files.ts'
+import { inFull } from '../../../helpers/in-full.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 /** @returns the file, and the size of each block by its CID */
 async function store(path: string, bytes: Buffer, chunkBytes = 65_536) {
@@ -32,7 +34,7 @@ const tensor = (begin: number, end: number) => ({ dtype: 'U8', shape: [end - beg
 const withData = (entries: object, length: number) => Buffer.concat([safetensorsHeader(entries), Buffer.alloc(length)])
 
 describe('the files of a model', () => {
-  it('share every tensor that did not change, although the header has grown', async () => {
+  inFull.it('share every tensor that did not change, although the header has grown', async () => {
     const seeds = [...'abcdefghijkl']
     const before = await store('m.safetensors', safetensors(seeds, 1_100_000))
     const after = await store('m.safetensors', safetensors(seeds.with(5, 'tuned'), 1_100_000, { step: '2' }))
@@ -40,7 +42,7 @@ describe('the files of a model', () => {
     expect(added).to.be.within(1_100_000, 1_105_000)
   })
 
-  it('get the same CID however their bytes arrive, and GGUF is cut at its tensors', async () => {
+  inFull.it('get the same CID however their bytes arrive, and GGUF is cut at its tensors', async () => {
     const [whole, dribbled] = [await store('m.gguf', tinyLlama()), await store('m.gguf', tinyLlama(), 7)]
     expect(`${dribbled.file.cid}`).to.equal(`${whole.file.cid}`)
     expect(whole.file.header).to.include({ task: 'chat', context: 256, quantisation: 'F32' })
@@ -89,7 +91,7 @@ describe('the files of a model', () => {
         )
       },
     )
-    await fc.assert(changed, { seed: 45, numRuns: 150 })
+    await fc.assert(changed, { seed: 45, numRuns: rounds(150) })
   })
 
   it('are refused if they are pickles, whatever their name', async () => {

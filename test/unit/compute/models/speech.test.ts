@@ -11,6 +11,7 @@ import { startPiper } from '../../../../node/compute/models/engines/piper.ts'
 import { readVoice } from '../../../../node/compute/models/engines/voice.ts'
 import { localModel } from '../../../../node/compute/models/folder.ts'
 import { sentencesOf, spokenText } from '../../../../node/sensing/glyphs/spoken.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { FAKE_STEP, installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../../../helpers/sensing/voice.ts'
 
 const signal = new AbortController().signal
@@ -72,7 +73,7 @@ describe('voices', () => {
     )
   })
 
-  it('speak sentence by sentence at the speed that is asked for, and refuse what they cannot say', async () => {
+  inFull.it('speak sentence by sentence at the speed that is asked for, and refuse what they cannot say', async () => {
     const engine = await startPiper({ modules: await installFakeRuntime(root), file, espeak }, signal)
     const say = (job: object) => Array.fromAsync(engine.run({ type: 'speak', text: 'In', speed: 1, ...job }, signal))
     const steps = async (job: object) =>

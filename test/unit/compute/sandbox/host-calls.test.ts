@@ -2,6 +2,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { createEngine, Sandbox } from '../../../../node/compute/sandbox/index.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { subtle } = crypto
 const RSA = { modulusLength: 1024, publicExponent: Uint8Array.of(1, 0, 1), hash: 'SHA-256' }
@@ -14,7 +15,7 @@ const SIGNING = [
 const DATA = Uint8Array.of(7)
 const literal = (value: object) => JSON.stringify(value).replace(/\{"0":1[^}]*\}/, 'Uint8Array.of(1, 0, 1)')
 
-describe('what a script asks of Node', () => {
+inFull.describe('what a script asks of Node', () => {
   const sandbox = new Sandbox()
   after(() => sandbox.stop())
 

@@ -8,10 +8,11 @@ import { startPortable } from '../../../../node/compute/sandbox/esbuild.ts'
 import { packScript, Sandbox } from '../../../../node/compute/sandbox/index.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
 import { writeTree } from '../../../helpers/content/gateway.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const OPTIONS = { paths: { '@/*': ['./*'] }, jsx: 'react-jsx', jsxImportSource: 'hono/jsx' }
 
-describe('the packing of a script', () => {
+inFull.describe('the packing of a script', () => {
   const sandbox = new Sandbox()
   let root = ''
   before(async () => {

@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { parseJson } from '../../../../node/compute/agents/cli/cli-parts.ts'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { encodeScript, Sandbox } from '../../../../node/compute/sandbox/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('the runtime of scripts', () => {
   const sandbox = new Sandbox()
@@ -38,7 +39,7 @@ describe('the runtime of scripts', () => {
     return { ...outcome, logs }
   }
 
-  it('fails a job and a step whose rejection nothing handles, and names its line', async () => {
+  inFull.it('fails a job and a step whose rejection nothing handles, and names its line', async () => {
     for (const run of [job, step]) {
       const { message } = await run('[1].forEach(async () => { throw new RangeError("half") }); return 1')
       expect(message).to.equal('a.js:2: RangeError: half (in a promise that nothing awaited)')
@@ -76,7 +77,7 @@ describe('the runtime of scripts', () => {
     'new Date(NaN)',
     'new (class { #a })()',
   ]
-  it('refuses a value that JSON would lose, and names its place', async () => {
+  inFull.it('refuses a value that JSON would lose, and names its place', async () => {
     for (const value of LOST) {
       expect((await job(`return { a: [${value}] }`)).message, value).to.include('a[0] in the result is ')
       expect((await step(`return { a: ${value} }`)).message, value).to.include('a in the reply is ')
@@ -137,7 +138,7 @@ describe('the runtime of scripts', () => {
     }
   })
 
-  it('logs values as Node does', async () => {
+  inFull.it('logs values as Node does', async () => {
     for (const values of [
       `'%s of %d%% %o', 'a', 3, 'b', 'more'`,
       `'%s', new (class { toString() { return 'own' } })()`,
@@ -160,14 +161,14 @@ describe('the runtime of scripts', () => {
     expect(stdout).to.equal('n {"a":[1]} { a: NaN }\n')
   })
 
-  it('bounds the output for objects that refer to each other many times', async () => {
+  inFull.it('bounds the output for objects that refer to each other many times', async () => {
     const { stdout } = await job(
       'let a = [NaN]; for (let n = 0; n < 30; n++) a = [NaN, ...Array(50).fill(a)]; console.log(a)',
     )
     expect(stdout.length).to.be.within(1, 2 ** 22)
   })
 
-  it('frees what the host has returned and the rejections that were handled', async () => {
+  inFull.it('frees what the host has returned and the rejections that were handled', async () => {
     const body = `const long = 'https://a.example/' + 'x'.repeat(1e5)
       for (let n = 0; n < 200; n++) await Promise.reject(new URL(long).href).catch(() => {})`
     expect((await job(body)).message).to.equal(undefined)

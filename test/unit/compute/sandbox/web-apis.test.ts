@@ -7,8 +7,9 @@ import { packScript, Sandbox } from '../../../../node/compute/sandbox/index.ts'
 import { COMPUTATIONS } from '../../../helpers/compute/computations.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
 import { writeTree } from '../../../helpers/content/gateway.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
-describe('the web APIs of scripts', () => {
+inFull.describe('the web APIs of scripts', () => {
   const [sandbox, engine] = [new Sandbox(), new Engine(Date.now)]
   let root = ''
   before(async () => {

@@ -4,6 +4,7 @@ import { expect } from 'chai'
 import { zipSync } from 'fflate'
 import { DocumentReader, type Limits } from '../../../../node/compute/search/documents/reader.ts'
 import { oneLine } from '../../../../node/compute/search/text/passages.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const fixture = (name: string) => readFileSync(`test/fixtures/documents/${name}`)
 const zipOf = (parts: Record<string, string | Buffer>) =>
@@ -24,7 +25,7 @@ const pdfOf = (stream: Buffer) =>
     Buffer.from('\nendstream endobj\ntrailer<</Root 1 0 R>>\n%%EOF\n'),
   ])
 
-describe('the reader of documents', () => {
+inFull.describe('the reader of documents', () => {
   const readers: DocumentReader[] = []
   function readerOf(limits: Partial<Limits> = {}) {
     const reader = new DocumentReader({ maxChars: 10_000, ...limits })

@@ -14,6 +14,7 @@ import { pack, Probe } from '../../../../node/compute/search/store/vectors.ts'
 import { termsOfQuery } from '../../../../node/compute/search/text/terms.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const slice = async () => {}
 const documents = new DocumentReader({ maxChars: 0 })
@@ -84,7 +85,7 @@ describe('the search index', () => {
     expect(hits[2].row).to.equal(4)
   })
 
-  it('answers as if hidden items did not exist', async () => {
+  inFull.it('answers as if hidden items did not exist', async () => {
     const open = { a: 'cat storm', b: 'cat cat engine rain', c: 'kitten', d: 'kitten' }
     const hidden = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`x${at}`, 'cat '.repeat(at % 9)]))
     const [small, large] = [await shelfOf('small', open), await shelfOf('large', { ...hidden, ...open })]

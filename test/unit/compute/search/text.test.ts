@@ -5,6 +5,7 @@ import { textOfHtml, textOfMarkdown } from '../../../../node/compute/search/text
 import { oneLine, passagesOf, snippetOf } from '../../../../node/compute/search/text/passages.ts'
 import { termsOfLabel, termsOfQuery, termsOfText } from '../../../../node/compute/search/text/terms.ts'
 import { termsNear } from '../../../../node/compute/search/text/typing.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const finds = (query: string, terms: Int32Array) => terms.some((term) => termsOfQuery(query).has(term))
 const read = (pieces: Iterable<string>) => oneLine([...pieces].join('')).trim()
@@ -51,7 +52,7 @@ describe('the text that search indexes', () => {
     expect(decode(Buffer.concat([Buffer.from(TEXT), Buffer.of(0xff)])).text).to.include('Köln')
   })
 
-  it('is decoded from the older encodings of other scripts, which a plain file does not declare', () => {
+  inFull.it('is decoded from the older encodings of other scripts, which a plain file does not declare', () => {
     for (const [encoding, text] of SAMPLES) expect(decode(encoded(text, encoding)), encoding).to.deep.equal({ text })
   })
 
@@ -73,7 +74,7 @@ describe('the text that search indexes', () => {
     )
   })
 
-  it('is read to its end however broken the markup is', () => {
+  inFull.it('is read to its end however broken the markup is', () => {
     for (const piece of [
       '<',
       '<a ',

@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { inFull } from '../../../helpers/in-full.ts'
 import { Nodes, type NodesInit } from './nodes.ts'
 
 describe('mesh driver: validators with the real engine', () => {
@@ -13,7 +14,7 @@ describe('mesh driver: validators with the real engine', () => {
     expect(nodes.agreed.filter((names) => names.includes(' or '))).to.deep.equal([])
   })
 
-  it('four decide fifty heights, in the first round each, at the pace that is asked for', async () => {
+  inFull.it('four decide fifty heights, in the first round each, at the pace that is asked for', async () => {
     await create({ isQuick: false })
     nodes.startAll()
     await nodes.reach(50)
@@ -88,7 +89,7 @@ describe('mesh driver: validators with the real engine', () => {
     expect(nodes.heard.slice(before).filter((said) => said.startsWith('3: precommit'))).to.have.length.above(5)
   })
 
-  it('messages lost at random cost time, not agreement', async () => {
+  inFull.it('messages lost at random cost time, not agreement', async () => {
     await create()
     let state = 1
     const dice = () => (state = (state * 48_271) % 0x7fffffff) / 0x7fffffff
@@ -122,7 +123,7 @@ describe('mesh driver: validators with the real engine', () => {
     expect(Math.max(...spoke(0))).to.be.at.most(10)
   })
 
-  it('a trap in the middle of a height costs neither agreement nor the validator', async () => {
+  inFull.it('a trap in the middle of a height costs neither agreement nor the validator', async () => {
     await create()
     let inputs = 0
     let traps = 0
@@ -180,7 +181,7 @@ describe('mesh driver: a validator that crashes', () => {
     return all
   }
 
-  it('at any step of its ports never contradicts itself, and catches up', async () => {
+  inFull.it('at any step of its ports never contradicts itself, and catches up', async () => {
     const all = await stepsOfAll()
     const kinds = new Set(all.map((step) => step.split(' ')[0]))
     expect([...kinds].sort()).to.deep.equal(['append', 'check', 'commit', 'persist', 'publish', 'publishBlock'])
@@ -197,7 +198,7 @@ describe('mesh driver: a validator that crashes', () => {
     }
   })
 
-  it('with two others at once: nothing is lost that had been decided, and they go on', async () => {
+  inFull.it('with two others at once: nothing is lost that had been decided, and they go on', async () => {
     const all = await stepsOfAll()
     for (const [at, step] of all.entries()) {
       const { nodes, victim } = await create(at + 1)

@@ -11,6 +11,7 @@ import {
   size,
   stateOf,
 } from '../../../../consensus/cell-state/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { commandOf, peer, Replica } from './cell.ts'
 
 type T = [number, number] | null
@@ -55,7 +56,7 @@ describe('what a cell says of itself to the mesh', () => {
     expect(replica.state.attested?.index).to.equal(2)
   })
 
-  it('leaves a state no larger, however often', () => {
+  inFull.it('leaves a state no larger, however often', () => {
     const replica = new Replica()
     const until = (epoch: number) => {
       while ((attestedOf(replica.tree)?.epoch ?? 0) < epoch)

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { EVERYWHERE, pins, seats } from '../../../../consensus/cell-state/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { peer } from './cell.ts'
 import { namesOf, PinWorld } from './pin-world.ts'
 import { cidOf, drain, join, label } from './pins.ts'
@@ -161,7 +162,7 @@ describe('rebalancing', () => {
     expect(grown({}).plan({ rebalance: false }).moves).to.deep.equal([])
   })
 
-  it('moves no pin that would be left with one copy that is seen', () => {
+  inFull.it('moves no pin that would be left with one copy that is seen', () => {
     for (const options of [on('A', 1, 1), on('AB', 2, 2)]) expect(grown(options).plan().moves).to.deep.equal([])
     const world = grown({})
     for (const { cid } of pins(world.tree)) world.whole.set(cid, new Set('AB'))

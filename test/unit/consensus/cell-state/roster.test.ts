@@ -19,6 +19,7 @@ import {
 } from '../../../../consensus/cell-state/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { answerRoster, readAnswer } from '../../../../node/mesh/membership/roster/roster-queries.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { bytes, peer, Replica } from './cell.ts'
 
 const [A, B, C, D] = ['a', 'b', 'c', 'd'].map(peer)
@@ -83,7 +84,7 @@ describe('the roster of a cell', () => {
     expect([first, never].map(({ tree }) => neededVersion(tree))).to.deep.equal([8, 7])
   })
 
-  it('is derived in several commands if the cell has many certificates', () => {
+  inFull.it('is derived in several commands if the cell has many certificates', () => {
     const cell = new Cell()
     for (let n = 0; n < 520; n++) cell.certify(peer(`n${n.toString(8).replaceAll('0', '9')}n`), { role: 'light' })
     cell.derive()

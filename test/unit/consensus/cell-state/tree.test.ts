@@ -16,6 +16,7 @@ import {
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { cidOf, layerOf } from '../../../../consensus/cell-state/tree-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const value = (text: string) => new TextEncoder().encode(text)
 const keys = Array.from({ length: 2000 }, (_, at) => `key/${String(at).padStart(6, '0')}`)
@@ -116,7 +117,7 @@ describe('state tree as blocks', () => {
     expect(size(await load(EMPTY_ROOT, from(stored(EMPTY))))).to.equal(0)
   })
 
-  it('refuses a block whose bytes are not those of its CID', async () => {
+  inFull.it('refuses a block whose bytes are not those of its CID', async () => {
     const store = stored(large)
     for (const [cid, bytes] of store) {
       const damaged = bytes.with(bytes.length - 1, bytes.at(-1)! ^ 1)
@@ -125,7 +126,7 @@ describe('state tree as blocks', () => {
     }
   })
 
-  it('refuses keys that are swapped, double, of another layer or not allowed', async () => {
+  inFull.it('refuses keys that are swapped, double, of another layer or not allowed', async () => {
     const [a, b] = ofLayer(0)
     const [high] = ofLayer(1)
     const node = (layer: number, ...keys: string[]) =>

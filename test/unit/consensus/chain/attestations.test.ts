@@ -4,6 +4,7 @@ import { versionToFollow } from '../../../../consensus/chain/sites.ts'
 import { stateCodec } from '../../../../consensus/chain/state-codec.ts'
 import { Draft } from '../../../../consensus/chain/draft.ts'
 import type { Attestation } from '../../../../consensus/chain/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { keysOf, TestMesh, TestNode } from './mesh.ts'
 
 describe('epoch: attestations', () => {
@@ -112,7 +113,7 @@ describe('epoch: attestations', () => {
     expect(code(mesh.attestation('c'), mesh.cell('c'))).to.equal(undefined)
   })
 
-  it('revoke without end only what their own cell revoked: what others did stays', () => {
+  inFull.it('revoke without end only what their own cell revoked: what others did stays', () => {
     const draft = new Draft(mesh.state)
     const subject = (at: number): Uint8Array => new Uint8Array(32).fill(at % 256).fill(at >> 8, 0, 1)
     draft.revoke('b', [subject(1), subject(2)])
@@ -134,7 +135,7 @@ describe('epoch: attestations', () => {
     expect(applyAttestation(new Draft(one.state), attestation, one.ports)).to.equal('E_ATTESTATION_LAST')
   })
 
-  it('keep neither other cells nor commands waiting by their length, whatever their names', () => {
+  inFull.it('keep neither other cells nor commands waiting by their length, whatever their names', () => {
     const cells = Array.from({ length: 20 }, (_, at) => `c${10 + at}`)
     const many = new TestMesh(Object.fromEntries(cells.map((cell) => [cell, 1])))
     many.advance()

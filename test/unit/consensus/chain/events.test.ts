@@ -8,6 +8,7 @@ import { verifyExport } from '../../../../consensus/light/verify-export.ts'
 import { verifyEpochFile } from '../../../../node/mesh/chain/epochs/epoch-file.ts'
 import { epochText } from '../../../../node/mesh/chain/text.ts'
 import { chainFacts } from '../../../../node/ops/alerts/chain-facts.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { compared, ComparedMesh, type Said } from './compared-mesh.ts'
 import { altered, CREATED, TestNode } from './mesh.ts'
 const trustOf = ({ mesh }: ComparedMesh) => ({ mesh, now: CREATED + 600_000 })
@@ -37,7 +38,7 @@ for (const version of [2, 3])
       expect(mesh.setPolicy({ frequencyBandPpm: 1000 }).state.version).to.equal(6)
     })
 
-    it('can be neither invented nor hidden by one of four, and need no lock', () => {
+    inFull.it('can be neither invented nor hidden by one of four, and need no lock', () => {
       expect(mesh.hearing(CALM, CALM, CALM, LIE)).to.not.have.property('event')
       expect(mesh.hearing(CALM, undefined, fall(600), LIE)).to.not.have.property('event')
       const [ended, never] = [CREATED + 5, 8e15].map((endMs) => fall(600, { endMs }))
@@ -84,7 +85,7 @@ for (const version of [2, 3])
   })
 
 describe('the events of large cells', () => {
-  it('count each site, so that liars gain nothing by holding the majority of two cells of three', () => {
+  inFull.it('count each site, so that liars gain nothing by holding the majority of two cells of three', () => {
     const mesh = new ComparedMesh({ a: 1, b: 1, c: 1 }, 3).setPolicy({ reference: 'mesh', events: true })
     for (const cell of ['a', 'b'])
       mesh.sites.set(

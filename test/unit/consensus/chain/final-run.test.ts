@@ -12,6 +12,7 @@ import {
   type MeshState,
   type VerifyAside,
 } from '../../../../consensus/chain/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { altered, TestMesh } from './mesh.ts'
 
 type Final = readonly [block: Uint8Array, certificate: Uint8Array]
@@ -86,7 +87,7 @@ describe('epoch: following a run of what others decided', () => {
     }
   })
 
-  it('refuses validators who gave themselves their power in the run', async () => {
+  inFull.it('refuses validators who gave themselves their power in the run', async () => {
     const liars = new TestMesh({ a: 1, b: 1, c: 1, d: 1 })
     const own = [...'efghijklm'].flatMap((cell) => liars.newCell(cell, 1))
     for (const { cell, key } of own) {

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { MOVE_WINDOW, powerOf, totalPower, type Change, type Motion } from '../../../../consensus/chain/index.ts'
 import { checkGovernance } from '../../../helpers/chain/governance.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { keysOf, TestMesh, TestNode } from './mesh.ts'
 
 const POLICY: Change = { type: 'policy-set', policy: { epochMs: 50, idleEpochMs: 500 } }
@@ -147,7 +148,7 @@ describe('epoch: governance', () => {
     expect(code(mesh, Uint8Array.of(1))).to.equal('E_GOVERNANCE_MALFORMED')
   })
 
-  it('takes a move once, and only soon after it was signed: nobody brings it in again', () => {
+  inFull.it('takes a move once, and only soon after it was signed: nobody brings it in again', () => {
     const mesh = new TestMesh({ a: 1 })
     const [by] = mesh.nodes as [TestNode]
     const expires = 10_000

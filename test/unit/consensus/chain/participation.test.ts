@@ -5,6 +5,7 @@ import { INITIAL, isCurrent, step } from '../../../../consensus/chain/participat
 import { NEXT_DUTIES, NEXT_ROUTES } from '../../../../consensus/chain/participation/transitions.ts'
 import { DUTIES } from '../../../../consensus/chain/participation/types.ts'
 import { completeFacts, startParticipant } from '../../../helpers/chain/participant.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { newSeeds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
 import { TestMesh } from './mesh.ts'
@@ -197,7 +198,7 @@ describe('the state machine of a node’s part in the chain', () => {
       .with.property('code', 'E_INVARIANT')
   })
 
-  it('stays within its table, whatever peers and operators do in any order', async () => {
+  inFull.it('stays within its table, whatever peers and operators do in any order', async () => {
     const seen = new Set()
     for (const seed of newSeeds(300)) {
       const dice = new Dice(seed)

@@ -10,6 +10,7 @@ import {
 } from '../../../../consensus/chain/index.ts'
 import type { Equivocation, Vote } from '../../../../consensus/bft/index.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { keysOf, TestMesh, TestNode } from './mesh.ts'
 
 const T: ComplexQ30 = [5, 6]
@@ -157,7 +158,7 @@ describe('epoch: what waits for a block', () => {
     expect(mesh.state.operators.find(({ cell }) => cell === 'a')?.attested?.epoch).to.equal(height + 1)
   })
 
-  it('is busy when a cell attests before it must, since it has then changed a name', () => {
+  inFull.it('is busy when a cell attests before it must, since it has then changed a name', () => {
     const attest = (index) => pool.putAttestation(mesh.attest(mesh.attestation('a', { index }), mesh.cell('a')))
     const advance = () => {
       const block = mesh.advance({ pending: pool.all })

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { type ComplexQ30, type Extension } from '../../../../consensus/chain/index.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { CREATED, TestMesh, type TestNode } from './mesh.ts'
 
 const ONE = 2 ** 30
@@ -103,7 +104,7 @@ describe('epoch: which reports count', () => {
     expect(header.t).to.deep.equal(NORTH)
   })
 
-  it('P7: liars of weight β move T_global by at most 2β', () => {
+  inFull.it('P7: liars of weight β move T_global by at most 2β', () => {
     for (const liars of [1, 2, 3]) {
       const honest = magnitudes(liars, NORTH)
       const lying = magnitudes(liars, SOUTH)
@@ -112,7 +113,7 @@ describe('epoch: which reports count', () => {
     }
   })
 
-  it('P8: liars of weight β move the median by at most ρ(1-β)/sqrt(1-2β), and forge no phase lock', () => {
+  inFull.it('P8: liars of weight β move the median by at most ρ(1-β)/sqrt(1-2β), and forge no phase lock', () => {
     for (const liars of [1, 2, 3]) {
       const beta = liars / 10
       // The honest lie within ρ of 0.9: the liars stand wherever they like.

@@ -7,6 +7,7 @@ import { sweptAgreement } from '../../../../consensus/chain/summaries/summary-co
 import { openSummary, sealSummary, summariesIn, summaryCodec } from '../../../../consensus/chain/summaries/summary.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 import { TestMesh, TestNode } from './mesh.ts'
 
 const ONE = 2 ** 30
@@ -40,7 +41,10 @@ describe('summaries by cell', () => {
       { a: 2, b: 3 },
     ]
     const meshes = [new TestMesh(cells, weights, 2), new TestMesh(cells, weights, 3)] as const
-    for (const scene of fc.sample(fc.array(site, { minLength: 6, maxLength: 6 }), { seed: SEED, numRuns: 12 })) {
+    for (const scene of fc.sample(fc.array(site, { minLength: 6, maxLength: 6 }), {
+      seed: SEED,
+      numRuns: rounds(12),
+    })) {
       const reportsOf = (mesh: TestMesh, nodes: TestNode[]) =>
         nodes.flatMap((node) => {
           const { size, angle, omega, isHeard } = scene[mesh.nodes.indexOf(node)]!

@@ -4,6 +4,7 @@ import { sitesIn, summarise, summaryCodec } from '../../../../consensus/chain/su
 import { siteReport } from '../../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { keysOf, TestNode } from './mesh.ts'
 import { OMEGA, SummaryCell } from './summary-cell.ts'
 
@@ -100,18 +101,21 @@ describe('the summariser of a cell', () => {
     expect(await signaturesFor([opened(real)])).to.equal(2)
   })
 
-  it('still proves its fullest summary after a long epoch in which the sites fell silent one by one', async () => {
-    const cell = new SummaryCell(3, 24)
-    for (let left = cell.sites.length; left > 0; left--) {
-      for (const site of cell.sites.slice(0, left)) cell.report(site, T)
-      await cell.run(1000)
-    }
-    expect(new Set(sizes(cell)).size).to.be.above(20)
-    cell.advance()
-    cell.advance()
-    for (const summariser of cell.summarisers.values())
-      expect(summariser.reportsOf(cell.published[0]!.summary.root)).to.have.length(24)
-  })
+  inFull.it(
+    'still proves its fullest summary after a long epoch in which the sites fell silent one by one',
+    async () => {
+      const cell = new SummaryCell(3, 24)
+      for (let left = cell.sites.length; left > 0; left--) {
+        for (const site of cell.sites.slice(0, left)) cell.report(site, T)
+        await cell.run(1000)
+      }
+      expect(new Set(sizes(cell)).size).to.be.above(20)
+      cell.advance()
+      cell.advance()
+      for (const summariser of cell.summarisers.values())
+        expect(summariser.reportsOf(cell.published[0]!.summary.root)).to.have.length(24)
+    },
+  )
 
   it('still proves a summary that it has signed when one member sends many other proposals', async () => {
     const cell = new SummaryCell(3, 24)

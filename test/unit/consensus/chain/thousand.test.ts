@@ -1,9 +1,10 @@
 import { expect } from 'chai'
 import { applyBlock, checkBlock, openBlock, reportersAfter } from '../../../../consensus/chain/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { largeMesh } from './large-mesh.ts'
 
 describe('epoch: a thousand reports', () => {
-  it('are named, carried, verified and recomputed', () => {
+  inFull.it('are named, carried, verified and recomputed', () => {
     const mesh = largeMesh()
     const reports = mesh.nodes.map((node, at) => mesh.report(node, [2 ** 29, at * 1000]))
     mesh.advance({ holds: () => reports })

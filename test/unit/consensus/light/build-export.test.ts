@@ -5,6 +5,7 @@ import { verifyExport } from '../../../../consensus/light/verify-export.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
 import { CREATED, LightChain } from '../../../helpers/chain/light-chain.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const now = CREATED + 3_600_000
 
@@ -31,7 +32,7 @@ describe('buildExport', () => {
     assert.deepEqual(await pathOf(chain, 100), [0, 14, 29, 44, 59, 74, 89, 100])
   })
 
-  it('can export every epoch, from the genesis and from every checkpoint', async () => {
+  inFull.it('can export every epoch, from the genesis and from every checkpoint', async () => {
     for (let height = 1; height <= 100; height += 7) {
       assert.equal((await pathOf(chain, height)).at(-1), height)
       for (let from = 1; from <= height; from += 9) assert.equal((await pathOf(chain, height, from))[0], from)

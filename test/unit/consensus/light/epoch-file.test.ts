@@ -11,6 +11,7 @@ import { encodeCertificate } from '../../../../consensus/light/wire.ts'
 import { verifyEpochFile, type VerifiedEpoch } from '../../../../node/mesh/chain/epochs/epoch-file.ts'
 import { exitCodeOf } from '../../../../node/base/host/errors.ts'
 import { genesisText } from '../../../../node/mesh/membership/files.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
 import { genesisOf, TestChain } from './record.ts'
@@ -55,29 +56,32 @@ describe('an exported epoch of a real chain', () => {
     assertRefused(() => verifyEpochFile(encodeExport(signed), trust), 'E_LIGHT_CONTENT', /E_EPOCH_T/)
   })
 
-  it('is verified over changes of the set that its own governance made, and not by keys of a set before', async () => {
-    const changing = new TestChain()
-    changing.advance()
-    const before = changing.validators
-    const newcomers = changing.newCell('omega', 4)
-    const members = keysOf(newcomers)
-    changing.carry({ type: 'operator-set', name: 'omega', cell: 'omega', weight: 1, members })
-    for (const cell of ['alpha', 'beta', 'gamma']) changing.carry({ type: 'operator-remove', cell })
-    changing.advanceTo(changing.state.height + 4)
-    const { height } = changing.state
-    assert.deepEqual(changing.operator('omega').members, members)
-    assert.isUndefined(changing.operator('alpha'))
-    const by = { mesh: changing.mesh, now }
-    const file = await buildExport(changing, height)
-    const { path, recomputed } = verifyEpochFile(file, by)
-    assert.isTrue(recomputed)
-    assert.isAbove(path.length, 2)
-    const content = decodeExport(file)
-    const { value, round } = changing.certificate!
-    const old = changing.certify(value, { signers: before, round })
-    const forged = encodeExport({ ...content, certificate: encodeCertificate({ ...old, height }) })
-    assertRefused(() => verifyEpochFile(forged, by), 'E_LIGHT_CERTIFICATE', /no validator of this height/)
-  })
+  inFull.it(
+    'is verified over changes of the set that its own governance made, and not by keys of a set before',
+    async () => {
+      const changing = new TestChain()
+      changing.advance()
+      const before = changing.validators
+      const newcomers = changing.newCell('omega', 4)
+      const members = keysOf(newcomers)
+      changing.carry({ type: 'operator-set', name: 'omega', cell: 'omega', weight: 1, members })
+      for (const cell of ['alpha', 'beta', 'gamma']) changing.carry({ type: 'operator-remove', cell })
+      changing.advanceTo(changing.state.height + 4)
+      const { height } = changing.state
+      assert.deepEqual(changing.operator('omega').members, members)
+      assert.isUndefined(changing.operator('alpha'))
+      const by = { mesh: changing.mesh, now }
+      const file = await buildExport(changing, height)
+      const { path, recomputed } = verifyEpochFile(file, by)
+      assert.isTrue(recomputed)
+      assert.isAbove(path.length, 2)
+      const content = decodeExport(file)
+      const { value, round } = changing.certificate!
+      const old = changing.certify(value, { signers: before, round })
+      const forged = encodeExport({ ...content, certificate: encodeCertificate({ ...old, height }) })
+      assertRefused(() => verifyEpochFile(forged, by), 'E_LIGHT_CERTIFICATE', /no validator of this height/)
+    },
+  )
 
   describe('kairos epoch verify', () => {
     let folder: string

@@ -7,6 +7,8 @@ import { foundingSet, powersOf } from '../../../../consensus/light/powers.ts'
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
 import { createGenesis } from '../../../../protocols/admission/genesis.ts'
 import { peerIdOf, testKey } from '../../../helpers/chain/light-chain.ts'
+import { inFull } from '../../../helpers/in-full.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 /** Up to 64 operators of up to 9 founders, some of them not full; weights such that none has a third. */
 const genesis = fc
@@ -25,17 +27,20 @@ const genesis = fc
   })
 
 describe('the powers of validators', () => {
-  it('of the first set are the same to nodes and to who reads the genesis alone, and it is no larger than a set may be', () => {
-    fc.assert(
-      fc.property(genesis, (document) => {
-        const bytes = genesisCodec.encode(document)
-        const set = foundingSet(readGenesis(bytes).operators)
-        assert.deepEqual(set, genesisState(document, cidOf(bytes)).validators)
-        assert.isAtMost(set.length, 64)
-      }),
-      { numRuns: 20 },
-    )
-  })
+  inFull.it(
+    'of the first set are the same to nodes and to who reads the genesis alone, and it is no larger than a set may be',
+    () => {
+      fc.assert(
+        fc.property(genesis, (document) => {
+          const bytes = genesisCodec.encode(document)
+          const set = foundingSet(readGenesis(bytes).operators)
+          assert.deepEqual(set, genesisState(document, cidOf(bytes)).validators)
+          assert.isAtMost(set.length, 64)
+        }),
+        { numRuns: rounds(20) },
+      )
+    },
+  )
 
   it('of one operator add up to its weight in parts, whatever their number; all of them to less than 2³³', () => {
     const keys = Array.from({ length: 16 }, (_, i) => testKey(i).key)

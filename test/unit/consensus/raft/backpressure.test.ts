@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import type { Cell } from '../../../../consensus/raft/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { MemoryLog, Members } from './members.ts'
 
@@ -21,7 +22,7 @@ describe('cell: a disk that is behind', () => {
     await members.stop()
   })
 
-  it('has those wait who send more, until it has written', async () => {
+  inFull.it('has those wait who send more, until it has written', async () => {
     members = new Members([1, 2, 3], { maxUnwrittenBytes: 1000, tickMs: 100, retryMs: 10_000 })
     await members.startAll()
     await until(() => members.leader() !== undefined)

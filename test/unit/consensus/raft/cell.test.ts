@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { setTimeout as delay, setImmediate as turn } from 'node:timers/promises'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { Members, until } from './members.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -40,7 +41,7 @@ describe('cell: one member after the other, in memory', () => {
     }
   })
 
-  it('many commands share a write of the log: the group commit', async () => {
+  inFull.it('many commands share a write of the log: the group commit', async () => {
     members = new Members([1, 2, 3])
     await members.startAll()
     const leader = await until(() => members.leader())
@@ -61,19 +62,22 @@ describe('cell: one member after the other, in memory', () => {
     }
   })
 
-  it('a read is answered though its answer takes longer than the time after which it is asked again', async () => {
-    members = new Members([1, 2, 3], { tickMs: 20 })
-    await members.startAll()
-    const leader = await until(() => members.leader())
-    await put(leader, 'c')
-    members.delayMs = 80
-    for (const [id, cell] of members.cells) {
-      await cell.read(5000)
-      expect(members.machines.get(id)!.values).to.include('c:x')
-    }
-  })
+  inFull.it(
+    'a read is answered though its answer takes longer than the time after which it is asked again',
+    async () => {
+      members = new Members([1, 2, 3], { tickMs: 20 })
+      await members.startAll()
+      const leader = await until(() => members.leader())
+      await put(leader, 'c')
+      members.delayMs = 80
+      for (const [id, cell] of members.cells) {
+        await cell.read(5000)
+        expect(members.machines.get(id)!.values).to.include('c:x')
+      }
+    },
+  )
 
-  it('without a majority a command says that it may have been applied, or that it surely was not', async () => {
+  inFull.it('without a majority a command says that it may have been applied, or that it surely was not', async () => {
     members = new Members([1, 2, 3])
     await members.startAll()
     const leader = await until(() => members.leader())

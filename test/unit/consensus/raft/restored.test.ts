@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import type { LogStart } from '../../../../consensus/raft/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { Members, until } from './members.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -58,7 +59,7 @@ describe('cell: a member whose log was put back from an older copy', () => {
     })
   }
 
-  it('has no vote for somebody who lacks what it lost', async () => {
+  inFull.it('has no vote for somebody who lacks what it lost', async () => {
     // Slow ones: where the machine is busy, another leader than the one that is meant would come.
     members = new Members([1, 2, 3], { tickMs: 20 })
     await members.startAll()

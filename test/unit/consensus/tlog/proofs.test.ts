@@ -4,6 +4,7 @@ import { foldHashes } from '../../../../consensus/tlog/hashes.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { hexOf, MemoryLog } from '../../../helpers/cell/memory-log.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 /** The leaves and roots that implementations of Certificate Transparency share. */
 const LEAVES = ['', '00', '10', '2021', '3031', '40414243', '5051525354555657', '606162636465666768696a6b6c6d6e6f']
@@ -29,7 +30,7 @@ describe('the tree of a log (RFC 6962)', () => {
     expect(roots).to.deep.equal(ROOTS)
   })
 
-  it('is the same however its entries came, and its tiles prove every entry and every older size', async () => {
+  inFull.it('is the same however its entries came, and its tiles prove every entry and every older size', async () => {
     const random = mulberry32(SEED)
     const number = (below: number): number => Math.floor(random() * below)
     const leaves = Array.from({ length: 70_000 }, (_, at) => leafHash(Buffer.from(String(at))))

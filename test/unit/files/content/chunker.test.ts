@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { Chunker } from '../../../../node/files/content/chunker.ts'
 import { USUAL_LAYOUT } from '../../../../node/files/content/layout.ts'
 import { collectAll, startContentNode } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 async function* inPieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.byteLength; at += size) yield bytes.subarray(at, at + size)
@@ -34,18 +35,21 @@ describe('the chunker', () => {
   })
 
   for (const isPushed of [false, true]) {
-    it(`leaves a file whole that is larger than all buffers${isPushed ? ', and the blocks being pushed' : ''}`, async () => {
-      const [node, file, pushed] = [await startContentNode(), randomBytes(40 * LEAF_BYTES), [] as Uint8Array[]]
-      const { signal } = new AbortController()
-      const entries = ReadableStream.from([{ path: 'file', content: inPieces(file, 65_000) }])
-      const hooks = isPushed ? { onBlock: async (_: unknown, bytes: Uint8Array) => void pushed.push(bytes) } : {}
-      try {
-        const [added] = await collectAll(node.content.add(entries, { wrapWithDirectory: false }, signal, hooks))
-        const leaves = isPushed ? pushed.slice(0, -1) : await collectAll(node.content.cat(added!.cid, {}, signal))
-        expect(Buffer.concat(leaves).equals(file)).to.equal(true)
-      } finally {
-        await node.stop()
-      }
-    })
+    inFull.it(
+      `leaves a file whole that is larger than all buffers${isPushed ? ', and the blocks being pushed' : ''}`,
+      async () => {
+        const [node, file, pushed] = [await startContentNode(), randomBytes(40 * LEAF_BYTES), [] as Uint8Array[]]
+        const { signal } = new AbortController()
+        const entries = ReadableStream.from([{ path: 'file', content: inPieces(file, 65_000) }])
+        const hooks = isPushed ? { onBlock: async (_: unknown, bytes: Uint8Array) => void pushed.push(bytes) } : {}
+        try {
+          const [added] = await collectAll(node.content.add(entries, { wrapWithDirectory: false }, signal, hooks))
+          const leaves = isPushed ? pushed.slice(0, -1) : await collectAll(node.content.cat(added!.cid, {}, signal))
+          expect(Buffer.concat(leaves).equals(file)).to.equal(true)
+        } finally {
+          await node.stop()
+        }
+      },
+    )
   }
 })

@@ -4,6 +4,7 @@ import { CID } from 'multiformats/cid'
 import { addEntries } from '../../../../node/files/content/add.ts'
 import type { AddEntry } from '../../../../node/app/start/operations.ts'
 import { collectAll, stream } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { chacha20, fileOf, rootOf, store } from '../../../helpers/profile-files.ts'
 
 const MIB = 2 ** 20
@@ -26,7 +27,7 @@ async function* namedFiles(lastNameLength: number): AsyncGenerator<AddEntry> {
 
 /** Expected CIDs, here and of a gibibyte in `npm test -- long`: kubo, test/cli/cid_profiles_test.go and add_test.go; js-ipfs-unixfs, ipip-499-profiles.spec.ts. */
 describe('CIDs under the profile unixfs-v1-2025 (IPIP-499)', () => {
-  it('small file: one raw block', async () => {
+  inFull.it('small file: one raw block', async () => {
     const entries = stream({ path: '', content: stream(Buffer.from('hello world')) })
     expect(await rootOf(entries)).to.equal('bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
   })
@@ -43,12 +44,12 @@ describe('CIDs under the profile unixfs-v1-2025 (IPIP-499)', () => {
     expect(await rootOf(fileOf(MIB + 1, 'chunk-v1-seed'))).to.equal(two)
   })
 
-  it('directory at 256 KiB stays flat, one byte more is sharded', async () => {
+  inFull.it('directory at 256 KiB stays flat, one byte more is sharded', async () => {
     expect(await rootOf(namedFiles(21))).to.equal('bafybeic3h7rwruealwxkacabdy45jivq2crwz6bufb5ljwupn36gicplx4')
     expect(await rootOf(namedFiles(22))).to.equal('bafybeiegvuterwurhdtkikfhbxcldohmxp566vpjdofhzmnhv6o4freidu')
   })
 
-  it('a directory of subdirectories is sharded as soon as its one block would be over 256 KiB', async () => {
+  inFull.it('a directory of subdirectories is sharded as soon as its one block would be over 256 KiB', async () => {
     const typeOf = async (count: number, last: string): Promise<{ type: string | undefined; flatBytes: number }> => {
       const names = [...Array.from({ length: count - 1 }, (_, i) => `d${String(i).padStart(10, '0')}`), last]
       const blocks = new Map<string, Uint8Array>()
@@ -102,7 +103,7 @@ describe('what add makes of its entries', () => {
     expect(events).to.deep.equal(['take a', 'end a', 'take b', 'end b', 'take c', 'end c'])
   })
 
-  it('holds a few chunks of a large file, not the file', async () => {
+  inFull.it('holds a few chunks of a large file, not the file', async () => {
     let taken = 0
     let put = 0
     const counting = {

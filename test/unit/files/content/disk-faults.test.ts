@@ -13,6 +13,7 @@ import { createLocalPins, type LocalPins } from '../../../../node/files/content/
 import { isWorthKeeping } from '../../../../node/files/pins/copies/guard.ts'
 import { blockFile } from '../../../helpers/content/block-rot.ts'
 import { blockOf, LARGE, openBlockStore, randomBlocks, SMALL } from '../../../helpers/content/blocks.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
 const { signal } = new AbortController()
@@ -101,25 +102,31 @@ describe('content on a disk that half works', () => {
     assert.equal(await store.count(), 2)
   })
 
-  it('scrubs each block once in a period, across a restart, and finds a pinned block without a row', async () => {
-    const [lost, ...blocks] = await randomBlocks(71, SMALL)
-    await Promise.all([lost, ...blocks].map(({ cid, bytes }) => store.put(cid, bytes)))
-    await pin(lost.cid)
-    await store.delete(lost.cid)
-    let nowMs = 0
-    const [parts, stopped] = [{ store, local, records: new MemorySublevel(), now: () => nowMs }, new AbortController()]
-    const [first, second] = [new Scrub(parts, 1e-6), new Scrub(parts, 60_000)]
-    store.reads = 0
-    first.onChecked = () => store.reads === 5 && stopped.abort()
-    await first.step(stopped.signal)
-    assert.partialDeepStrictEqual(await second.progress(), { state: 'running', checkedBlocks: 5 })
-    assert.deepEqual([await second.step(signal), await second.step(signal), store.reads], [60_000, 60_000, 70])
-    await local.traced()
-    assert.equal((await local.get(lost.cid))!.state, 'failed')
-    nowMs = 60_000
-    await second.step(signal)
-    assert.equal(store.reads, 140)
-  })
+  inFull.it(
+    'scrubs each block once in a period, across a restart, and finds a pinned block without a row',
+    async () => {
+      const [lost, ...blocks] = await randomBlocks(71, SMALL)
+      await Promise.all([lost, ...blocks].map(({ cid, bytes }) => store.put(cid, bytes)))
+      await pin(lost.cid)
+      await store.delete(lost.cid)
+      let nowMs = 0
+      const [parts, stopped] = [
+        { store, local, records: new MemorySublevel(), now: () => nowMs },
+        new AbortController(),
+      ]
+      const [first, second] = [new Scrub(parts, 1e-6), new Scrub(parts, 60_000)]
+      store.reads = 0
+      first.onChecked = () => store.reads === 5 && stopped.abort()
+      await first.step(stopped.signal)
+      assert.partialDeepStrictEqual(await second.progress(), { state: 'running', checkedBlocks: 5 })
+      assert.deepEqual([await second.step(signal), await second.step(signal), store.reads], [60_000, 60_000, 70])
+      await local.traced()
+      assert.equal((await local.get(lost.cid))!.state, 'failed')
+      nowMs = 60_000
+      await second.step(signal)
+      assert.equal(store.reads, 140)
+    },
+  )
 
   it('counts damage for a week, and names a limited number of pins', async () => {
     let nowMs = 0

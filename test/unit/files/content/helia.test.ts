@@ -4,6 +4,7 @@ import { promisify } from 'node:util'
 import { expect } from 'chai'
 import { build } from 'esbuild'
 import { HELIA_FOR_LIBRARY } from '../../../../bootstrap/build/helia-light.js'
+import { inFull } from '../../../helpers/in-full.ts'
 
 /** Resolves what a fresh process loads besides files of ours, as package names. */
 async function packagesLoadedBy(module: string): Promise<string[]> {
@@ -27,18 +28,21 @@ describe('the content service', () => {
     expect(text.match(/(from|import) ?"(helia|@helia\/(http|libp2p)|node:module)"/g)).to.equal(null)
   })
 
-  it('loads bitswap, but no WebRTC, HTTP gateways, second libp2p, and UnixFS and CAR only when used (memory of an idle node)', async () => {
-    const loaded = await packagesLoadedBy(new URL('../../../../node/files/content/content.ts', import.meta.url).href)
-    expect(loaded).to.include.members(['helia', '@helia/bitswap'])
-    const unwanted = new Set([
-      '@helia/libp2p',
-      '@helia/unixfs',
-      '@ipld/car',
-      '@helia/http',
-      '@libp2p/webrtc',
-      '@helia/delegated-routing-client',
-      'libp2p',
-    ])
-    expect(loaded.filter((name) => unwanted.has(name))).to.deep.equal([])
-  })
+  inFull.it(
+    'loads bitswap, but no WebRTC, HTTP gateways, second libp2p, and UnixFS and CAR only when used (memory of an idle node)',
+    async () => {
+      const loaded = await packagesLoadedBy(new URL('../../../../node/files/content/content.ts', import.meta.url).href)
+      expect(loaded).to.include.members(['helia', '@helia/bitswap'])
+      const unwanted = new Set([
+        '@helia/libp2p',
+        '@helia/unixfs',
+        '@ipld/car',
+        '@helia/http',
+        '@libp2p/webrtc',
+        '@helia/delegated-routing-client',
+        'libp2p',
+      ])
+      expect(loaded.filter((name) => unwanted.has(name))).to.deep.equal([])
+    },
+  )
 })

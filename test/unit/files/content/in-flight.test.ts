@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { InFlight } from '../../../../node/files/content/fetch/in-flight.ts'
 import { collectAll } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const cid = CID.parse('bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
 const MIB = 2 ** 20
@@ -116,7 +117,7 @@ describe('blocks on their way to the store', () => {
     expect(store.writes).to.have.length(1)
   })
 
-  it('end all with the failure of one', async () => {
+  inFull.it('end all with the failure of one', async () => {
     const reading = collectAll(blocks.rows(rows(300)))
     while (store.writes.length < 2) await turn()
     store.writes[1]!.reject(new Error('full'))

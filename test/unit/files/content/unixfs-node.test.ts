@@ -6,6 +6,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { decodeNode } from '../../../../node/files/content/unixfs-node.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 const LEAF = CID.parse('bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
 const NODE = CID.createV1(dagPb.code, LEAF.multihash)
@@ -47,7 +48,7 @@ describe('decodeNode', () => {
           expect(error).to.have.property('code', 'E_NOT_UNIXFS')
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: rounds(2000) },
     )
   })
 })

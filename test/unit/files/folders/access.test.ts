@@ -6,6 +6,7 @@ import { readAccess } from '../../../../node/files/folders/format/access.ts'
 import * as format from '../../../../node/files/folders/format/index.ts'
 import { putFile } from '../../../../node/files/folders/format/unixfs.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
 
@@ -59,7 +60,7 @@ describe('the access lists of a folder', () => {
     await assert.rejects(open(lost), { code: 'E_FOLDER_KEY' })
   })
 
-  it('are verified again if they differ from a chain that is remembered', async () => {
+  inFull.it('are verified again if they differ from a chain that is remembered', async () => {
     const { get, put, desk, version, issue } = await folder()
     for (let count = 0; count < 9; count++) await issue(desk)
     const { cid, lists } = version.access

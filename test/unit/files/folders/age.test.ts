@@ -8,6 +8,7 @@ import { inflateSync } from 'node:zlib'
 import * as vectors from 'cctv-age'
 import { formatIdentity, identityOf, parseIdentities } from '../../../../node/files/folders/format/age-keys.ts'
 import { decrypt, encrypt } from '../../../../node/files/folders/format/age.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const SIZES = [0, 1, 65_535, 65_536, 65_537, 131_072, 200_000]
 
@@ -44,7 +45,7 @@ describe('the age format', () => {
       assert.throws(() => parseIdentities(bad), { code: 'E_FOLDER_KEY' })
   })
 
-  it('exchanges files with the stock age in both directions', async function () {
+  inFull.it('exchanges files with the stock age in both directions', async function () {
     if (spawnSync('age', ['--version']).error !== undefined) this.skip()
     const directory = await mkdtemp(join(tmpdir(), 'kairos-age-'))
     try {
@@ -59,7 +60,7 @@ describe('the age format', () => {
     }
   })
 
-  it('agrees with the published test vectors for X25519', () => {
+  inFull.it('agrees with the published test vectors for X25519', () => {
     let tried = 0
     for (const [name, vector] of Object.entries(vectors)) {
       const bytes = Buffer.from(vector)

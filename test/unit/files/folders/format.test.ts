@@ -12,6 +12,7 @@ import { decodeListing } from '../../../../node/files/folders/format/listing.ts'
 import { getDirectory, putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
 import { StaleContent } from '../../../../node/files/folders/sync/ports.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { checkSuccessor, identityOf, openAsNode, readVersion, Tree, writeAccess, writeVersion } = format
 const INVALID = { code: 'E_FOLDER_INVALID' }
@@ -199,7 +200,7 @@ describe('the tree of a folder', () => {
     await assert.rejects(tree.change(one, [set(`${'a/'.repeat(64)}b`)]), { code: 'E_FOLDER_LIMIT' })
   })
 
-  it('rewrites less than 128 KiB for one edit in a wide directory', async () => {
+  inFull.it('rewrites less than 128 KiB for one edit in a wide directory', async () => {
     const { stored, tree, file, paths } = await folder()
     const entry = await file('old')
     const names = Array.from({ length: 3000 }, (_, index) => `file-${index}`)

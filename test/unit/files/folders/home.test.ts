@@ -35,6 +35,7 @@ import { Host } from '../../../../node/files/hosting/host.ts'
 import { folderAnswerCodec } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS, ...HOSTING])
@@ -313,7 +314,7 @@ describe('the home cell of a folder', () => {
       )
     })
 
-  it('thins the history to one version a day, and shows devices no gap', async () => {
+  inFull.it('thins the history to one version a day, and shows devices no gap', async () => {
     await home.pruning.keep(home.folder.id, { keepMs: 10 * DAY_MS, thinAfterMs: 1.5 * DAY_MS })
     const days = []
     for (let day = 0; day < 5; day++) {
@@ -379,7 +380,7 @@ describe('the home cell of a folder', () => {
     expect(await home.history({ until, limit: 1 })).to.deep.equal([first])
   })
 
-  it('keeps one pin for a chain of deltas, and stages a large commit', async () => {
+  inFull.it('keeps one pin for a chain of deltas, and stages a large commit', async () => {
     for (let save = 0; save < 15; save++) await home.save(`save ${save}`)
     await home.pass(0)
     expect([...pins(home.tree)]).to.have.length(1)
@@ -402,7 +403,7 @@ describe('the home cell of a folder', () => {
     expect([await deltasAfter(999, 32), await deltasAfter(1000, 32)]).to.deep.equal([21, 1])
   })
 
-  it('lets an owner remove a writer that has used up the roots', async () => {
+  inFull.it('lets an owner remove a writer that has used up the roots', async () => {
     const { revision: _, ...folder } = folders.get(home.tree, home.folder.id)
     const root = { cid: folder.version, chain: null, at: home.now }
     const change = { type: 'folder-change', folderId: home.folder.id, roles: null, pins: [] }
@@ -567,7 +568,7 @@ describe('the links of a home cell', () => {
     home.state = { ...home.state, tree: filled.tree }
   }
 
-  it('are limited to 100 in a folder, where an expired link makes room', async () => {
+  inFull.it('are limited to 100 in a folder, where an expired link makes room', async () => {
     await fill(98)
     await link()
     expect(folderAnswerCodec.decode(folderAnswerCodec.encode(await ask({ op: 'links' }))).links).to.have.length(100)
@@ -576,7 +577,7 @@ describe('the links of a home cell', () => {
     await link()
   })
 
-  it('are limited to 1024 in a cell', async () => {
+  inFull.it('are limited to 1024 in a cell', async () => {
     await fill(1022, { folder: 'f'.repeat(64) })
     // These links have no folder, and would be swept away.
     home.links.sweep = async () => undefined

@@ -14,6 +14,7 @@ import {
   verified,
 } from '../../../../node/files/folders/sync/content.ts'
 import { realDisk, reasonOf, type Disk } from '../../../../node/files/folders/sync/disk.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const plain = randomBytes(6_000_001)
 const expected = { size: plain.length, hash: hash('sha256', plain) }
@@ -46,7 +47,7 @@ describe('a large file in the cipher thread', function () {
   const create = (name: string, file: object) =>
     disk.create(join(directory, name), contentOf({ disk, reader }, { ...expected, ...file }, signal), { mode: 0o600 })
 
-  it('gets the same pieces as in the main thread, and each way reads those of the other', async () => {
+  inFull.it('gets the same pieces as in the main thread, and each way reads those of the other', async () => {
     let bytes = 0
     assert.equal(await hashOf(await content()), expected.hash)
     const [streamed, passed] = [
@@ -63,7 +64,7 @@ describe('a large file in the cipher thread', function () {
     assert.ok((await readFile(join(directory, 'copy'))).equals(plain))
   })
 
-  it('is not stored if one byte has changed since it was hashed, whatever its time says', async () => {
+  inFull.it('is not stored if one byte has changed since it was hashed, whatever its time says', async () => {
     await hashOf(await content())
     await writeFile(path, Buffer.concat([Buffer.of(~plain[0]!), plain.subarray(1)]))
     // The first attempt compares the checksum, and the second the hash.
@@ -76,7 +77,7 @@ describe('a large file in the cipher thread', function () {
     await assert.rejects(hashOf(before), Changed)
   })
 
-  it('is not written with another hash, beyond its size, or from altered blocks', async () => {
+  inFull.it('is not written with another hash, beyond its size, or from altered blocks', async () => {
     const ref = refOf(await store())
     await assert.rejects(create('hash', { ref, hash: '0'.repeat(64) }), /does not match its hash/)
     await assert.rejects(create('size', { ref, size: 2_000_000 }), /does not match its hash/)
@@ -85,7 +86,7 @@ describe('a large file in the cipher thread', function () {
     await assert.rejects(create('altered', { ref }), { code: 'E_FOLDER_INVALID' })
   })
 
-  it('keeps the code of an error of the disk', async () => {
+  inFull.it('keeps the code of an error of the disk', async () => {
     const [file, readOnly] = [{ ...expected, ref: refOf(await store()) }, await open(path, 'r')]
     const writing = reader.readInto(file, signal, { fd: readOnly.fd, size: file.size, onBytes: () => {} })
     assert.match(

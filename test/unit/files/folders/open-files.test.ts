@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { findWithLsof, findWriters } from '../../../../node/base/system/open-files.ts'
 import { liveDataWarnings } from '../../../../node/files/folders/device/live-data.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 describe('the search for files that are open for writing', () => {
@@ -49,7 +50,7 @@ sys.stdin.read()`
     expect([...found]).to.deep.equal([[mapped[0], 'python3']])
   })
 
-  it('finds the same files with lsof', async function () {
+  inFull.it('finds the same files with lsof', async function () {
     if (!fs.existsSync('/usr/bin/lsof')) this.skip()
     const found = await findWithLsof([...paths, join(root, 'absent')], '/usr/bin/lsof')
     expect([...found.keys()]).to.have.members(paths.slice(0, 2))

@@ -7,6 +7,7 @@ import { realDisk, type Disk } from '../../../../node/files/folders/sync/disk.ts
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { Merger } from '../../../../node/files/folders/sync/merger.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
 type OnHint = Parameters<Disk['watch']>[1]
@@ -84,40 +85,46 @@ describe('a folder on the disks of Windows and macOS', () => {
     expect(stored()).to.include('x/new/deep/file').and.not.include('x/y/old')
   })
 
-  it('keeps a composed name on a disk that decomposes it, through edits, restarts and its deletion', async () => {
-    write(`a/${CAFE}/${CAFE}`, 'one')
-    await (await device('a')).settle()
-    const before = stored()
-    const first = await device('b', { disk: HFS })
-    await first.settle()
-    expect(fs.readFileSync(at(`b/${nfd(CAFE)}/${nfd(CAFE)}`), 'utf8')).to.equal('one')
-    const b = await device('b', { disk: HFS, marker: first.marker })
-    await b.settle()
-    write(`b/${nfd(CAFE)}/${nfd(CAFE)}`, 'edited')
-    b.report(`${nfd(CAFE)}/${nfd(CAFE)}`, true)
-    await b.settle()
-    expect(stored()).to.deep.equal(before)
-    expect(versions.contents()[`${CAFE}/${CAFE}`]).to.equal('edited')
-    fs.rmSync(at(`b/${nfd(CAFE)}`), { recursive: true })
-    b.report(`${nfd(CAFE)}`, false)
-    await b.settle()
-    expect(stored()).to.deep.equal([])
-  })
+  inFull.it(
+    'keeps a composed name on a disk that decomposes it, through edits, restarts and its deletion',
+    async () => {
+      write(`a/${CAFE}/${CAFE}`, 'one')
+      await (await device('a')).settle()
+      const before = stored()
+      const first = await device('b', { disk: HFS })
+      await first.settle()
+      expect(fs.readFileSync(at(`b/${nfd(CAFE)}/${nfd(CAFE)}`), 'utf8')).to.equal('one')
+      const b = await device('b', { disk: HFS, marker: first.marker })
+      await b.settle()
+      write(`b/${nfd(CAFE)}/${nfd(CAFE)}`, 'edited')
+      b.report(`${nfd(CAFE)}/${nfd(CAFE)}`, true)
+      await b.settle()
+      expect(stored()).to.deep.equal(before)
+      expect(versions.contents()[`${CAFE}/${CAFE}`]).to.equal('edited')
+      fs.rmSync(at(`b/${nfd(CAFE)}`), { recursive: true })
+      b.report(`${nfd(CAFE)}`, false)
+      await b.settle()
+      expect(stored()).to.deep.equal([])
+    },
+  )
 
-  it('reports the second of two names that such a disk cannot tell apart, and deletes neither', async function () {
-    needs(this, 'Linux')
-    write(`a/${CAFE}`, 'composed')
-    const a = await device('a')
-    await a.settle()
-    const b = await device('b', { disk: HFS })
-    await b.settle()
-    write(`a/${nfd(CAFE)}`, 'decomposed')
-    await a.sync()
-    await b.merger.round(new AbortController().signal)
-    expect(await b.merger.round(new AbortController().signal)).to.equal('later')
-    expect(b.merger.skipped.map(({ path }) => path)).to.deep.equal([nfd(CAFE)])
-    expect(versions.contents()).to.deep.equal({ [CAFE]: 'composed', [`${nfd(CAFE)}`]: 'decomposed' })
-  })
+  inFull.it(
+    'reports the second of two names that such a disk cannot tell apart, and deletes neither',
+    async function () {
+      needs(this, 'Linux')
+      write(`a/${CAFE}`, 'composed')
+      const a = await device('a')
+      await a.settle()
+      const b = await device('b', { disk: HFS })
+      await b.settle()
+      write(`a/${nfd(CAFE)}`, 'decomposed')
+      await a.sync()
+      await b.merger.round(new AbortController().signal)
+      expect(await b.merger.round(new AbortController().signal)).to.equal('later')
+      expect(b.merger.skipped.map(({ path }) => path)).to.deep.equal([nfd(CAFE)])
+      expect(versions.contents()).to.deep.equal({ [CAFE]: 'composed', [`${nfd(CAFE)}`]: 'decomposed' })
+    },
+  )
 
   it('comes to rest when a file cannot be renamed to a name in another case, and a directory wants its place', async () => {
     const [a, b] = [new Device('a', versions), new Device('b', versions, { folds: true })]

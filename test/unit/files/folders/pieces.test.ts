@@ -6,6 +6,7 @@ import { cut, hashOfPiece } from '../../../../node/files/folders/format/cuts.ts'
 import { identityOf, readPieces, writePieces } from '../../../../node/files/folders/format/index.ts'
 import { decodeListing, encodeListing } from '../../../../node/files/folders/format/listing.ts'
 import { putFile } from '../../../../node/files/folders/format/unixfs.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const MIB = 1_048_576
 const noise = (bytes: number): Buffer =>
@@ -48,13 +49,13 @@ class Store {
 describe('the pieces of a file', function () {
   this.timeout(60_000)
 
-  it('give back files of every size', async () => {
+  inFull.it('give back files of every size', async () => {
     const store = new Store()
     for (const plain of [0, 1, MIB, MIB + 1].map(noise).concat(Buffer.alloc(9 * MIB)))
       assert.ok((await store.read(await store.write(plain))).equals(plain))
   })
 
-  it('are sent and fetched only around an insertion, and also if the own file changes meanwhile', async () => {
+  inFull.it('are sent and fetched only around an insertion, and also if the own file changes meanwhile', async () => {
     const [store, plain] = [new Store(), noise(16 * MIB)]
     const edited = inserted(plain, 5000, Buffer.from('x'))
     const pieces = await store.write(edited, await store.write(plain))
@@ -64,7 +65,7 @@ describe('the pieces of a file', function () {
     assert.ok((await store.read(pieces, plain, Buffer.alloc(16 * MIB))).equals(edited))
   })
 
-  it('keep the cuts of 16 MiB that an earlier release made, except where the file changed', async () => {
+  inFull.it('keep the cuts of 16 MiB that an earlier release made, except where the file changed', async () => {
     const [store, plain] = [new Store(), noise(32 * MIB + 10)]
     const parts = [0, 16, 32].map((at) => plain.subarray(at * MIB, (at + 16) * MIB))
     const stored = (part) => putFile(store.put, encrypt(part, [store.keyring.identities[0].recipient]))
@@ -77,14 +78,14 @@ describe('the pieces of a file', function () {
     assert.ok(store.movedBytes < 4 * MIB && (await store.read(again)).equals(plain))
   })
 
-  it('do not multiply when a file grows a little at a time', async () => {
+  inFull.it('do not multiply when a file grows a little at a time', async () => {
     const [store, plain] = [new Store(), noise(1000)]
     let pieces
     for (let size = 100; size <= 1000; size += 100) pieces = await store.write(plain.subarray(0, size), pieces)
     assert.equal(pieces.length, 1)
   })
 
-  it('have lengths that depend on the key, and grow with the file up to its limit', async () => {
+  inFull.it('have lengths that depend on the key, and grow with the file up to its limit', async () => {
     const plain = noise(17 * MIB)
     const first = async (key: number, size: number) => {
       for await (const { bytes } of cut(chunksOf(plain), { secret: Buffer.alloc(32, key), size, like: [] }))
@@ -95,7 +96,7 @@ describe('the pieces of a file', function () {
     await assert.rejects(first(1, 16_384 * 16 * MIB + 1), /at most 256 GiB/)
   })
 
-  it('are encrypted and decrypted in another thread, which reports errors with their codes', async () => {
+  inFull.it('are encrypted and decrypted in another thread, which reports errors with their codes', async () => {
     const [store, plain] = [new Store(), noise(3 * MIB)]
     const { createCipheriv, createDecipheriv } = crypto
     const refuse = () => assert.fail('the main thread was used')

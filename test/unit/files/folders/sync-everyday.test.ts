@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { BusyFiles } from '../../../../node/files/folders/sync/busy-files.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { diskError } from '../../../helpers/storage/memory-disk.ts'
 
 const { signal } = new AbortController()
@@ -102,7 +103,7 @@ describe('a folder in everyday use', () => {
       expect(a.merger!.folder.index.ancestors.size).to.equal(0)
     })
 
-    it('is no conflict if it was restored outside the selection, and then changed elsewhere', async () => {
+    inFull.it('is no conflict if it was restored outside the selection, and then changed elsewhere', async () => {
       await select(a, 'top')
       await syncAll()
       a.write({ 'd/theirs': 'two' })
@@ -143,7 +144,7 @@ describe('a folder in everyday use', () => {
       expect(skippedBy(a)).to.have.members(['other', 'renamed', 'in/moved'])
     })
 
-    it('goes through beside more than 1000 skipped files', async () => {
+    inFull.it('goes through beside more than 1000 skipped files', async () => {
       a.write(Object.fromEntries(Array.from({ length: 1010 }, (_, at) => [`out/${at}`, `file ${at}`])))
       await a.sync()
       a.remove('in/gone')
@@ -178,7 +179,7 @@ describe('a folder in everyday use', () => {
       busy = new BusyFiles(() => a.disk.now)
     })
 
-    it('is sent ever more rarely but at least every ten minutes, and delays no other file', async () => {
+    inFull.it('is sent ever more rarely but at least every ten minutes, and delays no other file', async () => {
       const before = versions.history.length
       for (let seconds = 0; seconds < 3600; seconds += 8) await append(8)
       expect(versions.history.length - before).to.be.within(10 + 6, 10 + 9)

@@ -8,6 +8,7 @@ import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { StaleContent, type FolderSync } from '../../../../node/files/folders/sync/ports.ts'
 import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/until.ts'
 import { needs } from '../../../helpers/systems.ts'
 
@@ -51,7 +52,7 @@ describe('the sync loop on a real disk', function () {
     fs.rmSync(root, { recursive: true })
   })
 
-  it('goes on syncing while the home cell hashes its copy', async () => {
+  inFull.it('goes on syncing while the home cell hashes its copy', async () => {
     const store = versions.storeFor('a')
     const { survey } = store.copies
     store.copies.survey = async (depth, ...rest) => {
@@ -65,7 +66,7 @@ describe('the sync loop on a real disk', function () {
     expect(versions.contents()).to.deep.equal({ during: 'text' })
   })
 
-  it('notices files in new nested directories by itself', async () => {
+  inFull.it('notices files in new nested directories by itself', async () => {
     const a = await start('a')
     await until(() => a.status().state === 'in sync')
     write('a/x/y/z/f', 'one')
@@ -73,7 +74,7 @@ describe('the sync loop on a real disk', function () {
     expect(a.status()).to.include({ files: 1, bytes: 3 })
   })
 
-  it('does not fail when the key changes during an upload', async () => {
+  inFull.it('does not fail when the key changes during an upload', async () => {
     write('a/f', 'one')
     let commits = 0
     const seen: string[] = []
@@ -85,7 +86,7 @@ describe('the sync loop on a real disk', function () {
     expect(seen).to.include('syncing').and.not.include('failed')
   })
 
-  it('carries the executable bit and the time, and keeps a private file private', async function () {
+  inFull.it('carries the executable bit and the time, and keeps a private file private', async function () {
     needs(this, 'POSIX')
     write('a/run', 'one', 0o755)
     write('a/key', 'one')
@@ -100,36 +101,39 @@ describe('the sync loop on a real disk', function () {
     expect([read('b/key'), fs.statSync(at('b/key')).mode & 0o777]).to.deep.equal(['two', 0o600])
   })
 
-  it('keeps modes, owners and groups when another device renames and edits, and delivers private entries as such', async function () {
-    needs(this, 'POSIX')
-    const modes = {
-      'keys/id': 0o600,
-      keys: 0o700,
-      'tax/same': 0o640,
-      'tax/edited': 0o660,
-      'tax/empty': 0o710,
-      tax: 0o2750,
-      plain: 0o440,
-    }
-    for (const path of ['keys/id', 'tax/same', 'tax/edited', 'plain']) write(`a/${path}`, path)
-    fs.mkdirSync(at('a/tax/empty'))
-    const [uid, gid] = process.getuid!() === 0 ? [1234, 4321] : [process.getuid!(), process.getgroups!().at(-1)!]
-    for (const [path, mode] of Object.entries(modes)) {
-      fs.chownSync(at(`a/${path}`), uid, gid)
-      fs.chmodSync(at(`a/${path}`), mode)
-    }
-    const [a, b] = [await start('a'), await start('b')]
-    for (const loop of [a, b]) await loop.syncNow()
-    expect(['b/keys', 'b/keys/id'].map((path) => fs.statSync(at(path)).mode & 0o777)).to.deep.equal([0o700, 0o600])
-    for (const name of ['keys', 'tax']) fs.renameSync(at(`b/${name}`), at(`b/new-${name}`))
-    for (const path of ['b/new-tax/edited', 'b/plain']) write(path, `${path} again`)
-    for (const loop of [b, a]) await loop.syncNow()
-    expect(read('a/plain')).to.equal('b/plain again')
-    for (const [path, mode] of Object.entries(modes)) {
-      const stats = fs.statSync(at(path === 'plain' ? 'a/plain' : `a/new-${path}`))
-      expect([stats.mode & 0o7777, stats.uid, stats.gid], path).to.deep.equal([mode, uid, gid])
-    }
-  })
+  inFull.it(
+    'keeps modes, owners and groups when another device renames and edits, and delivers private entries as such',
+    async function () {
+      needs(this, 'POSIX')
+      const modes = {
+        'keys/id': 0o600,
+        keys: 0o700,
+        'tax/same': 0o640,
+        'tax/edited': 0o660,
+        'tax/empty': 0o710,
+        tax: 0o2750,
+        plain: 0o440,
+      }
+      for (const path of ['keys/id', 'tax/same', 'tax/edited', 'plain']) write(`a/${path}`, path)
+      fs.mkdirSync(at('a/tax/empty'))
+      const [uid, gid] = process.getuid!() === 0 ? [1234, 4321] : [process.getuid!(), process.getgroups!().at(-1)!]
+      for (const [path, mode] of Object.entries(modes)) {
+        fs.chownSync(at(`a/${path}`), uid, gid)
+        fs.chmodSync(at(`a/${path}`), mode)
+      }
+      const [a, b] = [await start('a'), await start('b')]
+      for (const loop of [a, b]) await loop.syncNow()
+      expect(['b/keys', 'b/keys/id'].map((path) => fs.statSync(at(path)).mode & 0o777)).to.deep.equal([0o700, 0o600])
+      for (const name of ['keys', 'tax']) fs.renameSync(at(`b/${name}`), at(`b/new-${name}`))
+      for (const path of ['b/new-tax/edited', 'b/plain']) write(path, `${path} again`)
+      for (const loop of [b, a]) await loop.syncNow()
+      expect(read('a/plain')).to.equal('b/plain again')
+      for (const [path, mode] of Object.entries(modes)) {
+        const stats = fs.statSync(at(path === 'plain' ? 'a/plain' : `a/new-${path}`))
+        expect([stats.mode & 0o7777, stats.uid, stats.gid], path).to.deep.equal([mode, uid, gid])
+      }
+    },
+  )
 
   it('stores that a synced file has become private', async function () {
     needs(this, 'POSIX')

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const MIB = 1_048_576
 const FILM = 'f'.repeat(2 * MIB)
@@ -47,7 +48,7 @@ describe('a file that does not fit', () => {
     expect(skipped()['old film']).to.match(/may have moved to film/)
   })
 
-  it('leaves a commit that the home cell refuses, and is tried again only after an hour', async () => {
+  inFull.it('leaves a commit that the home cell refuses, and is tried again only after an hour', async () => {
     refuse = (call) => call === 'commit' && filmReads === 2 && !stored().includes('note') && !(refuse = () => false)()
     for (let round = 0; round < 4; round++) await a.sync()
     expect([stored(), filmReads]).to.deep.equal([['note', 'old film'], 2])

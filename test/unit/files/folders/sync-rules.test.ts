@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { parseIgnores } from '../../../../node/files/folders/sync/ignore.ts'
 import { conflictPath } from '../../../../node/files/folders/sync/names.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { diskError } from '../../../helpers/storage/memory-disk.ts'
 
 const many = (count: number, text: string, directory = 'd') =>
@@ -212,7 +213,7 @@ describe('the rules of folder sync', function () {
     expect(b.files).to.deep.equal({ f: 'old', g: 'kept' })
   })
 
-  it('pauses when much of the folder changes, also bit by bit, but not when it moves', async () => {
+  inFull.it('pauses when much of the folder changes, also bit by bit, but not when it moves', async () => {
     await start(many(150, 'plain'))
     a.disk.move('/f/d', '/f/e')
     expect(await a.sync()).to.equal('settled')
@@ -227,7 +228,7 @@ describe('the rules of folder sync', function () {
   })
 
   for (const gone of ['d', 'r/.git'])
-    it(`goes on after git gc and a cleaned node_modules, and still pauses when ${gone} goes`, async () => {
+    inFull.it(`goes on after git gc and a cleaned node_modules, and still pauses when ${gone} goes`, async () => {
       const loose = Array.from({ length: 110 }, (_, n) => [
         `r/.git/objects/ab/${`${n}`.padStart(38, '0')}`,
         `object ${n}`,
@@ -281,7 +282,7 @@ describe('the rules of folder sync', function () {
     expect(b.files).to.deep.equal({ f: 'old' })
   })
 
-  it('loses nothing and makes no conflict when it is killed at any call', async () => {
+  inFull.it('loses nothing and makes no conflict when it is killed at any call', async () => {
     for (let calls = 0, wasKilled = true; wasKilled; calls++) {
       await start({ f: 'old', g: 'old', 'd/gone': 'old' })
       a.write({ f: 'from a' })
@@ -314,7 +315,7 @@ describe('the rules of folder sync', function () {
     expect(b.merger!.skipped[0]!.reason).to.contain('only read')
   })
 
-  it('skips what lies more than 64 levels deep', async () => {
+  inFull.it('skips what lies more than 64 levels deep', async () => {
     await start({ [`${'d/'.repeat(63)}f`]: 'fits', [`${'d/'.repeat(64)}f`]: 'too deep' })
     expect(texts(b)).to.deep.equal(['fits'])
     expect(a.merger!.skipped[0]!.reason).to.contain('64 levels')

@@ -3,6 +3,7 @@ import { Healer } from '../../../../node/files/folders/sync/healer.ts'
 import { plan } from '../../../../node/files/folders/sync/plan.ts'
 import { Rereader } from '../../../../node/files/folders/sync/rereader.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { diskError } from '../../../helpers/storage/memory-disk.ts'
 
 const DAY_MS = 86_400_000
@@ -178,7 +179,7 @@ describe('the safeguards of folder sync', () => {
       expect(await tidy(b)).to.deep.equal([])
     })
 
-    it('drops the oldest of more than 10,000 stored files', async () => {
+    inFull.it('drops the oldest of more than 10,000 stored files', async () => {
       await b.sync()
       await tidy(b)
       const { trash } = b.merger!.folder
@@ -192,17 +193,20 @@ describe('the safeguards of folder sync', () => {
   })
 
   describe('a move', () => {
-    it('is one commit that needs no room in the store or on the other disk, however many files it has', async () => {
-      await start(Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`d/${at}`, `text ${at}`])))
-      const commits = versions.history.length
-      a.disk.move('/f/d', '/f/e')
-      fail(a, 'store')
-      fail(b, 'fetch')
-      await syncAll()
-      expect(versions.history).to.have.length(commits + 1)
-      expect(b.files).to.deep.equal(a.files).and.include({ 'e/599': 'text 599' })
-      expect(inTrash(b)).to.deep.equal([])
-    })
+    inFull.it(
+      'is one commit that needs no room in the store or on the other disk, however many files it has',
+      async () => {
+        await start(Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`d/${at}`, `text ${at}`])))
+        const commits = versions.history.length
+        a.disk.move('/f/d', '/f/e')
+        fail(a, 'store')
+        fail(b, 'fetch')
+        await syncAll()
+        expect(versions.history).to.have.length(commits + 1)
+        expect(b.files).to.deep.equal(a.files).and.include({ 'e/599': 'text 599' })
+        expect(inTrash(b)).to.deep.equal([])
+      },
+    )
 
     it('is finished by a device that was killed between its two halves', async () => {
       await start({ f: 'one' })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { newSeeds, rounds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
 
@@ -64,18 +65,21 @@ describe('a device that holds a part of a folder', function () {
     expect([filesOf(whole), skippedBy(part)]).to.eql([FILES, ['elsewhere/2', 'p/new/2']])
   })
 
-  it('holds it back wherever the move falls into a scan, also if the scan sees the file at both places', async () => {
-    for (let moment = 1, calls = 0; calls <= 0; moment++) {
-      await start('p/new')
-      part.write({ 'z/other': 'other' })
-      await part.sync()
-      calls = moment
-      part.disk.before = () => void (--calls === 0 && part.disk.move('/f/p/new', '/f/z/moved'))
-      part.merger.scanner.hint()
-      await syncAll()
-      expect(filesOf(whole), `at call ${moment}`).to.eql(FILES)
-    }
-  })
+  inFull.it(
+    'holds it back wherever the move falls into a scan, also if the scan sees the file at both places',
+    async () => {
+      for (let moment = 1, calls = 0; calls <= 0; moment++) {
+        await start('p/new')
+        part.write({ 'z/other': 'other' })
+        await part.sync()
+        calls = moment
+        part.disk.before = () => void (--calls === 0 && part.disk.move('/f/p/new', '/f/z/moved'))
+        part.merger.scanner.hint()
+        await syncAll()
+        expect(filesOf(whole), `at call ${moment}`).to.eql(FILES)
+      }
+    },
+  )
 
   it('sends a deletion that follows a file outside its paths, although the disk is never quiet', async () => {
     await start('p/new')

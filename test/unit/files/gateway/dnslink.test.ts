@@ -8,6 +8,7 @@ import { PublicIndex } from '../../../../node/files/gateway/public-index.ts'
 import { GatewayServer } from '../../../../node/files/gateway/server.ts'
 import { startDnsServer } from '../../../helpers/content/dns-server.ts'
 import { ask, block, directory } from '../../../helpers/content/gateway.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('DNSLink on a gateway that serves everything', () => {
   let dns, links, index, server, plain, root, secret
@@ -103,7 +104,7 @@ describe('DNSLink on a gateway that serves everything', () => {
     expect((await get('127.0.0.1', '/ipns/my-site.ipfs.test', plain)).text).to.include('ipfs.resolvers')
   })
 
-  it('limits the lookups that are under way, and the domains that it remembers', async () => {
+  inFull.it('limits the lookups that are under way, and the domains that it remembers', async () => {
     const lookUp = (from, length) =>
       Promise.allSettled(Array.from({ length }, (_, at) => links.resolve(`host-${from + at}.test`)))
     expect((await lookUp(0, 70)).filter(({ status }) => status === 'rejected')).to.have.length(6)

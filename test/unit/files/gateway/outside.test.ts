@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { DagFetch } from '../../../../node/files/external-ipfs/dag-fetch.ts'
 import { Sources } from '../../../../node/files/external-ipfs/sources.ts'
 import { block, carOf, directory, startSource } from '../../../helpers/content/gateway.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('a fetch from outside', () => {
   let source, root, one, two, stored
@@ -82,7 +83,7 @@ describe('a fetch from outside', () => {
       return { dialled: [...new Set(dialled)], sockets, error: tallies[0].error }
     }
 
-    it('dials no private, loopback or link-local address, however it is written or resolved', async () => {
+    inFull.it('dials no private, loopback or link-local address, however it is written or resolved', async () => {
       const v4 = [
         '127.0.0.1',
         '10.1.2.3',

@@ -15,6 +15,7 @@ import { matchRedirect, parseRedirects } from '../../../../node/files/gateway/re
 import { RecentNodes } from '../../../../node/files/gateway/recent-nodes.ts'
 import { GatewayServer } from '../../../../node/files/gateway/server.ts'
 import { ask, block, directory } from '../../../helpers/content/gateway.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { freePort } from '../../../helpers/ports.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
@@ -62,7 +63,7 @@ describe('the server of the gateway', () => {
     expect((await ask(port, `/ipfs/${root.cid}/late`)).status).to.equal(504)
   })
 
-  it('speaks HTTP/2 over TLS, and resets the stream of an incomplete archive', async () => {
+  inFull.it('speaks HTTP/2 over TLS, and resets the stream of an incomplete archive', async () => {
     const root = await directory({ late: await block('late') })
     const { port } = await start([root], { tls: { cert: pem('cert'), key: pem('key') }, limits: { stallMs: 300 } })
     const session = connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false })
@@ -74,7 +75,7 @@ describe('the server of the gateway', () => {
   })
 
   for (const isTls of [false, true])
-    it(`frees the blocks of a large file only after sending them over HTTP/${isTls ? 2 : 1}`, async () => {
+    inFull.it(`frees the blocks of a large file only after sending them over HTTP/${isTls ? 2 : 1}`, async () => {
       const [one, other] = [await block(randomBytes(2 ** 20)), await block(randomBytes(2 ** 20))]
       const leaves = [one, other, one, one, other, one]
       const Data = new UnixFS({ type: 'file', blockSizes: leaves.map(({ bytes }) => BigInt(bytes.length)) }).marshal()

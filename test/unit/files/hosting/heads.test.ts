@@ -3,6 +3,7 @@ import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../
 import { COMMANDS, heads } from '../../../../node/files/hosting/commands.ts'
 import { TenantEdit, headsOf, objectionTo } from '../../../../node/files/hosting/tenant-edit.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('the heads that a host accepts', function () {
   this.timeout(60_000)
@@ -23,7 +24,7 @@ describe('the heads that a host accepts', function () {
     expect(objection(['first', 'second'], 11, new Uint8Array(32).fill(1))).to.include('another recovery key')
   })
 
-  it('do not grow beyond 2048 for one tenant, whose folders still get their newest', async () => {
+  inFull.it('do not grow beyond 2048 for one tenant, whose folders still get their newest', async () => {
     const table = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS])
     let state = initialState()
     const submit = async ({ type, ...fields }: any) => {

@@ -4,6 +4,7 @@ import type { Request } from '../../../../node/mesh/cell/commands.ts'
 import { drainAndLeave, type Drain } from '../../../../node/files/pins/drain.ts'
 import { peer, type Body, type Replica } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, drain, pin } from '../../consensus/cell-state/pins.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 /** A of a cell that agrees with itself; `away` are those that A does not see. */
 function nodeA(replica: Replica, away = '') {
@@ -55,7 +56,7 @@ describe('pins: a node that leaves', () => {
     for (const number of [1, 2]) pin(replica, number, { min: 2, max: 2, allocations: [peer('A'), peer('B')] })
   })
 
-  it('is drained, says how many copies are left, and leaves when there is none', async () => {
+  inFull.it('is drained, says how many copies are left, and leaves when there is none', async () => {
     const node = nodeA(replica)
     const rows = node.start()
     expect((await rows.next()).value).to.equal(2)
@@ -92,7 +93,7 @@ describe('pins: a node that leaves', () => {
     expect([drained(replica), node.left]).to.deep.equal([false, []])
   })
 
-  it('stays where the leader does not repair, and where nothing moves', async () => {
+  inFull.it('stays where the leader does not repair, and where nothing moves', async () => {
     const node = nodeA(replica)
     expect(await codeOf(node.start({ isRepairing: async () => false }).next())).to.equal('E_DRAIN_STALLED')
     expect(drained(replica)).to.equal(false)
@@ -102,7 +103,7 @@ describe('pins: a node that leaves', () => {
     expect([drained(replica), node.left]).to.deep.equal([false, []])
   })
 
-  it('stays when it is broken off, while it waits or between two rows, or when leaving fails', async () => {
+  inFull.it('stays when it is broken off, while it waits or between two rows, or when leaving fails', async () => {
     const node = nodeA(replica)
     const waiting = node.start()
     await waiting.next()
@@ -119,7 +120,7 @@ describe('pins: a node that leaves', () => {
     expect([await codeOf(failing.next()), drained(replica)]).to.deep.equal(['no quorum', false])
   })
 
-  it('says why it stays, and not that nobody could agree to drain it no more', async () => {
+  inFull.it('says why it stays, and not that nobody could agree to drain it no more', async () => {
     const node = nodeA(replica)
     const rows = node.start({ stallMs: 1 })
     await rows.next()

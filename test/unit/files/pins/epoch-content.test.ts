@@ -8,6 +8,7 @@ import { blocksOf, rootOf, segmentOf } from '../../../../node/files/pins/epochs/
 import { Gaps } from '../../../../node/mesh/chain/gaps.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { bytes, valueOf } from '../../mesh/chain/mesh-directory.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const part = (text: string) => bytes(text)
 
@@ -131,7 +132,7 @@ describe('epochs as content', () => {
     expect(content.epochs.map(String)).to.deep.equal(headers.map(String))
   })
 
-  it('leaves none out when many segments come at once', async () => {
+  inFull.it('leaves none out when many segments come at once', async () => {
     spreadMs = 3_600_000
     await service.start()
     final(8 * 256)
@@ -173,7 +174,7 @@ describe('epochs as content', () => {
     expect(held.has(blocksOf(blockAt(1))[0].cid.toString())).to.equal(false)
   })
 
-  it('skips the heights that a recovery has skipped, and does not count them as kept epochs', async () => {
+  inFull.it('skips the heights that a recovery has skipped, and does not count them as kept epochs', async () => {
     keep = 600
     await service.start()
     final(300)

@@ -3,6 +3,7 @@ import { readPinLines } from '../../../../node/files/pins/import/import-lines.ts
 import type { PinImportLine } from '../../../../node/files/pins/types.ts'
 import { FAKE_CID as CID } from '../../../helpers/api/fake-operations.ts'
 import { pinDocument } from '../../../helpers/content/fake-pins.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 async function read(text: string | Uint8Array, chunkBytes = 7) {
   const bytes = Buffer.from(text as string)
@@ -37,7 +38,7 @@ describe('lists of pins', () => {
     ])
   })
 
-  it('may not hold a line without an end', async () => {
+  inFull.it('may not hold a line without an end', async () => {
     const { lines } = await read(`${' '.repeat(17_000_000)}\n${CID}`, 1_000_000)
     expect(lines.map(({ type, line }) => `${line} ${type}`)).to.deep.equal(['1 refused', '2 pin'])
   })

@@ -11,6 +11,7 @@ import { serveLightClient } from '../../../../node/files/pins/serve-light-client
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
 const cid = cidOf(1)
@@ -78,7 +79,7 @@ describe('a public claim', () => {
     expect([modeAt(NOW), modeAt(NOW + HOUR_MS)]).to.deep.equal(['direct', undefined])
   })
 
-  it('keeps its terms when those without a mark are removed', async () => {
+  inFull.it('keeps its terms when those without a mark are removed', async () => {
     await claim({ mode: 'direct' })
     mark()
     const terms = { isDirect: true, expires: null }

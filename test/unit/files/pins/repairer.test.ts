@@ -6,6 +6,7 @@ import { Repairer } from '../../../../node/files/pins/repairer.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { peer, type Body } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, holders, pin, space } from '../../consensus/cell-state/pins.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
 const SEEN = { name: '', reason: null, attempts: 0, since: '', progress: null, proven: null }
@@ -67,7 +68,7 @@ function leader(movesPerMinute: number, others = 0) {
 }
 
 describe('pins: repair', () => {
-  it('asks about no more pins than it may soon move, and comes to all of them', async () => {
+  inFull.it('asks about no more pins than it may soon move, and comes to all of them', async () => {
     const { step, asked, lost, replica } = leader(10)
     await step()
     const left = [lost()]
@@ -80,7 +81,7 @@ describe('pins: repair', () => {
     expect(holders(replica, 0)).to.match(/^A[CD]$/)
   })
 
-  it('finds the pins of a lost member without going through all others', async () => {
+  inFull.it('finds the pins of a lost member without going through all others', async () => {
     const { step, lost, replica } = leader(60, 2500)
     expect(pinCount(replica.tree)).to.equal(2600)
     for (let steps = 0; steps < 3; steps++) await step()

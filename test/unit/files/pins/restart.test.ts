@@ -8,6 +8,7 @@ import { NodePins } from '../../../../node/files/pins/service.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { Fuse, MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
 import { MemoryBlocks, NEVER, rawBlock } from '../../../helpers/content/pin-fixtures.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { newSeeds, rounds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
 import { peer, type Body } from '../../consensus/cell-state/cell.ts'
@@ -249,7 +250,7 @@ describe('the pins of a full node across restarts', () => {
     await member.stop()
   })
 
-  it('lose no block and keep no removed pin through crashes, replays, snapshots and sweeps', async () => {
+  inFull.it('lose no block and keep no removed pin through crashes, replays, snapshots and sweeps', async () => {
     for (const seed of newSeeds(rounds(5))) {
       const [dice, member] = [new Dice(seed), await holding(0)]
       for (let step = 0; step < 150; step++) await disturb(member, dice)

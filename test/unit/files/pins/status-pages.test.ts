@@ -4,6 +4,7 @@ import { StatusPages } from '../../../../node/files/pins/status.ts'
 import type { PinFilter, PinPage, PinStatus } from '../../../../node/app/start/operations.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
 const SEEN = { name: '', reason: null, attempts: 0, since: '', progress: null, proven: null }
@@ -48,13 +49,13 @@ function nodeA(count: number, failed: readonly number[]) {
 describe('pins: looking at many', () => {
   const wanted = { statuses: ['pin_error'] as const }
 
-  it('a status that is rare is found, however many others come before', async () => {
+  inFull.it('a status that is rare is found, however many others come before', async () => {
     const { look } = nodeA(500, [333, 444])
     const { statuses, next } = await look.statuses(wanted, { limit: 100, local: false }, signal)
     expect([statuses.map(({ cid }) => cid), next]).to.deep.equal([[cidOf(333), cidOf(444)], null])
   })
 
-  it('a page is never longer than was asked for, and goes on where it ended', async () => {
+  inFull.it('a page is never longer than was asked for, and goes on where it ended', async () => {
     const failed = Array.from({ length: 300 }, (_, at) => at).filter((at) => at % 3 > 0)
     const { look } = nodeA(300, failed)
     const found: string[] = []
@@ -68,7 +69,7 @@ describe('pins: looking at many', () => {
     expect(found).to.deep.equal(failed.map(cidOf))
   })
 
-  it('goes on until the page is full or the pins end', async () => {
+  inFull.it('goes on until the page is full or the pins end', async () => {
     const { look } = nodeA(2_000, [3, 1_500, 1_999])
     const first = await look.statuses(wanted, { limit: 2, local: false }, signal)
     const rest = await look.statuses(wanted, { limit: 2, local: false, after: first.next! }, signal)

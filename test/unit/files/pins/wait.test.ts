@@ -3,6 +3,7 @@ import { untilPinned } from '../../../../node/files/pins/wait.ts'
 import type { PinCopy, PinStatusDocument, PinWait } from '../../../../node/app/start/operations.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
 
@@ -86,13 +87,13 @@ describe('pins: waiting for copies', () => {
       expect(await waitFor([slow, slow, slow, oneAway], 1)).to.equal('done after 5 looks')
     })
 
-    it('waits for that holder when the minimum or the limit needs it', async () => {
+    inFull.it('waits for that holder when the minimum or the limit needs it', async () => {
       const looks = [...Array.from({ length: 5 }, () => oneAway), [...whole, copy('c', 'pinned')]]
       const ends = await Promise.all([waitFor(looks, 3), waitFor(looks, -1), waitFor(looks, 2, { copies: 3 })])
       for (const end of ends) expect(end).to.equal('done after 6 looks')
     })
 
-    it('goes on when the holder returns, and for as long as a timeout says', async () => {
+    inFull.it('goes on when the holder returns, and for as long as a timeout says', async () => {
       const [back, all] = [
         [...whole, copy('c', 'pinning')],
         [...whole, copy('c', 'pinned')],

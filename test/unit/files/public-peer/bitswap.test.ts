@@ -16,6 +16,7 @@ import { BITSWAP_PROTOCOL } from '../../../../node/files/public-peer/messages.ts
 import { createPeer } from '../../../../node/files/public-peer/peer.ts'
 import { readFrames, sendFrame, writeFrame } from '../../../../protocols/shared/frames.ts'
 import { block } from '../../../helpers/content/gateway.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/until.ts'
 
 /** Helia's codec checks ours. Its package does not export it. */
@@ -81,7 +82,7 @@ describe('the Bitswap server of the public peer', () => {
     return Buffer.concat([want, Uint8Array.of(0x7a), varint(2 ** 22 - want.length - 5)], 2 ** 22)
   }
 
-  it('answers more wants than it queues, and reads no block that is not public', async () => {
+  inFull.it('answers more wants than it queues, and reads no block that is not public', async () => {
     await start()
     const { answers, want } = await visit()
     const [cid, secret] = [await offer('public'), (await block('private')).cid]
@@ -117,7 +118,7 @@ describe('the Bitswap server of the public peer', () => {
     expect(sent).to.deep.equal([100_000])
   })
 
-  it('resets the stream of a malformed or oversized message, and goes on serving', async () => {
+  inFull.it('resets the stream of a malformed or oversized message, and goes on serving', async () => {
     await start()
     for (const message of [
       Uint8Array.of(0x0a, 0x7f, 1),
@@ -134,14 +135,14 @@ describe('the Bitswap server of the public peer', () => {
     await until(() => answers.length === 1)
   })
 
-  it('reads any number of the largest messages from one stream, also over TLS', async () => {
+  inFull.it('reads any number of the largest messages from one stream, also over TLS', async () => {
     await start()
     const { stream, answers } = await visit(tls)
     for (let at = 0; at < 9; at++) await writeFrame(stream, longMessage((await block(`${at}`)).cid))
     await until(() => answers.length === 9)
   })
 
-  it('ends a connection whose unread messages pile up, even if their streams are gone', async () => {
+  inFull.it('ends a connection whose unread messages pile up, even if their streams are gone', async () => {
     await start()
     const { libp2p, want } = await visit()
     const cids = await Promise.all(Array.from({ length: 1025 }, (_, at) => offer(`${at}`)))
@@ -161,7 +162,7 @@ describe('the Bitswap server of the public peer', () => {
     expect(accepted.status).to.equal('aborted')
   })
 
-  it('limits the incomplete messages of all connections together, and ends the one that has most', async () => {
+  inFull.it('limits the incomplete messages of all connections together, and ends the one that has most', async () => {
     await start()
     const accepted = []
     for (const streams of [6, 3]) {
@@ -174,7 +175,7 @@ describe('the Bitswap server of the public peer', () => {
     expect(accepted[1].status).to.equal('open')
   })
 
-  it('lets an idle connection make way for a new one', async () => {
+  inFull.it('lets an idle connection make way for a new one', async () => {
     await start()
     const limits = new ConnectionLimits(peer.libp2p, 1)
     const idle = await visit()
@@ -187,7 +188,7 @@ describe('the Bitswap server of the public peer', () => {
     await until(() => answers.length === 1 && idle.libp2p.getConnections().length === 0)
   })
 
-  it('forgets the peers that have left once it knows too many', async () => {
+  inFull.it('forgets the peers that have left once it knows too many', async () => {
     await start()
     const { libp2p } = await visit()
     const { peerStore } = peer.libp2p

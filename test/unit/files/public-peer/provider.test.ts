@@ -7,6 +7,7 @@ import { Provider } from '../../../../node/files/public-peer/provider.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { block, directory } from '../../../helpers/content/gateway.ts'
 import { makeServers, searchClosest } from '../../../helpers/content/model-dht.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const HOUR_MS = 3_600_000
 const NEVER = new AbortController().signal
@@ -64,7 +65,7 @@ describe('the provider records of the public peer', () => {
     start()
   })
 
-  it('sends 2000 files to 20 servers after a few lookups', async () => {
+  inFull.it('sends 2000 files to 20 servers after a few lookups', async () => {
     servers = makeServers(20)
     const [root] = await makeSite('site', 2000)
     await publish(root)

@@ -6,6 +6,7 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import type { CellStores } from '../../../../node/mesh/cell/open.ts'
 import { refused } from '../../base/storage/refused.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { CellDirectory } from './cell-stores.ts'
 
 async function block(content: unknown) {
@@ -49,24 +50,27 @@ describe('snapshot blocks', () => {
     })
   })
 
-  it('beside another log is begun anew: its snapshots of greater indexes would push out that of this one', async () => {
-    const one = await tree('one')
-    await cell.using(async ({ blocks }) => {
-      await blocks.put(all(one))
-      await blocks.keep({ index: 9, root: one.root.cid })
-    })
-    await cell.using(async ({ renewed }) => expect(renewed).to.deep.equal([]))
-    await rm(join(cell.path, 'log'), { recursive: true })
-    await cell.using(async ({ blocks, renewed }) => {
-      expect(renewed[0]?.message).to.equal('the snapshots are those of another log')
-      expect(await blocks.snapshots()).to.deep.equal([])
-      await blocks.put(all(one))
-      await blocks.keep({ index: 1, root: one.root.cid })
-    })
-    await cell.using(async ({ blocks }) =>
-      expect((await blocks.snapshots()).map(({ index }) => index)).to.deep.equal([1]),
-    )
-  })
+  inFull.it(
+    'beside another log is begun anew: its snapshots of greater indexes would push out that of this one',
+    async () => {
+      const one = await tree('one')
+      await cell.using(async ({ blocks }) => {
+        await blocks.put(all(one))
+        await blocks.keep({ index: 9, root: one.root.cid })
+      })
+      await cell.using(async ({ renewed }) => expect(renewed).to.deep.equal([]))
+      await rm(join(cell.path, 'log'), { recursive: true })
+      await cell.using(async ({ blocks, renewed }) => {
+        expect(renewed[0]?.message).to.equal('the snapshots are those of another log')
+        expect(await blocks.snapshots()).to.deep.equal([])
+        await blocks.put(all(one))
+        await blocks.keep({ index: 1, root: one.root.cid })
+      })
+      await cell.using(async ({ blocks }) =>
+        expect((await blocks.snapshots()).map(({ index }) => index)).to.deep.equal([1]),
+      )
+    },
+  )
 
   it('keeps the last two snapshots and sweeps what neither reaches', async () => {
     const trees = [await tree('one'), await tree('two'), await tree('three')]

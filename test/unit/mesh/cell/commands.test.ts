@@ -5,6 +5,7 @@ import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peer, Replica } from '../../consensus/cell-state/cell.ts'
 import { cidOf } from '../../consensus/cell-state/pins.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const noop = { type: 'noop' } as const
 const codeFrom = (promise: Promise<unknown>) => promise.then(() => undefined, codeOf)
@@ -63,7 +64,7 @@ describe('cell: the commands of a node', () => {
     expect(await Promise.all(steps.map(losingAfter))).to.eql(['E_OUTCOME_UNKNOWN', 'E_NO_QUORUM', 'E_NO_QUORUM'])
   })
 
-  it('one that takes long is not refused for those that overtake it, however many they are', async () => {
+  inFull.it('one that takes long is not refused for those that overtake it, however many they are', async () => {
     const cell = new FakeCell()
     const commands = new Commands(cell, () => undefined)
     const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]

@@ -20,6 +20,7 @@ import { openSurvived, type StoppedCell } from '../../../../node/mesh/cell/recov
 import { generationHeads, readRival, successorOf } from '../../../../node/mesh/cell/members/succession.ts'
 import { noteSuperseded } from '../../../../node/mesh/cell/recovery/superseded.ts'
 import { bytes, commandOf, peer, type Body } from '../../consensus/cell-state/cell.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const [A, B, C] = [peer('A'), peer('B'), peer('C')]
 
@@ -92,7 +93,7 @@ describe('a new generation of a cell', () => {
     })
     afterEach(() => rm(root, { recursive: true, force: true }))
 
-    it('is numbered above one that the node has heard of, and keeps the previous stores', async () => {
+    inFull.it('is numbered above one that the node has heard of, and keeps the previous stores', async () => {
       expect(await begin()).to.include({ number: 1, kept: undefined })
       await noteSuperseded(stopped.directory, { number: 4, source: 'a thief' })
       const { kept } = await begin()
@@ -100,23 +101,26 @@ describe('a new generation of a cell', () => {
       expect(existsSync(join(kept!, 'log'))).to.equal(true)
     })
 
-    it('is the old one after a crash before the commit, and the new one after a crash at any later step', async () => {
-      const { directory } = stopped
-      await begin()
-      await noteSuperseded(directory, { number: 1, source: 'b' })
-      const { kept } = await begin()
-      await rename(directory, join(root, 'second'))
-      for (const [draft, hasOld, number] of [
-        ['new', true, 1],
-        ['ready', true, 2],
-        ['ready', false, 2],
-      ] as const) {
-        await rm(directory, { recursive: true, force: true })
-        if (hasOld) await cp(kept!, directory, { recursive: true })
-        await cp(join(root, 'second'), `${directory}.${draft}`, { recursive: true })
-        await finishSwap(directory)
-        expect(await stored()).to.equal(number)
-      }
-    })
+    inFull.it(
+      'is the old one after a crash before the commit, and the new one after a crash at any later step',
+      async () => {
+        const { directory } = stopped
+        await begin()
+        await noteSuperseded(directory, { number: 1, source: 'b' })
+        const { kept } = await begin()
+        await rename(directory, join(root, 'second'))
+        for (const [draft, hasOld, number] of [
+          ['new', true, 1],
+          ['ready', true, 2],
+          ['ready', false, 2],
+        ] as const) {
+          await rm(directory, { recursive: true, force: true })
+          if (hasOld) await cp(kept!, directory, { recursive: true })
+          await cp(join(root, 'second'), `${directory}.${draft}`, { recursive: true })
+          await finishSwap(directory)
+          expect(await stored()).to.equal(number)
+        }
+      },
+    )
   })
 })

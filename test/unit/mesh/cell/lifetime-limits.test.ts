@@ -24,6 +24,7 @@ import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { until } from '../../../helpers/until.ts'
 import { bytes, Replica } from '../../consensus/cell-state/cell.ts'
 import { identity } from '../../protocols/admission/fixtures.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const [ONE, TWO] = [(await identity()).id, (await identity()).id]
 const now = () => 1_800_000_000_000
@@ -129,7 +130,7 @@ describe('a cell beyond its lifetime limits', () => {
     expect(states()).to.deep.equal(['thief stolen'])
   })
 
-  it('keeps the newest versions of a schema under their numbers', async () => {
+  inFull.it('keeps the newest versions of a schema under their numbers', async () => {
     const registry = new Registry(cell)
     const add = (maximum) => registry.add({ name: 'age', schema: { type: 'number', maximum }, compatibility: 'none' })
     for (let n = 1; n <= schemas.MAX_VERSIONS + 2; n++) await add(n)

@@ -5,6 +5,7 @@ import { headFormat, identityFormat, entryFormat, entryKey } from '../../../../n
 import { HEAD_KEYS, IDENTITY_KEY } from '../../../../node/mesh/cell/log/log-read.ts'
 import { seal, unseal } from '../../../../node/base/storage/checksum.ts'
 import { refused } from '../../base/storage/refused.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { CellDirectory, entry, NOBODY, range, snapshotAt, write } from './cell-stores.ts'
 
 const key = (text: string) => Buffer.from(text)
@@ -80,7 +81,7 @@ describe('raft log', () => {
     })
   })
 
-  it('forgets what a snapshot stands for with the next batches, some in each, after a restart too', async () => {
+  inFull.it('forgets what a snapshot stands for with the next batches, some in each, after a restart too', async () => {
     const onDisk = () => cell.raw('log', (raw) => raw.keys({ gte: key('!cell-entries!'), lt: key('!cell-f') }).all())
     await cell.using(async ({ log }) => {
       await log.append(write(range(1, 3500), { term: 1, vote: 0, commit: 3500 }))
@@ -97,18 +98,21 @@ describe('raft log', () => {
     expect(await onDisk()).to.have.lengthOf(3)
   })
 
-  it('entries of another history are gone at once with the snapshot that replaces them, those under it later', async () => {
-    await cell.using(async ({ log }) => {
-      await log.append(write(range(1, 2000), { term: 1, vote: 0, commit: 4 }))
-      await log.append({ entries: [], hardState: { term: 2, vote: 0, commit: 1800 }, snapshot: snapshotAt(1800, 2) })
-      await log.append(write(range(1801, 1802, 2)))
-      await log.append({ entries: [], hardState: { term: 2, vote: 0, commit: 9000 }, snapshot: snapshotAt(9000, 2) })
-      await log.append(write([entry(9001, 2)]))
-    })
-    expect(await indexes()).to.deep.equal([9001])
-    const left = await cell.raw('log', (raw) => raw.keys({ gte: key('!cell-entries!'), lt: key('!cell-f') }).all())
-    expect(left).to.have.lengthOf(1)
-  })
+  inFull.it(
+    'entries of another history are gone at once with the snapshot that replaces them, those under it later',
+    async () => {
+      await cell.using(async ({ log }) => {
+        await log.append(write(range(1, 2000), { term: 1, vote: 0, commit: 4 }))
+        await log.append({ entries: [], hardState: { term: 2, vote: 0, commit: 1800 }, snapshot: snapshotAt(1800, 2) })
+        await log.append(write(range(1801, 1802, 2)))
+        await log.append({ entries: [], hardState: { term: 2, vote: 0, commit: 9000 }, snapshot: snapshotAt(9000, 2) })
+        await log.append(write([entry(9001, 2)]))
+      })
+      expect(await indexes()).to.deep.equal([9001])
+      const left = await cell.raw('log', (raw) => raw.keys({ gte: key('!cell-entries!'), lt: key('!cell-f') }).all())
+      expect(left).to.have.lengthOf(1)
+    },
+  )
 
   it('takes concurrent appends in the order of the calls', async () => {
     await cell.using(async ({ log }) => {
@@ -196,7 +200,7 @@ describe('raft log', () => {
       expect((await openRefused()).code).to.equal('E_DATA_VERSION')
     })
 
-    it('that is half-written or has lost any one of its records, and says how to join again', async () => {
+    inFull.it('that is half-written or has lost any one of its records, and says how to join again', async () => {
       const keys = await cell.raw('log', (raw) => raw.keys().all())
       for (const key of keys.filter((key) => key.toString('latin1').startsWith('!cell-'))) {
         const value = await cell.raw('log', async (raw) => {
@@ -213,7 +217,7 @@ describe('raft log', () => {
       expect(await indexes()).to.have.lengthOf(9)
     })
 
-    it('with any one bit of any record flipped', async () => {
+    inFull.it('with any one bit of any record flipped', async () => {
       const all = await cell.raw('log', (raw) => raw.iterator().all())
       const records = all.filter(([key]) => key.toString('latin1').startsWith('!cell-'))
       for (const [key, value] of records) {

@@ -22,6 +22,7 @@ import { CellMachine } from '../../../../node/mesh/cell/state/machine.ts'
 import { openCellStores, type CellStores } from '../../../../node/mesh/cell/open.ts'
 import { rootOf } from '../../../../node/mesh/cell/members/membership-queries.ts'
 import type { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const PEER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'
 const owner = { meshId: 'bafyreihns6i73nb5oaykbbxdmsjl4a27b6egarha7i6ldctq3rguk7uzdu', peerId: PEER, cell: 'alpha' }
@@ -76,7 +77,7 @@ describe('cell: the state machine on its disk', () => {
     expect(second.applied).to.equal(4)
   })
 
-  it('applies short entries that change many keys a few at a time', async () => {
+  inFull.it('applies short entries that change many keys a few at a time', async () => {
     const fill = defineCommand({
       type: 'fill',
       since: 1,
@@ -130,7 +131,7 @@ describe('cell: the state machine on its disk', () => {
     expect(rootOf((await machine()).tree)).to.equal(at)
   })
 
-  it('a snapshot brings only the blocks that the last one has not, after a restart too', async () => {
+  inFull.it('a snapshot brings only the blocks that the last one has not, after a restart too', async () => {
     const first = await machine()
     const many = Array.from({ length: 400 }, (_, at) => entry(at + 2, label(`value-${at}`, `key-${at}`)))
     await first.apply([entry(1, join1), ...many], new Map())
@@ -208,28 +209,31 @@ describe('cell: the state machine on its disk', () => {
     })
   })
 
-  it('damage on its disk puts it aside at the start, and an empty one is begun: the log has it all', async () => {
-    const first = await machine()
-    const many = Array.from({ length: 2000 }, (_, at) => entry(at + 2, label(`value-${at}`, `key-${at % 60}`)))
-    await first.apply([entry(1, join1), ...many], new Map())
-    await first.close()
-    await stores.close()
-    const raw = new ClassicLevel(join(cell(), 'state'))
-    await raw.compactRange('!', '~')
-    await raw.close()
-    const tables = (await readdir(join(cell(), 'state'))).filter((file) => file.endsWith('.ldb'))
-    expect(tables).to.not.deep.equal([])
-    for (const file of tables) {
-      const path = join(cell(), 'state', file)
-      const bytes = await readFile(path)
-      bytes[Math.floor(bytes.length / 2)]! ^= 1
-      await writeFile(path, bytes)
-    }
-    await open()
-    expect(stores.renewed.map(({ code }) => code)).to.deep.equal(['E_STORAGE_CORRUPT'])
-    expect((await machine()).applied).to.equal(0)
-    expect(await readdir(cell())).to.include('state.damaged')
-  })
+  inFull.it(
+    'damage on its disk puts it aside at the start, and an empty one is begun: the log has it all',
+    async () => {
+      const first = await machine()
+      const many = Array.from({ length: 2000 }, (_, at) => entry(at + 2, label(`value-${at}`, `key-${at % 60}`)))
+      await first.apply([entry(1, join1), ...many], new Map())
+      await first.close()
+      await stores.close()
+      const raw = new ClassicLevel(join(cell(), 'state'))
+      await raw.compactRange('!', '~')
+      await raw.close()
+      const tables = (await readdir(join(cell(), 'state'))).filter((file) => file.endsWith('.ldb'))
+      expect(tables).to.not.deep.equal([])
+      for (const file of tables) {
+        const path = join(cell(), 'state', file)
+        const bytes = await readFile(path)
+        bytes[Math.floor(bytes.length / 2)]! ^= 1
+        await writeFile(path, bytes)
+      }
+      await open()
+      expect(stores.renewed.map(({ code }) => code)).to.deep.equal(['E_STORAGE_CORRUPT'])
+      expect((await machine()).applied).to.equal(0)
+      expect(await readdir(cell())).to.include('state.damaged')
+    },
+  )
 
   it('stops at a command of a later release instead of skipping it', async () => {
     const first = await machine()

@@ -3,6 +3,7 @@ import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { fromSorted, initialState, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { WriteBehind } from '../../../../node/mesh/cell/log/write-behind.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const stateAt = (index: number) => ({ ...initialState(), applied: { index, term: 1, time: 0 } })
 
@@ -24,7 +25,7 @@ describe('cell: checkpoints of the state', () => {
     expect(written).to.deep.equal([2])
   })
 
-  it('writes a steady trickle of minor changes seldom, and other changes at its usual pace', async () => {
+  inFull.it('writes a steady trickle of minor changes seldom, and other changes at its usual pace', async () => {
     const checkpoints = async (isMinor: boolean) => {
       let count = 0
       const mirror = new WriteBehind({ save: async () => void count++ }, 2)
@@ -42,7 +43,7 @@ describe('cell: checkpoints of the state', () => {
     expect(await checkpoints(false)).to.be.at.least(30)
   })
 
-  it('makes the next entries wait while too much is unwritten', async () => {
+  inFull.it('makes the next entries wait while too much is unwritten', async () => {
     const { written, mirror } = store()
     const value = new Uint8Array(4096)
     const tree = fromSorted(Array.from({ length: 7000 }, (_, at) => [`key-${10_000 + at}`, value] as const))

@@ -12,6 +12,7 @@ import { restoredState } from '../../../../node/ops/backup/state.ts'
 import { Certificates } from '../../../../node/state/tokens/certificates.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NameState } from '../../../helpers/content/fake-names.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const PASSWORD = Buffer.from('correct horse')
 
@@ -89,7 +90,7 @@ describe('the secrets of a cell', () => {
     expect(neededVersion(cell.tree)).to.equal(6)
   })
 
-  it('are replaced once for each removal', async () => {
+  inFull.it('are replaced once for each removal', async () => {
     cell.remove(thief)
     const boxes = await Promise.all([one, two, one].map(({ secrets }) => secrets.seal('test', PASSWORD)))
     expect(replacedSecrets.use(cell.tree).keys).to.equal(1)

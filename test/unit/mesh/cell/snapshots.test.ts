@@ -8,6 +8,7 @@ import type { CellStores } from '../../../../node/mesh/cell/open.ts'
 import { rootOf } from '../../../../node/mesh/cell/members/membership-queries.ts'
 import { isOfferLost } from '../../../../node/mesh/cell/recovery/restore.ts'
 import { refused } from '../../base/storage/refused.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { CellDirectory, NOBODY, transfer } from './cell-stores.ts'
 
 const PEER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'
@@ -49,7 +50,7 @@ describe('cell: snapshots of the state machine, and their blocks', () => {
       await raw.put(key, value)
     })
 
-  it('the second and third, written without what is there already, are whole after a sweep', () =>
+  inFull.it('the second and third, written without what is there already, are whole after a sweep', () =>
     cell.using(async (stores) => {
       const machine = await machineOf(stores)
       const snapshots = []
@@ -65,9 +66,10 @@ describe('cell: snapshots of the state machine, and their blocks', () => {
       const [first] = snapshots
       expect(await stores.blocks.has(CID.decode(first!.root)), 'the first was swept').to.equal(false)
       await machine.close()
-    }))
+    }),
+  )
 
-  it("a leader's can be installed after own snapshots, a sweep and a restart", async () => {
+  inFull.it("a leader's can be installed after own snapshots, a sweep and a restart", async () => {
     const leader = new CellDirectory()
     await leader.make()
     const offered = await leader.using(async (from) => {

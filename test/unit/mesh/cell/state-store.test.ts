@@ -25,6 +25,7 @@ import { directorySize } from '../../../../node/base/storage/directory-size.ts'
 import type { StateStore } from '../../../../node/mesh/cell/state/state-store.ts'
 import { eventually } from '../../../helpers/processes.ts'
 import { refused } from '../../base/storage/refused.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { CellDirectory, snapshotAt, transfer } from './cell-stores.ts'
 
 setFlagsFromString('--expose-gc')
@@ -56,7 +57,7 @@ describe('the state store', () => {
     await state.sweep()
   }
 
-  it('gives the roots and ranks of a tree in memory, through edits and restarts', async () => {
+  inFull.it('gives the roots and ranks of a tree in memory, through edits and restarts', async () => {
     let model = first()
     await cell.using(({ state }) => state.replaceAll(1, entries(model)))
     for (let round = 2; round < 6; round++) {
@@ -77,7 +78,7 @@ describe('the state store', () => {
     }
   })
 
-  it('keeps the core of a mark through several sweeps, after the rest of its checkpoint is deleted', () =>
+  inFull.it('keeps the core of a mark through several sweeps, after the rest of its checkpoint is deleted', () =>
     cell.using(async ({ state }) => {
       await state.save(first(200), 1)
       const mark = withoutAnnex(state.tree!)
@@ -89,38 +90,42 @@ describe('the state store', () => {
       }
       expect(cell.fatal).to.deep.equal([])
       expect(core()).to.deep.equal(before)
-    }))
+    }),
+  )
 
-  it('keeps the nodes of a view, an iteration and a mark while they are held, and deletes them afterwards', async () => {
-    await cell.using(({ state }) => state.save(first(), 1))
-    await cell.using(async ({ state }) => {
-      const held: { view?: Tree; mark?: Tree; rest?: Iterator<unknown> & Iterable<unknown> } = {}
-      held.rest = entries(state.tree!)
-      held.rest.next()
-      await state.save(filled(state.tree!, 2000, 'second'), 2)
-      await state.save(filled(state.tree!, 2000, 'third'), 3)
-      held.view = filled(state.tree!, 2000, 'view', 500)
-      await state.save(filled(held.view, 2000, 'fourth'), 4)
-      await state.save(filled(state.tree!, 2000, 'fifth'), 5)
-      held.mark = withoutAnnex(state.tree!)
-      await state.save(filled(state.tree!, 2000, 'sixth'), 6)
-      await state.save(filled(state.tree!, 2000, 'seventh'), 7)
-      // These writes push the held nodes out of the cache.
-      await state.save(filled(state.tree!, 9000, 'large', 1, 4000), 8)
-      await sweep(state)
-      expect([...held.rest]).to.have.lengthOf([...entries(first())].length - 1)
-      expect(readRoot(held.view)).to.equal(readRoot(filled(filled(first(), 2000, 'third'), 2000, 'view', 500)))
-      expect([...entries(held.mark, { prefix: 'key-' })]).to.have.lengthOf(1000)
-      await state.replaceAll(9, entries(first()))
-      for (const name of ['view', 'mark', 'rest'] as const) delete held[name]
-      await sweep(state)
-    })
-    expect(await rowsOf('tree-blocks')).to.have.lengthOf([...blocks(first())].length)
-    expect(await stored()).to.deep.equal([9, readRoot(first())])
-    expect(cell.fatal).to.deep.equal([])
-  })
+  inFull.it(
+    'keeps the nodes of a view, an iteration and a mark while they are held, and deletes them afterwards',
+    async () => {
+      await cell.using(({ state }) => state.save(first(), 1))
+      await cell.using(async ({ state }) => {
+        const held: { view?: Tree; mark?: Tree; rest?: Iterator<unknown> & Iterable<unknown> } = {}
+        held.rest = entries(state.tree!)
+        held.rest.next()
+        await state.save(filled(state.tree!, 2000, 'second'), 2)
+        await state.save(filled(state.tree!, 2000, 'third'), 3)
+        held.view = filled(state.tree!, 2000, 'view', 500)
+        await state.save(filled(held.view, 2000, 'fourth'), 4)
+        await state.save(filled(state.tree!, 2000, 'fifth'), 5)
+        held.mark = withoutAnnex(state.tree!)
+        await state.save(filled(state.tree!, 2000, 'sixth'), 6)
+        await state.save(filled(state.tree!, 2000, 'seventh'), 7)
+        // These writes push the held nodes out of the cache.
+        await state.save(filled(state.tree!, 9000, 'large', 1, 4000), 8)
+        await sweep(state)
+        expect([...held.rest]).to.have.lengthOf([...entries(first())].length - 1)
+        expect(readRoot(held.view)).to.equal(readRoot(filled(filled(first(), 2000, 'third'), 2000, 'view', 500)))
+        expect([...entries(held.mark, { prefix: 'key-' })]).to.have.lengthOf(1000)
+        await state.replaceAll(9, entries(first()))
+        for (const name of ['view', 'mark', 'rest'] as const) delete held[name]
+        await sweep(state)
+      })
+      expect(await rowsOf('tree-blocks')).to.have.lengthOf([...blocks(first())].length)
+      expect(await stored()).to.deep.equal([9, readRoot(first())])
+      expect(cell.fatal).to.deep.equal([])
+    },
+  )
 
-  it('keeps the nodes of a view from before the first checkpoint', async () => {
+  inFull.it('keeps the nodes of a view from before the first checkpoint', async () => {
     await cell.using(async ({ state }) => {
       const view = state.held(first(200))
       await state.save(view, 1)
@@ -139,7 +144,7 @@ describe('the state store', () => {
     const empty = (state: StateStore) => state.save(keys.reduce(del, state.tree!), 3)
     beforeEach(() => cell.using(({ state }) => state.save(set(initialState().tree, 'core', Uint8Array.of(1)), 1)))
 
-    it('frees deleted keys at once, beside a mark from before the first key', () =>
+    inFull.it('frees deleted keys at once, beside a mark from before the first key', () =>
       cell.using(async ({ state }) => {
         const takeMark = () => withoutAnnex(state.tree!)
         const mark = takeMark()
@@ -148,18 +153,22 @@ describe('the state store', () => {
         await state.defragment(3)
         expect(await isSmall()).to.equal(true)
         expect([...entries(mark, { prefix: 'core' })]).to.have.lengthOf(1)
-      }))
+      }),
+    )
 
-    it('frees what a reader uses when that reader has ended', () =>
-      cell.using(async ({ state }) => {
-        const views: Tree[] = []
-        await fill(state).then(() => views.push(state.tree!))
-        await empty(state)
-        await state.defragment(3)
-        expect(await isSmall()).to.equal(false)
-        views.length = 0
-        await eventually('a small store', isSmall)
-      })).timeout(120_000)
+    inFull
+      .it('frees what a reader uses when that reader has ended', () =>
+        cell.using(async ({ state }) => {
+          const views: Tree[] = []
+          await fill(state).then(() => views.push(state.tree!))
+          await empty(state)
+          await state.defragment(3)
+          expect(await isSmall()).to.equal(false)
+          views.length = 0
+          await eventually('a small store', isSmall)
+        }),
+      )
+      .timeout(120_000)
   })
 
   describe('receiving a snapshot', () => {
@@ -169,7 +178,7 @@ describe('the state store', () => {
     const both = (use: (from: StateStore, to: StateStore) => Promise<void>) =>
       leader.using((from) => cell.using((to) => use(from.state, to.state)))
 
-    it('resumes a broken fetch, and fetches only the changes of a later snapshot', () =>
+    inFull.it('resumes a broken fetch, and fetches only the changes of a later snapshot', () =>
       both(async (from, to) => {
         const tree = first()
         const all = [...blocks(tree)].length
@@ -183,9 +192,10 @@ describe('the state store', () => {
         await sweep(to)
         const got = to.snapshot(root(later))!
         expect([readRoot(got), rank(got, '~z')]).to.deep.equal([readRoot(later), rank(later, '~z')])
-      }))
+      }),
+    )
 
-    it('refuses a subtree at the wrong place, whether it is fetched or here already', () =>
+    inFull.it('refuses a subtree at the wrong place, whether it is fetched or here already', () =>
       both(async (from, to) => {
         const tree = first()
         await from.save(tree, 1, { isSnapshot: true })
@@ -197,7 +207,8 @@ describe('the state store', () => {
         await to.save(first(), 1)
         expect((await refused(transfer(source, to, 2, cid))).message).to.contain('out of its range')
         expect(to.snapshot(cid)).to.equal(undefined)
-      }))
+      }),
+    )
   })
 
   describe('damage that a later read meets', () => {
@@ -217,7 +228,7 @@ describe('the state store', () => {
     }
 
     for (const harm of ['flipped', 'missing'] as const)
-      it(`a ${harm} block stops the node, and the next start rebuilds the state`, async () => {
+      inFull.it(`a ${harm} block stops the node, and the next start rebuilds the state`, async () => {
         await cell.using(({ state }) => state.save(first(), 1))
         await meet(harm)
         await cell.using(async ({ state, renewed }) => {
@@ -225,7 +236,7 @@ describe('the state store', () => {
         })
       })
 
-    it('leaves the only copy where it is, and names the ways out', async () => {
+    inFull.it('leaves the only copy where it is, and names the ways out', async () => {
       await cell.using(async ({ state, log }) => {
         await state.save(first(), 1)
         const snapshot = { ...snapshotAt(1), root: root(first()).bytes }
@@ -253,7 +264,7 @@ describe('the state store', () => {
       await database.close()
     }
 
-    it('are converted and removed, and a crash after any write loses nothing', async () => {
+    inFull.it('are converted and removed, and a crash after any write loses nothing', async () => {
       const tree = first(2100, 1100)
       await plant(tree, 7)
       const whole = [7, readRoot(tree)]
@@ -271,7 +282,7 @@ describe('the state store', () => {
       expect(await rowsOf('cell-state')).to.deep.equal([])
     })
 
-    it('take the place of the tree after the node was taken back for a while', async () => {
+    inFull.it('take the place of the tree after the node was taken back for a while', async () => {
       await cell.using(({ state }) => state.save(first(), 1))
       await plant(first(50), 9)
       await cell.migrate(cell.path)
@@ -287,7 +298,7 @@ describe('the state store', () => {
     })
   })
 
-  it('is refused by an earlier release exactly while it says so', async () => {
+  inFull.it('is refused by an earlier release exactly while it says so', async () => {
     const openAsBefore = async () =>
       (await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })).close()
     await cell.using(({ state }) => state.allowEarlierReleases(false))

@@ -3,6 +3,7 @@ import { MAX_SILENCE } from '../../../../consensus/chain/index.ts'
 import { signedAttestationCodec } from '../../../../consensus/chain/attestation-codec.ts'
 import { root } from '../../../../consensus/cell-state/index.ts'
 import { RETRY_AFTER_EPOCHS } from '../../../../node/mesh/chain/attestation-proposer.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { AttestingCell, CELL, inOrder, person, settled, type Member, type Report } from './attesting-cell.ts'
 
 const keysOf = (members: readonly Member[]) => inOrder(members.map(({ person }) => person.raw))
@@ -67,7 +68,7 @@ describe('mesh: what a cell says of itself', () => {
     expect(cell.operator.attested?.epoch).to.equal(1)
   })
 
-  it('is said when there is something new, and else after sixty epochs', async () => {
+  inFull.it('is said when there is something new, and else after sixty epochs', async () => {
     cell = await AttestingCell.of(3)
     for (let at = 0; at < 10; at++) await cell.next()
     expect(attests(cell)).to.have.length(1)
@@ -83,7 +84,7 @@ describe('mesh: what a cell says of itself', () => {
     expect(attests(cell)).to.have.length(4)
   })
 
-  it('another T alone is not said more than about once in a second, however fast the epochs are', async () => {
+  inFull.it('another T alone is not said more than about once in a second, however fast the epochs are', async () => {
     cell = await AttestingCell.of(3)
     await cell.next()
     const began = cell.state.time
@@ -168,7 +169,7 @@ describe('mesh: what a cell says of itself', () => {
     expect(a.attestations.slice(submitted).flatMap(({ revoked }) => revoked)).to.deep.equal([])
   })
 
-  it('more revocations than one attestation holds go one after the other, the earliest first', async () => {
+  inFull.it('more revocations than one attestation holds go one after the other, the earliest first', async () => {
     cell = await AttestingCell.of(1)
     const by = cell.members[0]!.person.peerId.toString()
     const people = await Promise.all(Array.from({ length: 70 }, person))

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { refused } from '../../base/storage/refused.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { bytes, epochOf, MeshDirectory, rowOf, trimmed, valueOf } from './mesh-directory.ts'
 import { newerIdentity } from './newer.ts'
 
@@ -70,7 +71,7 @@ describe('store of epochs', () => {
     })
   })
 
-  it('keeps states of the last two epochs and of every 256th height', async () => {
+  inFull.it('keeps states of the last two epochs and of every 256th height', async () => {
     await mesh.fill(1, 515)
     await mesh.using(async ({ chain }) => {
       const kept = []
@@ -79,7 +80,7 @@ describe('store of epochs', () => {
     })
   })
 
-  it('forgets what is older than it is told to keep, and what belongs to it', async () => {
+  inFull.it('forgets what is older than it is told to keep, and what belongs to it', async () => {
     await mesh.fill(1, 300)
     expect((await mesh.rows('chain')).filter(([key]) => key.includes('heights'))).to.have.lengthOf(300)
     await mesh.fill(301, 310, { keep: 20 })
@@ -95,7 +96,7 @@ describe('store of epochs', () => {
     expect((await mesh.rows('chain')).filter(([key]) => /blocks|values|heights/.test(`${key}`))).to.have.lengthOf(60)
   })
 
-  it('has the same of epochs that came together as of those that came one by one', async () => {
+  inFull.it('has the same of epochs that came together as of those that came one by one', async () => {
     const keep = { keep: 20 }
     await mesh.using(async ({ chain }) => {
       for (const [from, to] of [
@@ -149,28 +150,35 @@ describe('store of epochs', () => {
     })
   })
 
-  it('continues at a checkpoint ahead of it, and keeps earlier epochs until they are due for pruning', async () => {
-    await mesh.fill(1, 3)
-    await mesh.using(async ({ chain }) => {
-      expect((await refused(chain.install(rowOf(3), []))).code).to.equal('E_MESH_STORE_ORDER')
-      await chain.install(rowOf(900), [])
-      expect([await chain.epoch(3), await chain.epoch(900)]).to.deep.equal([epochOf(3), epochOf(900)])
-      await chain.commit([rowOf(901)])
-    })
-    await mesh.using(async ({ chain }) => {
-      expect(chain.head).to.include({ height: 901, oldest: 900, trust: 'checkpoint' })
-      expect([await chain.firstFrom(1), await chain.firstFrom(4)]).to.deep.equal([1, 900])
-    })
-    // The skipped heights are no reason to prune: the store has six epochs, and then one more than it keeps.
-    await mesh.fill(902, 902, { keep: 6 })
-    await mesh.using(async ({ chain }) => expect(await chain.firstFrom(1)).to.equal(1))
-    await mesh.fill(903, 904, { keep: 6 })
-    await mesh.using(async ({ chain }) => expect(await chain.firstFrom(1)).to.equal(3))
-    await mesh.fill(905, 905, { keep: 6 })
-    await mesh.using(async ({ chain }) => {
-      expect([await chain.firstFrom(1), await chain.stateAt(3), chain.head.oldest]).to.deep.equal([900, undefined, 900])
-    })
-  })
+  inFull.it(
+    'continues at a checkpoint ahead of it, and keeps earlier epochs until they are due for pruning',
+    async () => {
+      await mesh.fill(1, 3)
+      await mesh.using(async ({ chain }) => {
+        expect((await refused(chain.install(rowOf(3), []))).code).to.equal('E_MESH_STORE_ORDER')
+        await chain.install(rowOf(900), [])
+        expect([await chain.epoch(3), await chain.epoch(900)]).to.deep.equal([epochOf(3), epochOf(900)])
+        await chain.commit([rowOf(901)])
+      })
+      await mesh.using(async ({ chain }) => {
+        expect(chain.head).to.include({ height: 901, oldest: 900, trust: 'checkpoint' })
+        expect([await chain.firstFrom(1), await chain.firstFrom(4)]).to.deep.equal([1, 900])
+      })
+      // The skipped heights are no reason to prune: the store has six epochs, and then one more than it keeps.
+      await mesh.fill(902, 902, { keep: 6 })
+      await mesh.using(async ({ chain }) => expect(await chain.firstFrom(1)).to.equal(1))
+      await mesh.fill(903, 904, { keep: 6 })
+      await mesh.using(async ({ chain }) => expect(await chain.firstFrom(1)).to.equal(3))
+      await mesh.fill(905, 905, { keep: 6 })
+      await mesh.using(async ({ chain }) => {
+        expect([await chain.firstFrom(1), await chain.stateAt(3), chain.head.oldest]).to.deep.equal([
+          900,
+          undefined,
+          900,
+        ])
+      })
+    },
+  )
 
   it('applies a new default limit to a new store, also after a restart', async () => {
     await mesh.fill(1, 2, { keepIfNew: 3 })
@@ -188,7 +196,7 @@ describe('store of epochs', () => {
     })
   })
 
-  it('is after a crash at an epoch’s end or at the one before, whole in either case', async () => {
+  inFull.it('is after a crash at an epoch’s end or at the one before, whole in either case', async () => {
     await mesh.using(async ({ chain }) => {
       const copies = [await mesh.copy('at 0')]
       for (let height = 1; height <= 4; height++) {
@@ -231,7 +239,7 @@ describe('store of epochs', () => {
       expect((await refused(mesh.open())).code).to.equal('E_DATA_VERSION')
     })
 
-    it('that has lost a row of its head, its first epoch, or any value between', async () => {
+    inFull.it('that has lost a row of its head, its first epoch, or any value between', async () => {
       // What nothing at the start asks for: the heights of other CIDs, and what is between the ends.
       const isNeeded = ([key]: [Buffer, Buffer]) =>
         !key.includes('!mesh-heights!') && !(/!mesh-(blocks|certificates|states)!/.test(`${key}`) && key.at(-1) === 2)
@@ -247,7 +255,7 @@ describe('store of epochs', () => {
       await mesh.using(async ({ chain }) => expect(chain.head.height).to.equal(3))
     })
 
-    it('with a bit flipped in its identity, its head, or what its head names', async () => {
+    inFull.it('with a bit flipped in its identity, its head, or what its head names', async () => {
       const rows = (await mesh.rows('chain')).filter(
         ([key]) => /!mesh-(chain|values)!/.test(`${key}`) || (key.includes('!mesh-states!') && key.at(-1) === 3),
       )

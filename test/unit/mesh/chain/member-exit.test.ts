@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { LEAVING_EPOCHS } from '../../../../node/mesh/chain/member-exit.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { AttestingCell, settled, type Member } from './attesting-cell.ts'
 
 describe('mesh: before a member of a cell goes', () => {
@@ -84,7 +85,7 @@ describe('mesh: before a member of a cell goes', () => {
     expect(cell.log.filter(([body]) => 'type' in body && body.type === 'member-leaving')).to.deep.equal([])
   })
 
-  it('who has not gone in the end is named again; and nobody waits longer than they want', async () => {
+  inFull.it('who has not gone in the end is named again; and nobody waits longer than they want', async () => {
     cell = await AttestingCell.of(2)
     await cell.next()
     await cell.next()

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import type { PeerId } from '@libp2p/interface'
 import { MAX_WAITING_BYTES } from '../../../../node/mesh/chain/sync/range-sync.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { ScriptedNode, ScriptedPeers, type ScriptedPeer } from '../../../helpers/network/scripted-peers.ts'
 
@@ -21,7 +22,7 @@ describe('a node that follows the chain', () => {
   })
   afterEach(() => node.follow.stop())
 
-  it('takes 10 000 epochs from three peers at once, in order, and then follows one', async () => {
+  inFull.it('takes 10 000 epochs from three peers at once, in order, and then follows one', async () => {
     const three = await Promise.all([10_000, 10_000, 10_000].map((height) => peers.add(height)))
     await start()
     await until(() => node.state.route === 'following')
@@ -45,7 +46,7 @@ describe('a node that follows the chain', () => {
     expect(node.codesOf(honest)).to.deep.equal([])
   })
 
-  it('holds a liar to account once, whatever else of its is waiting', async () => {
+  inFull.it('holds a liar to account once, whatever else of its is waiting', async () => {
     const liar = await peers.add(2000, { lies: (height) => height > 64 })
     await peers.add(2000, { isSlow: true })
     await start({ pauseMs: 60_000, maxPauseMs: 60_000 })
@@ -138,7 +139,7 @@ describe('a node that follows the chain', () => {
     inOrder()
   })
 
-  it('keeps what waits for an earlier range within limits', async () => {
+  inFull.it('keeps what waits for an earlier range within limits', async () => {
     const stalls = await peers.add(300, { stallsAt: 1, size: 1_048_576 })
     const honest = await peers.add(300, { size: 1_048_576 })
     await start({ graceMs: 500 })
@@ -152,7 +153,7 @@ describe('a node that follows the chain', () => {
     expect(honest.given, 'nothing is asked for twice').to.be.at.most(301)
   })
 
-  it('goes on with the one peer it has after that failed', async () => {
+  inFull.it('goes on with the one peer it has after that failed', async () => {
     const only = await peers.add(300, { stallsAt: 100 })
     await start()
     await until(() => node.height === 99 && node.codesOf(only).length > 2)

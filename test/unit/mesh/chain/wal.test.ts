@@ -3,6 +3,7 @@ import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { MARK_FILE } from '../../../../node/base/storage/sync-mark.ts'
 import { refused } from '../../base/storage/refused.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { bytes, MeshDirectory } from './mesh-directory.ts'
 import { newerIdentity } from './newer.ts'
 
@@ -44,7 +45,7 @@ describe('log of a validator’s votes', () => {
     expect((await mesh.rows('wal')).filter(([key]) => key.includes('records'))).to.have.lengthOf(1)
   })
 
-  it('has the reports that a vote names as long as the next height is decided', async () => {
+  inFull.it('has the reports that a vote names as long as the next height is decided', async () => {
     const named = (directory = mesh.path) =>
       mesh.using(async ({ wal }) => (await wal!.reports()).map((one) => Buffer.from(one).toString()).toSorted(), {
         directory,
@@ -82,7 +83,7 @@ describe('log of a validator’s votes', () => {
     await mesh.using(async ({ wal }) => expect(wal!.height).to.equal(12), { firstVote: async () => 50 })
   })
 
-  it('is after a crash what it was when an append was acknowledged', async () => {
+  inFull.it('is after a crash what it was when an append was acknowledged', async () => {
     await mesh.using(async ({ wal }) => {
       await wal!.append(4, [bytes('a')])
       await wal!.append(5, [bytes('b')])
@@ -93,7 +94,7 @@ describe('log of a validator’s votes', () => {
     })
   })
 
-  it('cuts a torn tail: the append that was being written when the power went', async () => {
+  inFull.it('cuts a torn tail: the append that was being written when the power went', async () => {
     const [whole, torn] = await mesh.using(async ({ wal }) => {
       await wal!.append(5, [bytes('a')])
       await mesh.copy('before')
@@ -139,7 +140,7 @@ describe('log of a validator’s votes', () => {
       expect(await records(8)).to.have.lengthOf(3)
     })
 
-    it('that has lost any one of its rows', async () => {
+    inFull.it('that has lost any one of its rows', async () => {
       for (const [key, value] of await mesh.rows('wal')) {
         await mesh.raw('wal', (level) => level.del(key))
         expect((await refused(mesh.open())).code, key.toString('latin1')).to.equal('E_MESH_WAL_DAMAGED')
@@ -148,7 +149,7 @@ describe('log of a validator’s votes', () => {
       expect(await records(8)).to.have.lengthOf(3)
     })
 
-    it('with any one bit of any row flipped', async () => {
+    inFull.it('with any one bit of any row flipped', async () => {
       const rows = await mesh.rows('wal')
       expect(rows).to.have.lengthOf(6)
       for (const [key, value] of rows) {

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { expect } from 'chai'
 import { PeerClock } from '../../../../node/mesh/clock/mesh/peer-clock.ts'
 import { TimeDatagrams } from '../../../../protocols/time/datagrams.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
 describe('measuring the clock of a peer', () => {
@@ -24,7 +25,7 @@ describe('measuring the clock of a peer', () => {
     expect(clock.offsetAt(1002)).to.equal(5000)
   })
 
-  it('works over UDP only with the key that the peer handed out', async () => {
+  inFull.it('works over UDP only with the key that the peer handed out', async () => {
     const sockets = [createSocket('udp4'), createSocket('udp4')]
     await Promise.all(sockets.map((socket) => once(socket.bind(0, '127.0.0.1'), 'listening')))
     try {

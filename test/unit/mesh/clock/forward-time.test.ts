@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { ForwardTime } from '../../../../node/mesh/clock/mesh/forward-time.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
 const [MINUTE, HOUR] = [60_000, 3_600_000]
@@ -47,7 +48,7 @@ class Node {
 }
 
 describe('mesh time across a power cut', () => {
-  it('is stored about every ten minutes', async () => {
+  inFull.it('is stored about every ten minutes', async () => {
     expect((await Node.after(10 * HOUR)).store.batches).to.be.within(60, 66)
   })
 

@@ -12,6 +12,7 @@ import { answerQuery } from '../../../../node/mesh/https/acme/responder.ts'
 import { Certificate } from '../../../../node/mesh/https/certificate.ts'
 import { checkCertificate } from '../../../../node/mesh/https/checks.ts'
 import { certifyServer, createAuthority } from '../../../../node/state/tokens/x509.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000]
 const START = Date.UTC(2030, 0, 1)
@@ -60,13 +61,13 @@ const failing =
     Promise.reject(Object.assign(new Error('no'), more))
 
 describe('the renewal of a certificate', () => {
-  it('comes after two thirds of each life if the authority gives no advice', async () => {
+  inFull.it('comes after two thirds of each life if the authority gives no advice', async () => {
     const w = await world()
     await w.run(200 * DAY, DAY)
     expect(w.orders.map((at) => (at - START) / DAY)).to.eql([0, 60, 120, 180])
   })
 
-  it('follows the authority’s window, but leaves a quarter of the life', async () => {
+  inFull.it('follows the authority’s window, but leaves a quarter of the life', async () => {
     for (const [from, earliest, latest] of [
       [10, 10, 12],
       [88, 67, 68],
@@ -115,7 +116,7 @@ describe('the renewal of a certificate', () => {
     expect([w.orders.length, w.renewal.nextOrderAt]).to.eql([1, undefined])
   })
 
-  it('orders rarely under a clock that is a year ahead, and goes on when the clock is corrected', async () => {
+  inFull.it('orders rarely under a clock that is a year ahead, and goes on when the clock is corrected', async () => {
     const w = await world()
     w.aheadMs = 365 * DAY
     await w.run(DAY, HOUR)

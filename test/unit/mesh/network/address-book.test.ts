@@ -7,6 +7,7 @@ import { MemoryDatastore } from 'datastore-core'
 import * as fc from 'fast-check'
 import { createLibp2p } from 'libp2p'
 import { cacheAddressBook, MAX_CACHED_PEERS } from '../../../../node/mesh/network/patches/address-book.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { rounds, SEED } from '../../../helpers/seeds.ts'
 
 const newPeer = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
@@ -95,7 +96,7 @@ describe('the cached address book', () => {
     expect(await store.all()).to.have.length(ids.length)
   })
 
-  it('loses no change of peers that come and go in one burst', async () => {
+  inFull.it('loses no change of peers that come and go in one burst', async () => {
     const { store, disk, book } = await cachedStore()
     const ids = await Promise.all(Array.from({ length: 2 * MAX_CACHED_PEERS }, newPeer))
     const protocols = ['/a', '/b', '/c']

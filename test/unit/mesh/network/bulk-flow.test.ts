@@ -13,6 +13,7 @@ import { Pacer, type PacerInit } from '../../../../node/mesh/network/transport/p
 import { wantedWindow, WindowBudget } from '../../../../node/mesh/network/transport/receive-window.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
 import { readFrames, writeFrame } from '../../../../protocols/shared/frames.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 1_048_576
@@ -205,7 +206,7 @@ describe('streams of blocks on real connections', () => {
     await until(() => receiver.readBufferLength === 4 * MIN_SEND_WINDOW_BYTES)
   })
 
-  it('wait in onDrain until their write buffer is empty, as Bitswap expects', async () => {
+  inFull.it('wait in onDrain until their write buffer is empty, as Bitswap expects', async () => {
     const [sender, receiver] = await open(BLOCKS_PROTOCOL, yamux())
     receiver.addEventListener('message', () => undefined)
     for (let round = 0; round < 2; round++) {
@@ -214,7 +215,7 @@ describe('streams of blocks on real connections', () => {
     }
   })
 
-  it('share the limit on uploads, which other streams do not count against', async () => {
+  inFull.it('share the limit on uploads, which other streams do not count against', async () => {
     const limited = nodeMuxer(new UploadLimit(2 * MIB))
     const pairs = [await open(BLOCKS_PROTOCOL, yamux(), limited), await open(BLOCKS_PROTOCOL, yamux(), limited)]
     const began = performance.now()
@@ -228,7 +229,7 @@ describe('streams of blocks on real connections', () => {
     [BLOCKS_PROTOCOL, CONNECTION_WINDOW_BUDGET_BYTES],
     ['/other/1.0.0', 0],
   ] as const) {
-    it(`give ${protocol} a window of ${1 + extraBytes / MIB} MiB on a long link`, async () => {
+    inFull.it(`give ${protocol} a window of ${1 + extraBytes / MIB} MiB on a long link`, async () => {
       const [sender, receiver] = await open(protocol, nodeMuxer())
       receiver.getRTT = () => 1_000_000
       await transfer(sender, receiver, 10)

@@ -12,6 +12,7 @@ import {
   MAX_VALUE_RECORDS_PER_PEER,
 } from '../../../../node/mesh/network/limits.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const counter: DhtNamespace = { validate: () => undefined, sequence: (value) => BigInt(value[0] ?? 0) }
 const NAME = fromString('/counter/x')
@@ -45,7 +46,7 @@ describe('DHT datastore', () => {
     expect(Libp2pRecord.deserialize(await store.get(RECORD)).value).to.deep.equal(Uint8Array.of(10))
   })
 
-  it('keeps so many values of others and no more, until some are too old', async () => {
+  inFull.it('keeps so many values of others and no more, until some are too old', async () => {
     const old = new Date(Date.now() - 49 * 3_600_000)
     const put = (name: string, time = new Date()) =>
       store.put(new Key(`/dht/record/${name}`), new Libp2pRecord(NAME, Uint8Array.of(1), time).serialize())
@@ -60,7 +61,7 @@ describe('DHT datastore', () => {
     expect(await count('/dht/record')).to.equal(MAX_VALUE_RECORDS)
   })
 
-  it('lets no peer fill the table of values, and refuses so that it does not count on them', async () => {
+  inFull.it('lets no peer fill the table of values, and refuses so that it does not count on them', async () => {
     const put = (from: string, name: string) =>
       sender.run(from, () => store.put(new Key(`/dht/record/${name}`), record(1)).then(() => 'kept', codeOf))
     for (let at = 0; at < MAX_VALUE_RECORDS_PER_PEER; at++) await put('flooder', `f${at}`)
@@ -71,7 +72,7 @@ describe('DHT datastore', () => {
     expect(await put('flooder', 'more')).to.equal('kept')
   })
 
-  it('keeps 1,000 of 50,000 provider records of one peer, all of an honest one', async () => {
+  inFull.it('keeps 1,000 of 50,000 provider records of one peer, all of an honest one', async () => {
     for (let root = 0; root < 50_000; root++) await store.put(provider(root, 'flooder'), Uint8Array.of(1))
     for (let root = 0; root < 900; root++) await store.put(provider(root, 'honest'), Uint8Array.of(1))
     expect(await count('/dht/provider')).to.equal(MAX_PROVIDER_RECORDS_PER_PEER + 900)
@@ -100,14 +101,14 @@ describe('DHT datastore', () => {
     expect(await restarted.has(provider(MAX_PROVIDER_RECORDS_PER_PEER, 'self'))).to.equal(true)
   })
 
-  it('keeps 100,000 provider records in all', async () => {
+  inFull.it('keeps 100,000 provider records in all', async () => {
     for (let i = 0; i < MAX_PROVIDER_RECORDS + 500; i++) {
       await store.put(provider(i, `p${i % 200}`), Uint8Array.of(1))
     }
     expect(await count('/dht/provider')).to.equal(MAX_PROVIDER_RECORDS)
   })
 
-  it('checks the records of a batch as it does single ones', async () => {
+  inFull.it('checks the records of a batch as it does single ones', async () => {
     await store.put(RECORD, record(9))
     const batch = store.batch()
     batch.put(RECORD, record(3))

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { AuthorBudget } from '../../../../node/mesh/network/gossip/author-budget.ts'
 import { ReplayWindow } from '../../../../node/mesh/network/gossip/replay-window.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('author budget', () => {
   const budgetOf = () => new AuthorBudget({ ratePerSecond: 1, burst: 4 })
@@ -46,7 +47,7 @@ describe('replay window', () => {
     )
   })
 
-  it('refuses 10,000 old messages, also after a restart', () => {
+  inFull.it('refuses 10,000 old messages, also after a restart', () => {
     const window = new ReplayWindow()
     const start = 1_700_000_000_000_000_000n
     for (let i = 0n; i < 10_000n; i++) expect(window.accept('a', start + i)).to.equal(true)
@@ -60,7 +61,7 @@ describe('replay window', () => {
     }
   })
 
-  it('keeps authors apart, and at most 10,000 of them', () => {
+  inFull.it('keeps authors apart, and at most 10,000 of them', () => {
     const window = new ReplayWindow()
     for (let i = 0; i < 10_001; i++) expect(window.accept(`author${i}`, 7n)).to.equal(true)
     expect(window.accept('author10000', 7n)).to.equal(false)

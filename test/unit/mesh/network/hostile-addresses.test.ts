@@ -6,6 +6,7 @@ import { HolePunch, punchTargets } from '../../../../node/mesh/network/reach/hol
 import { Upgrades } from '../../../../node/mesh/network/reach/upgrades.ts'
 import { Reconnect } from '../../../../node/mesh/network/connections/reconnect.ts'
 import { FAKE_PEER } from '../../../helpers/api/fake-operations.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const [DNS4, IP6ZONE, P2P] = [[54], [42], [0xa5, 3]]
@@ -72,7 +73,7 @@ describe('addresses from a hostile member', () => {
     expect(punchTargets(offered, own).map(String)).to.deep.equal(allowed.slice(0, 4))
   })
 
-  it('are not dialled again for every new relayed connection', async () => {
+  inFull.it('are not dialled again for every new relayed connection', async () => {
     const remotePeer = peerIdFromString(FAKE_PEER)
     const remoteAddr = multiaddr(`/ip4/192.0.2.9/tcp/1/p2p/${FAKE_PEER}/p2p-circuit`)
     let [dials, looks] = [0, 0]

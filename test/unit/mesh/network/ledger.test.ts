@@ -3,6 +3,7 @@ import { loadBans, saveBans } from '../../../../node/mesh/network/peers/ban-stor
 import { PeerScores } from '../../../../node/mesh/network/peers/peer-score.ts'
 import { BAN_MS, MAX_BAN_MS, MAX_LEDGER_ENTRIES, SCORE_HALF_LIFE_MS } from '../../../../node/mesh/network/limits.ts'
 import { MemoryStore } from '../../../integration/mesh/network/mesh.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('score ledger', () => {
   let now: number
@@ -58,7 +59,7 @@ describe('score ledger', () => {
     expect(await loadBans(new MemoryStore())).to.deep.equal([])
   })
 
-  it('stays bounded', () => {
+  inFull.it('stays bounded', () => {
     for (let i = 0; i < MAX_LEDGER_ENTRIES + 10; i++) {
       ledger.penalise(`p${i}`, 1)
       ledger.ban(`b${i}`, undefined)

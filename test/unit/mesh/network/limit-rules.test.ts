@@ -13,6 +13,7 @@ import { loadRoutes } from '../../../../node/app/start/api-document.ts'
 import { certificateCodec, issueCertificate, MAX_ALLOW_BYTES } from '../../../../protocols/admission/index.ts'
 import { isSigned } from '../../../../protocols/admission/certificate.ts'
 import { frameCodec } from '../../../../protocols/topics/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
 
 const MESH = 'bafymesh'
@@ -21,7 +22,7 @@ const REGISTERS = `/kairos/registers/1/${MESH}`
 const newPeer = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
 
 describe('the rules for limited members', () => {
-  it('cover every protocol in the sources, including those that load on demand', () => {
+  inFull.it('cover every protocol in the sources, including those that load on demand', () => {
     const ids = globSync('{node,protocols}/**/*.ts').flatMap(
       (file) => readFileSync(file, 'utf8').match(/(?<=')\/(kairos|ipfs|libp2p)\/[\w/-]+\/\d+\.\d+\.\d+(?=')/g) ?? [],
     )

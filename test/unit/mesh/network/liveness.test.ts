@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { HostChanges } from '../../../../node/mesh/network/connections/host-changes.ts'
 import { isOutlived, judgeLink, type LinkHealth } from '../../../../node/mesh/network/connections/link-health.ts'
 import { isAnswering, Liveness } from '../../../../node/mesh/network/connections/liveness.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 const socketOf = (connection: Connection) => (connection as unknown as { maConn: { socket: Socket } }).maConn.socket
@@ -105,7 +106,7 @@ describe('liveness of connections', () => {
     expect(a!.getConnections()).to.deep.equal([])
   })
 
-  it('replaces a broken connection to a watched peer, and identifies the peer again for gossip', async () => {
+  inFull.it('replaces a broken connection to a watched peer, and identifies the peer again for gossip', async () => {
     const { ours, theirs } = await connected({ isWatched: true, tickEveryMs: 200 })
     socketOf(theirs).pause()
     await once(a!, 'connection:close')
@@ -114,7 +115,7 @@ describe('liveness of connections', () => {
     expect(a!.getConnections()).to.deep.equal([detail.connection])
   })
 
-  it('keeps a connection whose answer is only late', async () => {
+  inFull.it('keeps a connection whose answer is only late', async () => {
     const { ours, theirs } = await connected({ isWatched: false, tickEveryMs: 100 })
     await until(() => ours.rtt !== undefined)
     socketOf(theirs).pause()

@@ -4,6 +4,7 @@ import { defaultLogger } from '@libp2p/logger'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
 import { Reconnect } from '../../../../node/mesh/network/connections/reconnect.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { eventually } from '../../../helpers/processes.ts'
 
 const somebody = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
@@ -37,7 +38,7 @@ describe('who is dialled again', () => {
   }
   afterEach(() => reconnect.stop())
 
-  it('is a member that is heard and not connected, until it answers', async () => {
+  inFull.it('is a member that is heard and not connected, until it answers', async () => {
     await withPeers(8)
     const light = await somebody()
     reconnect.spoke(light)

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { YamuxDecoder } from '../../../../node/mesh/network/transport/yamux-decoder.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const [DATA, WINDOW_UPDATE] = [0, 1]
 const [SYN, FIN] = [1, 4]
@@ -27,7 +28,7 @@ describe('the decoder of yamux', () => {
     ])
   })
 
-  it('reads the same wherever the bytes are cut', () => {
+  inFull.it('reads the same wherever the bytes are cut', () => {
     const update = frame(WINDOW_UPDATE, 0, 2 ** 31)
     const wire = Buffer.concat([frame(DATA, SYN, 3, 'one'), update, frame(DATA, 0, 3, 'two'), frame(DATA, FIN, 0)])
     for (let first = 0; first <= wire.length; first++) {

@@ -3,6 +3,7 @@ import { AlertTracker } from '../../../../node/ops/alerts/tracker.ts'
 import { findingFacts } from '../../../../node/ops/alerts/node-facts.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { asRisk, bad, good, warning } from '../../../../node/base/host/findings.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { virtualSites } from '../../../helpers/time/virtual-alerts.ts'
 
 const NAMES = ['east', 'north', 'south']
@@ -54,7 +55,7 @@ describe('the facts of a signal', () => {
     [0, 'mains: east left north and south'],
     [2, 'mains: south left east and north'],
   ])
-    it(`tell within a window that ${text}, and that it is back`, () => {
+    inFull.it(`tell within a window that ${text}, and that it is back`, () => {
       const run = virtualSites(NAMES)
       expect(run(60, together)).to.eql([])
       const changes = run(60, (second) => together().with(at, 2 * second))
@@ -64,14 +65,14 @@ describe('the facts of a signal', () => {
       expect(brief(run(150, together))).to.eql(['resolved out-of-step/mains'])
     })
 
-  it('do not call a stalled site out of step, nor when it returns', () => {
+  inFull.it('do not call a stalled site out of step, nor when it returns', () => {
     const run = virtualSites(NAMES)
     run(60, together)
     expect(brief(run(100, () => [0, undefined, 0.2]))).to.eql(['firing stalled/mains'])
     expect(brief(run(100, together))).to.eql(['resolved stalled/mains'])
   })
 
-  it('say nothing of noise, and give a notice when its sites fall into step', () => {
+  inFull.it('say nothing of noise, and give a notice when its sites fall into step', () => {
     const random = mulberry32(1)
     const run = virtualSites(NAMES)
     expect(run(300, () => NAMES.map(() => 2 * Math.PI * random()))).to.eql([])

@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { gaussian, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { forecastOf } from '../../../../node/ops/forecast/document.ts'
 import { fillingOf, forecastSeries, readRecording } from '../../../../node/ops/forecast/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const HOUR_MS = 3_600_000
 const daily = (at) => 100 + 10 * Math.sin((2 * Math.PI * at) / 24)
@@ -21,7 +22,7 @@ describe('forecasts', () => {
     expect(coverage.held / coverage.of).to.be.within(0.9, 0.99)
   })
 
-  it('give finite numbers for every horizon that they accept', () => {
+  inFull.it('give finite numbers for every horizon that they accept', () => {
     const random = mulberry32(5)
     for (let round = 0; round < 150; round++) {
       const values = series(16 + round, () => (random() < 0.15 ? NaN : gaussian(random)))

@@ -1,12 +1,13 @@
 import { expect } from 'chai'
 import { createWatch, observe } from '../../../../node/ops/alerts/surprises.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { alertsOnNoise, STEP_MS, virtualSeries } from '../../../helpers/network/watched-noise.ts'
 
 const wave = (at) => 20 + 5 * Math.sin((2 * Math.PI * at) / 48)
 const rules = { stepMs: STEP_MS, budget: 1 }
 
 describe('surprises', () => {
-  it('stay within the budget on 30 days of noise', () => {
+  inFull.it('stay within the budget on 30 days of noise', () => {
     const [signal, metric] = alertsOnNoise(['signal/heat', 'refusals'], 30, 1)
     expect(signal).to.be.within(1, 30)
     expect(metric).to.be.at.most(5)

@@ -7,6 +7,7 @@ import { counterRecord, KEY, memberRecord } from '../../../../consensus/cell-sta
 import { ScratchTree } from '../../../../node/mesh/cell/index.ts'
 import { pins as pinEntries } from '../../../bench/cell/state-entries.ts'
 import { CellDirectory } from '../../mesh/cell/cell-stores.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const NODE = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 const PINS = 2100
@@ -16,7 +17,7 @@ describe('the pins of a large backup', () => {
   const directory = new CellDirectory()
   before(() => directory.make())
 
-  it('are allocated to the restored node in slices, between which the state moves to the disk', async () => {
+  inFull.it('are allocated to the restored node in slices, between which the state moves to the disk', async () => {
     const draft = new Draft(initialState().tree, 1, 1)
     const pin = { revision: 1, created: 1, owner: LOST_SEAT, seats: [LOST_SEAT], name: '', metadata: {}, origins: [] }
     for (const [key] of pinEntries(PINS)) draft.set(key, pinRecord, { ...pin, mode: 'recursive', priority: 0 })

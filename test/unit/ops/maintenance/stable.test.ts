@@ -5,6 +5,7 @@ import { hasRestarted, LEASE_MS, leaseOf, leaseText } from '../../../../node/ops
 import { endFinishedLeases, takeLease } from '../../../../node/ops/maintenance/leases.ts'
 import { askToStop, releaseLease } from '../../../../node/ops/maintenance/stop.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { rounds, SEED } from '../../../helpers/seeds.ts'
 import { cellOf, NAMES, NOW } from '../../../helpers/stop-source.ts'
 
@@ -170,7 +171,7 @@ describe('callers that ask at the same time', () => {
     expect((await check(THREE)).flat()).to.have.length(rounds(300))
   })
 
-  it('do not lose a new lease to a member that ends the expired one', async () => {
+  inFull.it('do not lose a new lease to a member that ends the expired one', async () => {
     const expired = () => {
       const cell = cellOf()
       cell.labels.b.stopping = leaseText({ untilMs: NOW - 1, uptimeMs: 0 })
@@ -180,7 +181,7 @@ describe('callers that ask at the same time', () => {
     expect((await check([[sweep], ...THREE.slice(1)], expired)).flat()).to.not.eql([])
   })
 
-  it('exclude a released caller, and are excluded by it', async () => {
+  inFull.it('exclude a released caller, and are excluded by it', async () => {
     const granted = await check([...THREE.slice(0, 2), [askReleased, 'c']])
     expect([...new Set(granted.flat())]).to.have.members(['b', 'c'])
   })
@@ -220,7 +221,7 @@ describe('a change of validators that is under way', () => {
     expect(await cellOf({ validators: async () => chain }).reasons('a')).to.include('needs the vote of a')
   })
 
-  it('ends a hand-over only when the earlier attestations are on the chain', async () => {
+  inFull.it('ends a hand-over only when the earlier attestations are on the chain', async () => {
     let landed = 0
     const validators = async () => chainOf(WITHOUT_A, WITHOUT_A, { sets: [], attested: 4, landed: ++landed })
     expect(await cellOf({ validators, unlist: async () => {} }).ask('a')).to.include({ isStable: true })

@@ -6,6 +6,7 @@ import { present } from '../../../../node/ops/query/present.ts'
 import { answerSelection, selectAt, selectionIn, selectRows } from '../../../../node/ops/query/select.ts'
 import { QuerySums } from '../../../../node/ops/query/sums.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('query: conditions', () => {
   const hosts = [
@@ -109,7 +110,7 @@ describe('query: conditions', () => {
     expect(by('node')).to.eql(['odd', 'web-2', 'web-10'])
   })
 
-  it('are not used to sort more than fits into memory', async () => {
+  inFull.it('are not used to sort more than fits into memory', async () => {
     const row = { peerId: 'p', name: 'one', data: { padding: 'x'.repeat(65_000) } }
     async function* rows() {
       for (let count = 0; count < 2000; count++) yield row
@@ -146,7 +147,7 @@ describe('query: a filter over many pages', () => {
     Array.fromAsync(selectAt(source, 'one', { what: 'pins', params, where: ['status=pin_error'], ...more }))
 
   for (const [title, source] of Object.entries({ 'this release': current, 'an earlier release': plain }))
-    it(`goes on until its page is full, at a node of ${title}`, async () => {
+    inFull.it(`goes on until its page is full, at a node of ${title}`, async () => {
       const first = await failed(source, { limit: 3 })
       expect(first.map(({ cid }) => cid)).to.eql(['c5999', 'c11999', 'c17999', undefined])
       expect(await failed(source, { after: first[3].next })).to.eql([pins[23_999]])

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { QuerySums } from '../../../../node/ops/query/sums.ts'
 import { walk, type WalkInit } from '../../../../node/ops/query/walk.ts'
 import '../../../../node/features.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const crowd = Array.from({ length: 10_000 }, (_, at) => ({
   peerId: `peer-${at}`,
@@ -38,7 +39,7 @@ describe('query: a mesh of 10,000 nodes in 64 cells', () => {
     expect([asked.length, new Set(asked).size]).to.eql([10_000, 10_000])
   })
 
-  it('sums the answers by cell, and names the nodes that fail or differ', async () => {
+  inFull.it('sums the answers by cell, and names the nodes that fail or differ', async () => {
     const sums = new QuerySums('status')
     for await (const row of walk(mesh, {})) sums.add(row)
     const text = sums.text(80)

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beginTrial, endTrial, finishSwap } from '../../../../node/mesh/cell/recovery/directory-swap.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('a node that asks its cell without its stores', () => {
   let root: string
@@ -33,7 +34,7 @@ describe('a node that asks its cell without its stores', () => {
     expect([await readdir(root), await readdir(cell)]).to.deep.equal([['cell'], ['before']])
   })
 
-  it('gets its stores back at the next start if the command has died', async () => {
+  inFull.it('gets its stores back at the next start if the command has died', async () => {
     const module = new URL('../../../../node/mesh/cell/recovery/directory-swap.ts', import.meta.url)
     execFileSync(process.execPath, ['-e', `import('${module}').then((m) => m.beginTrial(process.argv[1]))`, cell])
     await store('after')

@@ -15,6 +15,7 @@ import { readRoot } from '../../../../node/ops/update/root.ts'
 import { Releases, type StageRequest } from '../../../../node/ops/update/stage.ts'
 import { Trust } from '../../../../node/ops/update/trust.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { inDays, makeRelease, makeSigners } from '../../../helpers/update-releases.ts'
 
 describe('the releases in a node’s directory', () => {
@@ -52,7 +53,7 @@ describe('the releases in a node’s directory', () => {
     return `${error.code}: ${error.message}`
   }
 
-  it('unpacks a release that enough keys have signed', async () => {
+  inFull.it('unpacks a release that enough keys have signed', async () => {
     const release = await makeRelease({ ...signers, keys: signers.keys.slice(1) }, '1.2.0', 'program')
     expect(await stage(release)).to.equal('1.2.0')
     expect(await readFile(join(folder, 'node/update/releases/one/node/bin.js'), 'utf8')).to.equal('program')
@@ -107,7 +108,7 @@ describe('the releases in a node’s directory', () => {
     expect(await refused('', { read })).to.match(/^E_CONTENT_NOT_FOUND/)
   })
 
-  it('moves to a root that the earlier keys have signed, and then refuses those keys', async () => {
+  inFull.it('moves to a root that the earlier keys have signed, and then refuses those keys', async () => {
     const next = await makeSigners(join(folder, 'next'), signers.directory)
     expect(await stage(await makeRelease(next, '1.2.0'))).to.equal('1.2.0')
     expect(await refused(await makeRelease(signers, '1.3.0'), { cid: 'two' })).to.match(/too few/)
@@ -128,7 +129,7 @@ describe('the releases in a node’s directory', () => {
       expect(await refused(await makeRelease(signers, '1.3.0'))).to.match(/too few/)
     })
 
-  it('refuses metadata older than those it has verified, until the keys are replaced', async () => {
+  inFull.it('refuses metadata older than those it has verified, until the keys are replaced', async () => {
     const now = Date.now()
     const signedAt = (seconds: number, version: string, by = signers) => {
       const clock = mock.method(Date, 'now', () => now + seconds * 1000)
@@ -162,7 +163,7 @@ describe('the releases in a node’s directory', () => {
     expect(await (await open({ remote_trust: true })).require(other)).to.deep.equal(anchor)
   })
 
-  it('refuses a signed archive that leads out of its directory, is damaged or grows too much', async () => {
+  inFull.it('refuses a signed archive that leads out of its directory, is damaged or grows too much', async () => {
     const outside = join(folder, 'outside')
     await mkdir(outside)
     const file = (path: string, size = 0): TarEntry => ({

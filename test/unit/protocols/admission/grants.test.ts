@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import type { MeshView } from '../../../../node/mesh/membership/roster/revocations.ts'
 import { MeshRevocations } from '../../../../node/mesh/membership/roster/revocations.ts'
 import { strictKeyFrom, type Certificate } from '../../../../protocols/admission/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import {
   certify,
   codeThrownBy,
@@ -49,7 +50,7 @@ describe('admission: chains that start at a grantee', () => {
     expect(await (await start()).verdict(guest, ofGuest)).to.equal('none')
   })
 
-  it('do not count on the word of one member, and strangers at once cause one round of questions', async () => {
+  inFull.it('do not count on the word of one member, and strangers at once cause one round of questions', async () => {
     const { one, two, guest, ofGuest, answers, asked, start } = await scene()
     answers.set(one.id, []).set(two.id, [two.id])
     const { verdict } = await start()
@@ -58,7 +59,7 @@ describe('admission: chains that start at a grantee', () => {
     expect(asked.length).to.be.at.most(6)
   })
 
-  it('count on the word of a node that may issue, until that node is revoked', async () => {
+  inFull.it('count on the word of a node that may issue, until that node is revoked', async () => {
     const { m, one, two, three, guest, ofGuest, answers, record, start } = await scene()
     answers.set(m.alpha.id, [two.id])
     const { beta, verdict } = await start()
@@ -67,7 +68,7 @@ describe('admission: chains that start at a grantee', () => {
     expect(await verdict(guest, ofGuest)).to.equal('E_CERT_NOT_FROM_GENESIS')
   })
 
-  it('never give the right found, nor membership of another cell', async () => {
+  inFull.it('never give the right found, nor membership of another cell', async () => {
     const { m, one, two, guest, ofGuest, answers, start } = await scene()
     answers.set(one.id, [two.id]).set(two.id, [two.id])
     const { verdict } = await start()

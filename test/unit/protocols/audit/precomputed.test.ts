@@ -8,6 +8,7 @@ import { MAX_CHALLENGE_BYTES } from '../../../../protocols/audit/index.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
 import { MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
 import { block, MemoryBlocks, nameOf, NEVER, node, openIndex, rawBlock } from '../../../helpers/content/pin-fixtures.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
@@ -35,7 +36,7 @@ describe('audit: challenges', () => {
   })
 
   describe('of what is held here', () => {
-    it('take their blocks from all of a pin', async () => {
+    inFull.it('take their blocks from all of a pin', async () => {
       const { pins } = await openIndex({ store })
       await pins.pin(root.cid, { mode: 'recursive', get: async (cid) => (await read(cid))!, signal: NEVER })
       const seen = new Set<string>()
@@ -48,7 +49,7 @@ describe('audit: challenges', () => {
       expect([...seen].toSorted()).to.deep.equal(all.map(({ cid }) => nameOf(cid)).toSorted())
     })
 
-    it('take fewer blocks rather than more bytes, and pass over what is not here', async () => {
+    inFull.it('take fewer blocks rather than more bytes, and pass over what is not here', async () => {
       const large = Array.from({ length: 12 }, () => block(randomBytes(2 ** 21)))
       for (const { cid, bytes } of large) await store.put(cid, bytes)
       const asked = [rawBlock('not here'), ...large].map(({ cid }) => cid.multihash.bytes)
@@ -86,7 +87,7 @@ describe('audit: challenges', () => {
       expect(rows.size).to.equal(0)
     })
 
-    it('go with their pin', async () => {
+    inFull.it('go with their pin', async () => {
       const precomputed = await opened()
       await precomputed.make(root.cid, NEVER)
       await precomputed.make(parts[0]!.cid, NEVER)

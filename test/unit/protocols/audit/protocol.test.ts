@@ -5,6 +5,7 @@ import { deadlineMs, proofOf, ProofHash } from '../../../../protocols/audit/inde
 import { prove, type AuditSource } from '../../../../protocols/audit/prove.ts'
 import { ReadBudget } from '../../../../protocols/audit/read-budget.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const bytes = (value: number, length = 32) => new Uint8Array(length).fill(value)
 const challenge = { type: 'challenge' as const, pin: 'bafy', salt: bytes(1), blocks: [bytes(2, 34), bytes(3, 34)] }
@@ -133,7 +134,7 @@ describe('/kairos/audit/1.0.0', () => {
       expect(reads()).to.equal(0)
     })
 
-    it('stops in the middle when the budget is used up, after gigabytes at most', async () => {
+    inFull.it('stops in the middle when the budget is used up, after gigabytes at most', async () => {
       const { source, reads } = sized(2 ** 21)
       const prover = { source, budget: new ReadBudget(() => 0), self: 'me' }
       let challenges = 0

@@ -3,6 +3,7 @@ import { Assembly } from '../../../../protocols/bft/assembly.ts'
 import type { BftPart } from '../../../../protocols/bft/codec.ts'
 import { MAX_ASSEMBLIES, MAX_BLOCK_BYTES, PART_BYTES } from '../../../../protocols/bft/constants.ts'
 import { blockParts } from '../../../../protocols/bft/envelopes.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const value = (mark: number): Uint8Array => new Uint8Array(36).fill(mark)
 const bytesOf = (size: number): Uint8Array => Uint8Array.from({ length: size }, (_, i) => i % 251)
@@ -16,7 +17,7 @@ describe('parts of blocks', () => {
   })
   const add = (part: BftPart, peer = 'a'): unknown => assembly.add(peer, part, 5)
 
-  it('are put together again, in whatever order they come', () => {
+  inFull.it('are put together again, in whatever order they come', () => {
     for (const size of [1, PART_BYTES, PART_BYTES + 1, MAX_BLOCK_BYTES]) {
       const parts = partsOf(size, size % 200).reverse()
       const results = parts.map((part) => add(part))
@@ -26,7 +27,7 @@ describe('parts of blocks', () => {
     }
   })
 
-  it('of too large a block are none', () => {
+  inFull.it('of too large a block are none', () => {
     expect(() => partsOf(MAX_BLOCK_BYTES + 1)).to.throw('the limit is')
     expect(() => partsOf(0)).to.throw('a block of 0 bytes')
   })
@@ -52,7 +53,7 @@ describe('parts of blocks', () => {
     expect(add({ ...first!, index: 1, height: 6 })).to.deep.equal({ kind: 'reject', code: 'E_BFT_PART' })
   })
 
-  it('of four blocks of one peer are kept at most, the newest; other peers are not in the way', () => {
+  inFull.it('of four blocks of one peer are kept at most, the newest; other peers are not in the way', () => {
     for (let mark = 1; mark <= MAX_ASSEMBLIES + 1; mark++) add(partsOf(2 * PART_BYTES, mark)[0]!)
     expect(assembly.byteLength).to.equal(MAX_ASSEMBLIES * PART_BYTES)
     expect(add(partsOf(2 * PART_BYTES, 1)[1]!), 'its beginning was dropped').to.equal(undefined)

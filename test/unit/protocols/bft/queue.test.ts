@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { MESSAGE_QUEUE, OTHER_QUEUE, PART_QUEUE } from '../../../../protocols/bft/constants.ts'
 import { PeerQueue, type Priority } from '../../../../protocols/bft/queue.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 const item = (mark: number, size = 1): Uint8Array => new Uint8Array(size).fill(mark)
 const marks = (items: Uint8Array[]): (number | undefined)[] => items.map(([mark]) => mark)
@@ -75,7 +76,7 @@ describe('what waits for one peer', () => {
         while (queue.length > 0) expect(queue.take(0)).to.have.length(1)
         expect(queue.byteLength).to.equal(0)
       }),
-      { numRuns: 50 },
+      { numRuns: rounds(50) },
     )
   })
 })

@@ -9,11 +9,12 @@ import { servePush } from '../../../../protocols/blocks/serve-push.ts'
 import { createPace } from '../../../../protocols/shared/token-bucket.ts'
 import { randomBlocks } from '../../../helpers/content/block-peers.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
 
 describe('the frames of blocks', () => {
-  it('come back as they were, blocks and all', async () => {
+  inFull.it('come back as they were, blocks and all', async () => {
     const blocks = (await randomBlocks(3, 100)).map(({ cid, bytes }) => ({ cid: cid.bytes, bytes }))
     const whole = Buffer.concat(answerCodec.encode({ type: 'blocks', blocks, absent: [blocks[0]!.cid] }))
     const decoded = answerCodec.decode(whole)

@@ -4,11 +4,12 @@ import type { Request } from '../../../../protocols/blocks/codec.ts'
 import { servePush } from '../../../../protocols/blocks/serve-push.ts'
 import { randomBlocks } from '../../../helpers/content/block-peers.ts'
 import { Watched } from '../../../helpers/content/held-bytes.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const PUSHED = 2000
 
 describe('a push of blocks, while it is served', () => {
-  it('keeps nothing of what is stored: a member pushes as much as it likes', async () => {
+  inFull.it('keeps nothing of what is stored: a member pushes as much as it likes', async () => {
     const [block] = await randomBlocks(1, 100)
     const watched = new Watched()
     let [kept, given] = [Infinity, 0]

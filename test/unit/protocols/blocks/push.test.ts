@@ -12,6 +12,7 @@ import {
   type TestBlock,
 } from '../../../helpers/content/block-peers.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import type { BlocksHandlerInit } from '../../../../protocols/blocks/index.ts'
 
@@ -35,7 +36,7 @@ describe('a push of blocks', () => {
     await Promise.all([server.libp2p.stop(), pusher.libp2p.stop()])
   })
 
-  it('stores blocks there, under a lease that outlives it and ends with the node', async () => {
+  inFull.it('stores blocks there, under a lease that outlives it and ends with the node', async () => {
     await start()
     const blocks = [
       ...(await randomBlocks(500, 300)),
@@ -77,7 +78,7 @@ describe('a push of blocks', () => {
     await push.finish()
   })
 
-  it('has no more under way than the window, and room tells when there is some', async () => {
+  inFull.it('has no more under way than the window, and room tells when there is some', async () => {
     let waiting = 0
     const release = Promise.withResolvers<void>()
     await start({
@@ -137,7 +138,7 @@ describe('a push of blocks', () => {
     expect([server.blocks.size, server.verdicts]).to.deep.equal([0, ['E_BLOCKS_WRONG']])
   })
 
-  it('over the window is refused and scored', async () => {
+  inFull.it('over the window is refused and scored', async () => {
     await start({ sink: { matches: async () => true, put: () => new Promise(() => {}) } })
     const stream = await pusher.stream(server.peer)
     for (const { cid, bytes } of await randomBlocks(5, MIB)) {
@@ -146,7 +147,7 @@ describe('a push of blocks', () => {
     await until(() => server.verdicts.includes('E_BLOCKS_LIMIT'))
   })
 
-  it('ends at once when its signal aborts, or the member goes', async () => {
+  inFull.it('ends at once when its signal aborts, or the member goes', async () => {
     await start({ sink: { matches: async () => true, put: () => new Promise(() => {}) } })
     const [block, other] = await randomBlocks(2, 100)
     const cancel = new AbortController()

@@ -22,6 +22,7 @@ import {
   type TestBlock,
 } from '../../../helpers/content/block-peers.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { settled, startLibp2p, until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 2 ** 20
@@ -65,7 +66,7 @@ describe('wants of blocks', () => {
     await Promise.all([server.libp2p.stop(), reader.libp2p.stop()])
   })
 
-  it('gets many blocks of all sizes on one stream, and says what is not there', async () => {
+  inFull.it('gets many blocks of all sizes on one stream, and says what is not there', async () => {
     const blocks = [
       ...(await randomBlocks(1200, 900)),
       ...(await randomBlocks(6, 2 * MIB)),
@@ -82,7 +83,7 @@ describe('wants of blocks', () => {
     expect([server.verdicts, reader.verdicts, server.handler.loadedBytes()]).to.deep.equal([[], [], 0])
   })
 
-  it('has no more than its limit unanswered, and sends the rest as answers come', async () => {
+  inFull.it('has no more than its limit unanswered, and sends the rest as answers come', async () => {
     const blocks = await randomBlocks(2 * MAX_WANTS + 7, 16)
     hold(blocks)
     let most = 0
@@ -108,7 +109,7 @@ describe('wants of blocks', () => {
     expect(most).to.equal(MAX_WANTS)
   })
 
-  it('takes a want back at the holder when it is cancelled, and may want it again at once', async () => {
+  inFull.it('takes a want back at the holder when it is cancelled, and may want it again at once', async () => {
     const [small] = await randomBlocks(1, 50)
     const large = await randomBlocks(40, MIB)
     hold([small!, ...large])
@@ -126,7 +127,7 @@ describe('wants of blocks', () => {
     expect(reader.client.pending(server.peer)).to.equal(0)
   })
 
-  it('answers no further when the client closes', async () => {
+  inFull.it('answers no further when the client closes', async () => {
     const blocks = await randomBlocks(100, MIB)
     hold(blocks)
     const results = blocks.map(({ cid }) => codeThrown(() => want(cid)).catch(() => 'got it'))
@@ -137,7 +138,7 @@ describe('wants of blocks', () => {
     expect(server.loaded()).to.be.lessThan(80 * MIB)
   })
 
-  it('loads little for a client that reads nothing, however much it wants', async () => {
+  inFull.it('loads little for a client that reads nothing, however much it wants', async () => {
     const blocks = await randomBlocks(64, 2 * MIB)
     hold(blocks)
     const streams = await Promise.all(
@@ -157,7 +158,7 @@ describe('wants of blocks', () => {
     await until(() => server.handler.loadedBytes() === 0)
   })
 
-  it('holds back a holder while its blocks are being stored', async () => {
+  inFull.it('holds back a holder while its blocks are being stored', async () => {
     const blocks = await randomBlocks(64, MIB)
     hold(blocks)
     let held = 0
@@ -252,7 +253,7 @@ describe('wants of blocks', () => {
     await other.stop()
   })
 
-  it('holds each peer to its rate', async () => {
+  inFull.it('holds each peer to its rate', async () => {
     await server.handler.stop()
     const slow = await startBlockServer({ bytesPerSecondPerPeer: 4 * MIB })
     try {

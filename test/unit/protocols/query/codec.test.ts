@@ -3,6 +3,7 @@ import * as fc from 'fast-check'
 import { queryCodecs } from '../../../../protocols/query/index.ts'
 import { frameCodec, requestCodec } from '../../../../protocols/query/codec.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 const decodeCode = (codec: { decode(bytes: Uint8Array): unknown }, bytes: Uint8Array): Promise<string> =>
   codeThrown(async () => codec.decode(bytes))
@@ -55,7 +56,7 @@ describe('query codecs', () => {
             expect(error).to.have.property('name', 'CodedError')
           }
         }),
-        { numRuns: 1000 },
+        { numRuns: rounds(1000) },
       )
     }
   })

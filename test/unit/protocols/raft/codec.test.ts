@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { answerCodec, messageCodec, openingCodec } from '../../../../protocols/raft/codec.ts'
 import { MAX_BLOCK_BYTES, MAX_CIDS, MAX_MEMBERS, MAX_MESSAGE_BYTES } from '../../../../protocols/raft/constants.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const ids = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 const message = (bytes: number, members = 3) => ({
@@ -22,7 +23,7 @@ const blocks = (count: number) => ({
 })
 
 describe('raft codecs', () => {
-  it('take each frame at its limit', () => {
+  inFull.it('take each frame at its limit', () => {
     const longest = message(MAX_MESSAGE_BYTES, MAX_MEMBERS)
     expect(messageCodec.decode(messageCodec.encode(longest))).to.deep.equal(longest)
     expect(openingCodec.decode(openingCodec.encode(blocks(MAX_CIDS)))).to.deep.equal(blocks(MAX_CIDS))

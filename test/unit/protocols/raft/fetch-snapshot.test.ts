@@ -7,11 +7,12 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { FETCH_CONCURRENCY, MAX_CIDS, MAX_PENDING_BLOCKS } from '../../../../protocols/raft/constants.ts'
 import { fetchSnapshot } from '../../../../protocols/raft/index.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const peer = peerIdFromString('12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5')
 
 describe('the fetch of a snapshot', () => {
-  it('ends before the links of an endless tree fill its memory', async () => {
+  inFull.it('ends before the links of an endless tree fill its memory', async () => {
     const root = CID.createV1(raw.code, await sha256.digest(new Uint8Array(1)))
     let read = 0
     const fetch = fetchSnapshot(root, {
@@ -30,7 +31,7 @@ describe('the fetch of a snapshot', () => {
     expect(read).to.be.at.most(MAX_PENDING_BLOCKS / 1000)
   })
 
-  it('knows of little at a time: what was found last is looked at first', async () => {
+  inFull.it('knows of little at a time: what was found last is looked at first', async () => {
     const DEPTH = 4
     const LINKS = 16
     const cidAt = (depth: number) => CID.createV1(raw.code, createDigest(sha256.code, new Uint8Array(32).fill(depth)))

@@ -5,6 +5,7 @@ import { expect } from 'chai'
 import { BULK_QUEUE, MAX_MESSAGE_BYTES } from '../../../../protocols/raft/constants.ts'
 import { Lane } from '../../../../protocols/raft/lane.ts'
 import { MemberLinks } from '../../../../protocols/raft/member-links.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 const one = peerIdFromString('12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5')
@@ -90,7 +91,7 @@ describe('a lane', () => {
   let nodes: TestLibp2p[]
   afterEach(async () => void (await Promise.all(nodes.map((node) => node.stop()))))
 
-  it('gives up a stream that takes nothing for too long', async () => {
+  inFull.it('gives up a stream that takes nothing for too long', async () => {
     nodes = await Promise.all([startLibp2p(), startLibp2p()])
     const [from, to] = nodes as [TestLibp2p, TestLibp2p]
     const streams: Stream[] = []

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { checkStatus, PROTOCOL_VERSION, statusCodec, type PeerStatus } from '../../../../protocols/status/index.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 const status: PeerStatus = {
   role: 'full',
@@ -73,7 +74,7 @@ describe('/kairos/status/1.0.0', () => {
           }
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: rounds(2000) },
     )
   })
 })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { kairosHere } from '../../../helpers/here.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const VALUES = Array.from({ length: 320 }, (_, k) => (20 + Math.sin((k * Math.PI) / 4)).toFixed(3))
 const RHYTHM = '--block 8 --period 8 --tau 80'
@@ -39,7 +40,7 @@ describe('recordings as devices write them', () => {
       await same([`${mark}device 12`, `${mark}rate 10`, ...VALUES.map((value, k) => `${k} ${value}`)], NUMBERED)
     })
 
-  it('may have an empty first field before a semicolon', async () => {
+  inFull.it('may have an empty first field before a semicolon', async () => {
     await same(['; room temperature', ...VALUES.map((value, k) => `${k}; ${value}`)], NUMBERED)
     await same([';value', ...VALUES.map((value) => `;${value}`)], `--column value --rate 1 ${RHYTHM}`)
   })
@@ -71,7 +72,7 @@ describe('recordings as devices write them', () => {
     expect(await same([HEADER, ...rows.toSpliced(50, 0, rows[50])], TIMED)).to.include('left out: 1')
   })
 
-  it('are refused where the clock stands still', async () => {
+  inFull.it('are refused where the clock stands still', async () => {
     const { error } = await run([HEADER, ...Array.from({ length: 5000 }, (_, k) => `7,${k},`)], TIMED)
     expect(error.message).to.include('the time stands still at 7 s')
   })

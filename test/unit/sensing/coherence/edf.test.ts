@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { analyze } from '../../../../node/sensing/coherence/analyze/analyze.ts'
 import { readColumn } from '../../../../node/sensing/coherence/analyze/column.ts'
 import { analyzeMatrix } from '../../../../node/sensing/coherence/analyze/matrix.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const deps = { signal: new AbortController().signal }
 const breath = (lag) => (time) => Math.cos((Math.PI * time) / 2 - lag)
@@ -79,7 +80,7 @@ describe('an EDF recording', () => {
     ['EDF+C', 2],
     ['BDF+C', 3],
   ])
-    it(`gives the lag between channels of different rates (${form})`, async () => {
+    inFull.it(`gives the lag between channels of different rates (${form})`, async () => {
       const result = await analyzeMatrix({ file: await saved(edfOf({ form, bytes })), matrix: true, periodS: 4 }, deps)
       const [{ t, magnitudeSquared }] = result.pairs
       expect(Math.atan2(t[1], t[0])).to.be.closeTo(-0.5, 0.002)

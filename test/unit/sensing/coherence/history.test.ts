@@ -3,6 +3,7 @@ import { createHistory, type HistoryInit } from '../../../../node/sensing/cohere
 import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { EventLog } from '../../../../node/base/host/events.ts'
 import { Scheduler, type ScheduledTasks } from '../../../../node/base/host/scheduler.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 describe('coherence history', () => {
@@ -46,7 +47,7 @@ describe('coherence history', () => {
   const points = (limit = 10, since?: number) => history.points({ limit, ...(since === undefined ? {} : { since }) })
   const flips = () => events.filter(({ type }) => type === 'collapse').map(({ data }) => data)
 
-  it('looks once a period, oldest first, and gives the last of what was asked for', async () => {
+  inFull.it('looks once a period, oldest first, and gives the last of what was asked for', async () => {
     await until(() => points().length === 3)
     const [first, second, third] = points()
     expect([first!.time < second!.time, second!.time < third!.time]).to.deep.equal([true, true])
@@ -63,7 +64,7 @@ describe('coherence history', () => {
     expect(flips().map(({ scope, collapsed }) => `${scope} ${collapsed}`)).to.deep.equal(['mesh true', 'mesh false'])
   })
 
-  it('tells a phase lock, and its end when the signal falls silent', async () => {
+  inFull.it('tells a phase lock, and its end when the signal falls silent', async () => {
     own = { ...own, collapsed: true }
     await until(() => flips().length === 1)
     isLive = false

@@ -3,6 +3,7 @@ import type { Sample, SignalConfig } from '../../../../node/sensing/coherence/in
 import { createIngest } from '../../../../node/sensing/coherence/index.ts'
 import { BATCH_LEAST, kernelSource } from '../../../../node/sensing/coherence/kernels.ts'
 import { type KernelFault, loadCoherence } from '../../../../wasm/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { bytesOf } from './feeds.ts'
 
 const READINGS = 3 * BATCH_LEAST
@@ -33,7 +34,7 @@ function expectClose(batched: readonly Sample[], single: readonly Sample[]): voi
 }
 
 describe('coherence ingest: batches', () => {
-  it('phases in batches of 256 and more go through the kernels, to 1e-12 as one by one', async () => {
+  inFull.it('phases in batches of 256 and more go through the kernels, to 1e-12 as one by one', async () => {
     const config: SignalConfig = { source: 'stdin', rate_hz: 10 }
     const input = text((k) => 1000 * Math.sin(k))
     const batched = await samplesOf(config, input, 1 << 20)

@@ -5,6 +5,7 @@ import { expect } from 'chai'
 import type { SignalConfig } from '../../../../node/sensing/coherence/index.ts'
 import { createIngest, createTransducer, mulberry32, signalStep } from '../../../../node/sensing/coherence/index.ts'
 import { heldBytes } from '../../../helpers/content/held-bytes.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { bytesOf, collect, failure, sleepingClock } from './feeds.ts'
 import { power, run } from './signals.ts'
 
@@ -57,7 +58,7 @@ describe('coherence ingest: sources', () => {
     expect(samples[0]).to.include({ re: Math.cos(0.75), im: Math.sin(0.75) })
   })
 
-  it('starts a recording over, saying so, padded to whole cycles so that the phase goes on', async () => {
+  inFull.it('starts a recording over, saying so, padded to whole cycles so that the phase goes on', async () => {
     // 23 of the 24 readings of each of three cycles' worth: the last cycle lacks its end.
     const wave = Array.from({ length: 71 }, (_, k) => Math.cos((2 * Math.PI * k) / 24))
     const path = await record('loop.csv', `value\n${wave.join('\n')}\n`)
@@ -116,7 +117,7 @@ describe('coherence ingest: sources', () => {
     expect((await collect(synthetic('noise', 2))).samples).not.to.deep.equal(noise!.samples)
   })
 
-  it('adds seeded noise and gaps', async () => {
+  inFull.it('adds seeded noise and gaps', async () => {
     const tone: SignalConfig = {
       source: 'synthetic',
       rate_hz: 50,
@@ -258,7 +259,7 @@ describe('coherence ingest: bad input', () => {
     expect((await failure(live, '{"phase":true}\n')).code).to.equal('E_INPUT_NUMBER')
   })
 
-  it('a line over 64 KiB is dropped without being kept', async () => {
+  inFull.it('a line over 64 KiB is dropped without being kept', async () => {
     const text = `phase\n1\n${'9'.repeat(200_000)}\n2\n`
     const config = { ...live, on_bad_sample: 'invalid' } as const
     expect((await failure(live, text)).message).to.match(/^line 3: longer than 65536/)

@@ -5,6 +5,7 @@ import { analyzeMatrix, MAX_COLUMNS, type MatrixOptions } from '../../../../node
 import { registerCoherenceAnalyze } from '../../../../node/sensing/coherence/analyze/cli.ts'
 import { falseAlarm, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
 import { createProgram } from '../../../../node/base/cli/program.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { memoryIo } from '../../../helpers/memory-io.ts'
 import { bytesOf } from './feeds.ts'
 
@@ -51,17 +52,20 @@ describe('coherence analyze: many columns', () => {
     expect(warnings).to.deep.equal(['390 readings are missing'])
   })
 
-  it('puts the pair that keeps step first, says who is ahead, and corrects for the number of pairs', async () => {
-    const { names, rows } = noise(4, 300)
-    const locked = rows.map(([a = 0, b, c, d = 0]) => [a, b, c, a + 0.7 + d / 10])
-    const { pairs, nEff } = await analyzed(csv(names, locked), { matrix: true, bandwidth: 0.1 })
-    expect(pairs).to.have.length(6)
-    expect(pairs[0]!.columns).to.deep.equal(['c0', 'c3'])
-    expect(Math.atan2(pairs[0]!.t[1], pairs[0]!.t[0])).to.be.closeTo(0.7 + Math.PI / 10, 0.05)
-    expect(nEff).to.equal(30)
-    expect(pairs[0]!.falseAlarm).to.equal(6 * falseAlarm(30, pairs[0]!.magnitudeSquared))
-    expect(pairs[5]!.falseAlarm).to.equal(1)
-  })
+  inFull.it(
+    'puts the pair that keeps step first, says who is ahead, and corrects for the number of pairs',
+    async () => {
+      const { names, rows } = noise(4, 300)
+      const locked = rows.map(([a = 0, b, c, d = 0]) => [a, b, c, a + 0.7 + d / 10])
+      const { pairs, nEff } = await analyzed(csv(names, locked), { matrix: true, bandwidth: 0.1 })
+      expect(pairs).to.have.length(6)
+      expect(pairs[0]!.columns).to.deep.equal(['c0', 'c3'])
+      expect(Math.atan2(pairs[0]!.t[1], pairs[0]!.t[0])).to.be.closeTo(0.7 + Math.PI / 10, 0.05)
+      expect(nEff).to.equal(30)
+      expect(pairs[0]!.falseAlarm).to.equal(6 * falseAlarm(30, pairs[0]!.magnitudeSquared))
+      expect(pairs[5]!.falseAlarm).to.equal(1)
+    },
+  )
 
   it('finds nothing in noise, however many pairs there are', async () => {
     for (const seed of [1, 2, 3]) {

@@ -13,6 +13,7 @@ import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { founderEntry, identity } from '../../protocols/admission/fixtures.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 import { reportBy } from '../../protocols/phase/reports.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { FULL, opened, VALUE } from './transducers.ts'
 
 describe('pulse', () => {
@@ -85,7 +86,7 @@ describe('pulse', () => {
     return beat(() => asked >= 3, { coherence })
   }
 
-  it('says what the transducers say, once a period, and keeps it too', async () => {
+  inFull.it('says what the transducers say, once a period, and keeps it too', async () => {
     await beat(() => sent.length === 2)
     const reports = reportsOf(sent)
     const half = [2 ** 29, -(2 ** 28)]
@@ -96,7 +97,7 @@ describe('pulse', () => {
     )
   })
 
-  it('tells how T has moved since the report that it repeats while the epoch is open', async () => {
+  inFull.it('tells how T has moved since the report that it repeats while the epoch is open', async () => {
     const engine = { own: VALUE, document: () => FULL }
     const repeats: unknown[] = []
     await beat(() => repeats.length > 0, {
@@ -108,12 +109,12 @@ describe('pulse', () => {
     expect(repeats[0]).to.deep.equal([{ t: [2 ** 29, -(2 ** 28)] }, { t: [2 ** 28, 0] }])
   })
 
-  it('stores a number before the first report that carries it', async () => {
+  inFull.it('stores a number before the first report that carries it', async () => {
     await beat(() => sent.length === 2)
     expect(told).to.deep.equal(['stored', 'sent', 'sent'])
   })
 
-  it('uses no number twice, neither after a crash nor with a clock set back', async () => {
+  inFull.it('uses no number twice, neither after a crash nor with a clock set back', async () => {
     await beat(() => sent.length === 2)
     const before = reportsOf(sent).map(({ seq }) => seq)
     // A year ahead of the clock, as a clock set back would have left it.
@@ -124,13 +125,13 @@ describe('pulse', () => {
     expect(reportsOf(sent)[0]!.seq).to.be.greaterThan(ahead)
   })
 
-  it('says nothing while a number cannot be stored', async () => {
+  inFull.it('says nothing while a number cannot be stored', async () => {
     const store = { ...init.store, put: () => Promise.reject(new Error('full')) }
     await beat(() => told.filter((what) => what === 'warned').length === 3, { store })
     expect([sent, kept]).to.deep.equal([[], []])
   })
 
-  it('is silent while no sample comes', async () => {
+  inFull.it('is silent while no sample comes', async () => {
     await beatInSilence()
     expect([sent, told]).to.deep.equal([[], []])
   })
@@ -140,7 +141,7 @@ describe('pulse', () => {
     expect(reportsOf(sent)[0]!.periodMs).to.equal(200)
   })
 
-  it('belongs to the epoch after the last one that is known to be final', async () => {
+  inFull.it('belongs to the epoch after the last one that is known to be final', async () => {
     height = 41
     await beat(() => sent.length === 1)
     height = 45
@@ -176,7 +177,7 @@ describe('pulse', () => {
       expect(recorded.map(([bytes]) => bytes)).to.deep.equal(sent)
     })
 
-    it('says the same bytes again, once a period, while the epoch has not ended', async () => {
+    inFull.it('says the same bytes again, once a period, while the epoch has not ended', async () => {
       await beat(() => sent.length === 3)
       expect([sent[1], sent[2]]).to.deep.equal([sent[0], sent[0]])
       expect(told.filter((what) => what === 'stored')).to.have.lengthOf(1)
@@ -189,7 +190,7 @@ describe('pulse', () => {
       expect(told).to.include('asked')
     })
 
-    it('never says two things of one epoch, even when the chain was put back to an older one', async () => {
+    inFull.it('never says two things of one epoch, even when the chain was put back to an older one', async () => {
       height = 8
       await beat(() => sent.length === 1)
       height = 3
@@ -222,7 +223,7 @@ describe('pulse', () => {
       expect(reportsOf(sent).map(({ epoch }) => epoch)).to.deep.equal([1, 101])
     })
 
-    it('is silent while no sample comes, also about what it said before', async () => {
+    inFull.it('is silent while no sample comes, also about what it said before', async () => {
       await beat(() => sent.length === 1)
       await beatInSilence()
       expect(sent).to.have.lengthOf(1)

@@ -1,5 +1,7 @@
 import { expect } from 'chai'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from '../../../../node/sensing/coherence/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
+import { IS_SAMPLE } from '../../../helpers/seeds.ts'
 import { saved, STEP_S, VALUES, type Saved } from './recorded.ts'
 
 const BASE = { file: '-', column: 'température', block: 10, periodS: 600, window: 20 } as const
@@ -21,7 +23,7 @@ function same(title: string, forms: Forms, reference: Saved = {}): void {
   describe(`a recording with ${title}`, () => {
     let plain: AnalysisResult
     before(async () => void (plain = await analyzed(saved(reference))))
-    for (const [name, form] of Object.entries(forms)) {
+    for (const [name, form] of Object.entries(forms).filter((_, at) => !IS_SAMPLE || at % 4 === 0)) {
       const [how, more] = Array.isArray(form) ? form : [form, TIMED]
       it(name, async () => {
         const { samples, blocks, magnitudeSquared, nEff } = await analyzed(saved(how), more)
@@ -246,7 +248,7 @@ describe('coherence: recordings as people save them', () => {
     expect(stopped).to.equal('line 6: time is empty')
   })
 
-  it('names a number that repeats far from all others', async () => {
+  inFull.it('names a number that repeats far from all others', async () => {
     for (const value of ['-999', '9999', '-32768']) {
       const { warnings } = await analyzed(saved(gaps(value)))
       expect(warnings.map((warning) => warning.split(' ')[0])).to.deep.equal([value])

@@ -3,6 +3,7 @@ import { chooseNominalHz } from '../../../../node/sensing/coherence/index.ts'
 import { SignedEvents } from '../../../../node/sensing/coherence/signed-events.ts'
 import { DeepMaster } from '../../../../node/sensing/signals/reference/deep-master.ts'
 import { changedSettings, checkSettings } from '../../../../node/sensing/signals/settings.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 describe('the list of signed events', () => {
   async function follow(events: object[], order = [...events.keys()], fetched: number[] = []) {
@@ -66,7 +67,7 @@ describe('the list of signed events', () => {
     expect(await follow(events, [], [2, 3])).to.deep.include({ heights: [3, 2], since: 2 })
   })
 
-  it('keeps the newest 10,000', async () => {
+  inFull.it('keeps the newest 10,000', async () => {
     const { heights, stored, since } = await follow(
       Array.from({ length: 10_003 }, (_, at) => ({ startMs: 10_000 * at })),
     )

@@ -7,6 +7,7 @@ import { CellRoster } from '../../../../node/sensing/coherence/summaries/roster.
 import { globalText } from '../../../../node/sensing/coherence/text.ts'
 import { SummaryView } from '../../../../node/sensing/coherence/summaries/view.ts'
 import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const ONE = 2 ** 30
 const LOCKED: ComplexQ30 = [Math.round(0.99 * ONE), 0]
@@ -44,7 +45,7 @@ describe('the roster of a cell', () => {
     expect(roster.roster!.keys.size).to.equal(1)
   })
 
-  it('keeps a site that reports when a member fills the list with keys that have no certificate', () => {
+  inFull.it('keeps a site that reports when a member fills the list with keys that have no certificate', () => {
     const invented = Array.from({ length: MAX_CELL_SITES }, (_, at) => new TestNode('a', `invented-${at}`).peerId)
     const isOfCell = (peerId: string) => peerId === honest.peerId
     roster = new CellRoster({ listed: () => invented, members: () => [], isOfCell, now: () => now })

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import type { Sample, SyncState } from '../../../../node/sensing/coherence/index.ts'
 import { createSync, createTransducer, readSync, syncStep } from '../../../../node/sensing/coherence/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { samplesOf } from './signals.ts'
 
 const h = 0.01
@@ -32,7 +33,7 @@ describe('coherence: sync layer (§7)', () => {
     expect(state.realignments).to.equal(0)
   })
 
-  it('§7 needs both a small angle and a small difference in length', () => {
+  inFull.it('§7 needs both a small angle and a small difference in length', () => {
     const settled = advance(
       create(400),
       samplesOf((t) => 2 * t, h, 60_000),
@@ -50,7 +51,7 @@ describe('coherence: sync layer (§7)', () => {
     expect(readSync(strict)).to.include({ collapsed: false, miss: 'difference' })
   })
 
-  it('§7 asks for realignment after a whole emissary tau_max of misses, resets the emissary, and counts', () => {
+  inFull.it('§7 asks for realignment after a whole emissary tau_max of misses, resets the emissary, and counts', () => {
     // A slow Master keeps pointing the old way, so the miss outlasts the emissary's tau_max again and again.
     const settled = advance(
       create(400),

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { until } from '../../../../node/sensing/coherence/ingest/transforms.ts'
 import { untilAborted } from '../../../../protocols/shared/until-aborted.ts'
 import { Watched } from '../../../helpers/content/held-bytes.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 interface Batch {
   values: number
@@ -13,7 +14,7 @@ async function* batches(count: number, watched: Watched): AsyncGenerator<Batch> 
 
 describe('a stream that ends when it is told to', () => {
   for (const stream of [until, untilAborted]) {
-    it(`keeps nothing of what it has yielded, however long it runs (${stream.name})`, async () => {
+    inFull.it(`keeps nothing of what it has yielded, however long it runs (${stream.name})`, async () => {
       const watched = new Watched()
       const running = stream(batches(10_000, watched), new AbortController().signal)
       for (let read = 0; read < 5000; read++) await running.next()

@@ -4,6 +4,7 @@ import * as fc from 'fast-check'
 import { analyzeMatrix } from '../../../../node/sensing/coherence/analyze/matrix.ts'
 import { analyze, ByteReader, Wav } from '../../../../node/sensing/coherence/index.ts'
 import { decimate, paceSamples } from '../../../../node/sensing/signals/feed/samples.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { chunk, makeWav } from '../../../helpers/sensing/wav.ts'
 
 const { signal } = new AbortController()
@@ -58,7 +59,7 @@ describe('a WAV recording', () => {
     expect((await run(Buffer.concat([makeWav(), makeWav({ bits: 8 })]))).warnings[0]).to.include('another format')
   })
 
-  it('names the cause when it cannot be read, or only in part', async () => {
+  inFull.it('names the cause when it cannot be read, or only in part', async () => {
     expect((await run(makeWav().subarray(0, 1845))).warnings[0]).to.include('cut off: it holds 900 of 1000 samples')
     expect((await run(makeWav({ size: 1800 }))).warnings[0]).to.include('goes on after the 900 samples')
     for (let length = 4; length < 60; length++)
@@ -73,7 +74,7 @@ describe('a WAV recording', () => {
     expect(await refusal(makeWav(), { periodS: 0.001 })).to.include('so fast a rhythm')
   })
 
-  it('is read or refused with a code, whatever its header holds', async () => {
+  inFull.it('is read or refused with a code, whatever its header holds', async () => {
     const edits = fc.array(fc.tuple(fc.integer({ min: 12, max: 110 }), fc.nat(255)), { maxLength: 3 })
     await fc.assert(
       fc.asyncProperty(edits, async (some) => {

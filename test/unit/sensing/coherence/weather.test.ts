@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import type { AnalyzeOptions } from '../../../../node/sensing/coherence/index.ts'
 import { analyze } from '../../../../node/sensing/coherence/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 interface Figures {
   blocks: number
@@ -30,7 +31,7 @@ describe('coherence: the shipped recording, to 1e-9 of the reference', () => {
   for (const column of ['temperature', 'wind', 'pressure']) {
     const wanted = reference[column]!
 
-    it(`${column}: mean over the year`, async () => {
+    inFull.it(`${column}: mean over the year`, async () => {
       const { samples, blocks, t, magnitudeSquared } = await daily(column, { window: 364 })
       expect([samples, blocks]).to.deep.equal([8759, wanted.blocks])
       expect(t[0]).to.be.closeTo(wanted.T_boxcar_all[0], 1e-9)
@@ -49,7 +50,7 @@ describe('coherence: the shipped recording, to 1e-9 of the reference', () => {
     })
   }
 
-  it('temperature stays phase-locked from day 36 on; wind leaves the latch and comes back', async () => {
+  inFull.it('temperature stays phase-locked from day 36 on; wind leaves the latch and comes back', async () => {
     const temperature = await daily('temperature', { tauS: 10 * DAY })
     expect(temperature.collapsed).to.equal(true)
     expect(temperature.intervals.map((span) => span.map((time) => Math.round(time / DAY)))).to.deep.equal([[36, 363]])

@@ -13,6 +13,7 @@ import { openDatabase, type Database } from '../../../../node/base/storage/datab
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import type { JournalRequest } from '../../../../protocols/journal/index.ts'
 import type { Verdict } from '../../../../protocols/shared/verdict.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { journalOf, MESH, showJournal } from '../../../helpers/sensing/journal-host.ts'
 import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 import { entriesFrom } from './entries.ts'
@@ -94,7 +95,7 @@ describe('a witness of journals', () => {
     await rm(directory, { recursive: true })
   })
 
-  it('does not store an unchanged head again before it stops', async () => {
+  inFull.it('does not store an unchanged head again before it stops', async () => {
     const stored = async () =>
       JSON.parse(String(Buffer.from((await database.sublevel('witnessed').get(shown.origin))!)))
     const first = await stored()
@@ -128,7 +129,7 @@ describe('a witness of journals', () => {
     })
   }
 
-  it('takes the hashes of entries that are not kept any more, and the others whole', async () => {
+  inFull.it('takes the hashes of entries that are not kept any more, and the others whole', async () => {
     const more = entriesFrom(8, 5_000, HONEST.at(-1)!.t)
     const journal = await shownBy([...HONEST, ...more])
     await journal.store.prune(more[3_000]!.t)
@@ -143,7 +144,7 @@ describe('a witness of journals', () => {
     expect(indexes).to.deep.equal(kept)
   })
 
-  it('does not count the journals of revoked nodes, and keeps the newest of them', async () => {
+  inFull.it('does not count the journals of revoked nodes, and keeps the newest of them', async () => {
     for (let count = 0; count < 4; count++) {
       const privateKey = await generateKeyPair('Ed25519')
       const visitor = await startLibp2p({ privateKey })

@@ -10,6 +10,7 @@ import { originOf } from '../../../../node/sensing/journal/origin.ts'
 import { JournalStore } from '../../../../node/sensing/journal/store.ts'
 import type { Source } from '../../../../node/sensing/journal/tiles.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
@@ -67,7 +68,7 @@ describe('the order of entries', () => {
     checkpoint: async () => formatNote((await journal.checkpoint()).note),
   })
 
-  it('is what the heads prove that journals had seen, also by way of others', async () => {
+  inFull.it('is what the heads prove that journals had seen, also by way of others', async () => {
     const random = mulberry32(SEED + 1)
     /** How it was proved, of two journals: asked on until each way was seen. */
     const missing = new Set(['concurrent by 0', 'before by 1', 'before by 2', 'after by 1', 'after by 2'])

@@ -4,6 +4,7 @@ import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
 import { listEntries } from '../../../../node/sensing/journal/reader.ts'
 import { JournalStore, ready, readyAsIs } from '../../../../node/sensing/journal/store.ts'
 import { tailEntries } from '../../../../node/sensing/journal/tail.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
@@ -51,7 +52,7 @@ describe('reading a journal', () => {
     ])
   })
 
-  it('follows it: each entry once, also of the journal that begins in its place', async () => {
+  inFull.it('follows it: each entry once, also of the journal that begins in its place', async () => {
     const ended = new AbortController()
     const next = await JournalStore.open(new MemorySublevel())
     const rows: number[] = []

@@ -6,6 +6,7 @@ import { RemoteJournal } from '../../../../node/sensing/journal/remote.ts'
 import { JournalStore, readOrHashes, ready } from '../../../../node/sensing/journal/store.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../helpers/collect.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
@@ -40,7 +41,7 @@ describe('a journal of which there is no copy here', () => {
       },
     })
 
-  it('answers as the journal itself, in a few questions', async () => {
+  inFull.it('answers as the journal itself, in a few questions', async () => {
     const random = mulberry32(SEED)
     for (let i = 0; i < 20; i++) {
       const time = timeOf(random())

@@ -2,12 +2,13 @@ import { expect } from 'chai'
 import { trimJournals } from '../../../../node/sensing/journal/size-limit.ts'
 import { JournalStore, readOrHashes, ready } from '../../../../node/sensing/journal/store.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
 
 describe('the limit on the size of journals', () => {
-  it('shortens the longest first, and keeps their roots and the proofs of what remains', async () => {
+  inFull.it('shortens the longest first, and keeps their roots and the proofs of what remains', async () => {
     const entries = entriesFrom(SEED, 6000).map(ready)
     const rows = [new MemorySublevel(), new MemorySublevel()]
     const [own, loud] = await Promise.all(rows.map((one) => JournalStore.open(one)))

@@ -6,6 +6,7 @@ import { JournalStore, ready } from '../../../../node/sensing/journal/store.ts'
 import { joined, summaryOf } from '../../../../node/sensing/journal/summary.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { Crashed, Fuse, MemorySublevel, type Rows } from '../../../helpers/storage/memory-sublevel.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { entriesFrom } from './entries.ts'
@@ -21,7 +22,7 @@ async function all<T>(rows: AsyncIterable<T>): Promise<T[]> {
 }
 
 describe('the journal on the disk', () => {
-  it('is the same tree however its entries came, and after each restart', async () => {
+  inFull.it('is the same tree however its entries came, and after each restart', async () => {
     const entries = entriesFrom(SEED, 3_000)
     const random = mulberry32(SEED)
     const whole = await JournalStore.open(new MemorySublevel())
@@ -68,7 +69,7 @@ describe('the journal on the disk', () => {
     expect(rows.reduce((sum, { count }) => sum + count, 0)).to.equal(all.count)
   })
 
-  it('makes the sums of sums anew where there are none', async () => {
+  inFull.it('makes the sums of sums anew where there are none', async () => {
     const rows: Rows = new Map()
     const store = await JournalStore.open(new MemorySublevel(rows))
     await store.append(entriesFrom(SEED, 256 * 20).map(ready))
@@ -97,7 +98,7 @@ describe('the journal on the disk', () => {
     expect(store.first).to.equal(1_792)
   })
 
-  it('has what was acknowledged after a crash at any write, and one history', async () => {
+  inFull.it('has what was acknowledged after a crash at any write, and one history', async () => {
     const entries = entriesFrom(SEED, 700)
     const batches = [1, 200, 60, 300, 139].map((size, at, sizes) => {
       const from = sizes.slice(0, at).reduce((a, b) => a + b, 0)

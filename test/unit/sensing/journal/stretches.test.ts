@@ -11,6 +11,7 @@ import { Archive } from '../../../../node/sensing/journal/past/archive.ts'
 import { asHolding, Coverage, cutJournal } from '../../../../node/sensing/journal/past/parts.ts'
 import { Stretch } from '../../../../node/sensing/journal/past/stretch.ts'
 import { blockCodec, encodeRoot, openRoot, openStretch, writeStretch } from '../../../../node/sensing/memory/format.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { journalOf } from '../../../helpers/sensing/journal-host.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { entriesFrom } from './entries.ts'
@@ -91,7 +92,7 @@ describe('the stretches of a journal', () => {
     )
   })
 
-  it('become blocks that only a key opens, and in which no phase or listing can be changed', async () => {
+  inFull.it('become blocks that only a key opens, and in which no phase or listing can be changed', async () => {
     const long = { v: 1, t: 1, kind: 'event', type: 'long', data: 'x'.repeat(4000) }
     const [part] = await cutJournal(await write([...Array.from({ length: 270 }, () => long), ...ENTRIES.slice(0, 20)]))
     const [own, other] = [identityOf(), identityOf()]

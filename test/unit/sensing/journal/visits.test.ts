@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { WitnessVisits } from '../../../../node/sensing/journal/visits.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const NEVER = new AbortController().signal
 
@@ -23,7 +24,7 @@ function siteOf(self: string, witnessCount: number, isSigning: (peerId: string) 
 }
 
 describe('the visits of a site to witnesses', () => {
-  it('cost each site two dials, and spread the sites of a cell over all witnesses', async () => {
+  inFull.it('cost each site two dials, and spread the sites of a cell over all witnesses', async () => {
     const sites = Array.from({ length: 1000 }, (_, at) => siteOf(`site-${at}`, 10))
     for (const { visits } of sites) await visits.round(NEVER)
     expect(sites.every(({ dialled }) => dialled.length === 2)).to.equal(true)

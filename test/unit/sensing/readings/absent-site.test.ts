@@ -11,6 +11,7 @@ import { handIn } from '../../../../node/sensing/readings/site/hand-in.ts'
 import { KeptSignal } from '../../../../node/sensing/readings/site/kept-signal.ts'
 import { SeriesList } from '../../../../node/sensing/readings/site/series-list.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { NEVER, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
 import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
@@ -81,7 +82,7 @@ async function openSite() {
 }
 
 describe('an erasure while its site is away', () => {
-  it('takes and counts only what was accepted before it, wherever the site dies', async () => {
+  inFull.it('takes and counts only what was accepted before it, wherever the site dies', async () => {
     for (let step = 0; step < 16; step++) {
       const site = await openSite()
       await site.push([2])

@@ -8,10 +8,12 @@ import { MAX_SEGMENT_BYTES } from '../../../../node/sensing/readings/format/segm
 import { entriesIn, entryOfSegment, extended, indexCodec } from '../../../../node/sensing/readings/format/tree.ts'
 import { cutIntoSegments, readSegment, writeSegment } from '../../../../node/sensing/readings/segments.ts'
 import { LAST_US } from '../../../../protocols/readings/limits.ts'
+import { inFull } from '../../../helpers/in-full.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
 const START_US = Date.UTC(2026, 0, 1) * 1000
 const ALL = { fromUs: 0, toUs: Infinity }
-const RUNS = { seed: 7, numRuns: 60 }
+const RUNS = { seed: 7, numRuns: rounds(60) }
 const columnsOf = (pairs) => ({
   timesUs: Float64Array.from(pairs, ([time]) => time),
   values: Float64Array.from(pairs, ([, value]) => value),
@@ -20,7 +22,7 @@ const series = (length, stepUs, valueOf = Math.sin, fromUs = START_US) =>
   columnsOf(Array.from({ length }, (_, k) => [fromUs + k * stepUs, valueOf(k)]))
 
 describe('the format of readings', () => {
-  it('returns every reading bit for bit, as another reader does', async () => {
+  inFull.it('returns every reading bit for bit, as another reader does', async () => {
     const value = fc.oneof(fc.double({ min: -1e100, max: 1e100, noNaN: true }), fc.constantFrom(0, -0))
     const pairs = fc.array(fc.tuple(fc.integer({ min: 0, max: 2 ** 41 }), value), { minLength: 1, size: 'large' })
     const property = fc.asyncProperty(fc.constantFrom(0, START_US, LAST_US - 2 ** 41), pairs, async (from, given) => {
@@ -37,7 +39,7 @@ describe('the format of readings', () => {
     await fc.assert(property, RUNS)
   })
 
-  it('fits the least packable segment into one block', () => {
+  inFull.it('fits the least packable segment into one block', () => {
     const noise = series(65_536, 1, (k) => Math.sin(k) * 10 ** (k % 99))
     noise.timesUs.forEach((_, k) => (noise.timesUs[k] = START_US + Math.floor((k + Math.abs(Math.sin(k * k))) * 1.3e6)))
     const bytes = writeSegment(noise, 'heat/site')
@@ -45,7 +47,7 @@ describe('the format of readings', () => {
     assert.deepEqual(readSegment(bytes), noise)
   })
 
-  it('refuses a damaged or unordered segment with its own error', () => {
+  inFull.it('refuses a damaged or unordered segment with its own error', () => {
     const bytes = writeSegment(series(300, 999_983), 'heat/site')
     for (let at = 0; at < bytes.length; at += at < 200 || at > bytes.length - 300 ? 1 : 50) {
       assert.throws(() => readSegment(bytes.subarray(0, at)), { code: 'E_READINGS_INVALID' })
@@ -111,7 +113,7 @@ describe('the format of readings', () => {
     assert.deepEqual(joined(await Array.fromAsync(chunks)), joined(runs.slice(1)))
   })
 
-  it('writes no more for a segment in the second year, or late in a crowded day', async () => {
+  inFull.it('writes no more for a segment in the second year, or late in a crowded day', async () => {
     const stored = new Map()
     const get = async (cid) => stored.get(cid)
     let [years, most] = [[], 0]

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { DatedReader, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 async function read(file: string | Buffer, options = {}) {
   const rows: [string, number][] = []
@@ -70,7 +71,7 @@ describe('the file of an import', () => {
       return isRight && found.length === lines.length ? 'right' : 'wrong'
     }
 
-    it('is right with the oldest or the newest row first, and where two downloads overlap', async () => {
+    inFull.it('is right with the oldest or the newest row first, and where two downloads overlap', async () => {
       for (const step of [1, 10, 30, 60]) {
         const lines = night(step, 48, -24 * 60)
         for (const order of [lines, lines.toReversed(), [...lines, ...lines]])
@@ -78,7 +79,7 @@ describe('the file of an import', () => {
       }
     })
 
-    it('is right or refused in any other order, and if it holds only one of the two hours', async () => {
+    inFull.it('is right or refused in any other order, and if it holds only one of the two hours', async () => {
       const random = mulberry32(1)
       for (const lines of [night(30, 4), night(10, 5)]) {
         const shuffles = Array.from({ length: 40 }, () =>

@@ -8,6 +8,7 @@ import { callerWithin } from '../../../../node/base/host/member-limit.ts'
 import { Budget, encodeAnswer } from '../../../../node/sensing/remote-read/answer.ts'
 import { SourceFinder } from '../../../../node/sensing/remote-read/sources.ts'
 import { decodeRequest } from '../../../../node/sensing/remote-read/wire.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { encodeRead } from '../../../helpers/sensing/remote-read.ts'
 import { siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
 
@@ -50,7 +51,7 @@ describe('remote read', () => {
       expect(() => decodeRequest(body)).to.throw('not a request of remote read')
   })
 
-  it('sends the same answer if it does not fit into memory, and refuses one beyond its limits', async () => {
+  inFull.it('sends the same answer if it does not fit into memory, and refuses one beyond its limits', async () => {
     const { find } = await keepRooms()
     const queries = [await find({ signal: 'heat' }), [], await find({ room: 'b' })]
     const [whole, limits] = [await answer(queries), { request: 480, series: 120, inMemory: 0 }]

@@ -16,6 +16,7 @@ import { readTable, writeSegment } from '../../../../node/sensing/readings/segme
 import { SeriesList } from '../../../../node/sensing/readings/site/series-list.ts'
 import { matcherOf, seriesKey, tagsOf } from '../../../../protocols/readings/series.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { NEVER, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
 import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
@@ -104,7 +105,7 @@ describe('the name of a series', () => {
 })
 
 describe('a segment of series', () => {
-  it('reads back bit for bit across row groups, also with a general reader', async () => {
+  inFull.it('reads back bit for bit across row groups, also with a general reader', async () => {
     const table = new Map([
       ['a=1', readings(16_000, START_US, 1_000_003, Math.sin)],
       ['a=2', readings(1, START_US - 1, 1, () => -0)],
@@ -121,7 +122,7 @@ describe('a segment of series', () => {
     )
   })
 
-  it('takes the later readings of its day, until it is sealed', async () => {
+  inFull.it('takes the later readings of its day, until it is sealed', async () => {
     const { handIn, clock, collect, segments, server, id, read, expectOnlyNeededPins } = mesh({
       hasSeries: true,
       keepS: 1e7,
@@ -246,28 +247,31 @@ describe('an erasure', () => {
     assert.deepEqual([sites, silentCells], [[], ['alpha']])
   })
 
-  it('leaves the other series under the signature of the site, and a series that is gone can still be selected', async () => {
-    const { handIn, erase, record, asker, rows } = mesh({ hasSeries: true })
-    await handIn(inRooms(hour(0)))
-    await erase(span(0, 0.5, [['room', 'hall']]))
-    await erase(span(0, 1, [['series', 'room=attic']]))
-    const { cid, amendments } = await record()
-    const root = await asker.store.root('alpha', cid, NEVER)
-    async function shown(room, given = amendments) {
-      const get = (one) => asker.store.entries('alpha', one, NEVER)
-      const { segments, erasures } = await siteContents(
-        { root, amendments: given },
-        { ...span(0, 1), where: { room } },
-        get,
-      )
-      return [segments.map(({ isRewritten = false }) => isRewritten), erasures.map((one) => one.readings)]
-    }
-    assert.deepEqual(await shown('kitchen'), [[false], []])
-    assert.deepEqual(await shown('hall'), [[true], [30]])
-    assert.deepEqual(await shown('attic'), [[], [60]])
-    assert.deepEqual(await shown('kitchen', { ...amendments, entries: [] }), [[], [30, 60]], 'no loss is hidden')
-    assert.deepEqual(await rows({ where: { room: 'attic' } }), [])
-  })
+  inFull.it(
+    'leaves the other series under the signature of the site, and a series that is gone can still be selected',
+    async () => {
+      const { handIn, erase, record, asker, rows } = mesh({ hasSeries: true })
+      await handIn(inRooms(hour(0)))
+      await erase(span(0, 0.5, [['room', 'hall']]))
+      await erase(span(0, 1, [['series', 'room=attic']]))
+      const { cid, amendments } = await record()
+      const root = await asker.store.root('alpha', cid, NEVER)
+      async function shown(room, given = amendments) {
+        const get = (one) => asker.store.entries('alpha', one, NEVER)
+        const { segments, erasures } = await siteContents(
+          { root, amendments: given },
+          { ...span(0, 1), where: { room } },
+          get,
+        )
+        return [segments.map(({ isRewritten = false }) => isRewritten), erasures.map((one) => one.readings)]
+      }
+      assert.deepEqual(await shown('kitchen'), [[false], []])
+      assert.deepEqual(await shown('hall'), [[true], [30]])
+      assert.deepEqual(await shown('attic'), [[], [60]])
+      assert.deepEqual(await shown('kitchen', { ...amendments, entries: [] }), [[], [30, 60]], 'no loss is hidden')
+      assert.deepEqual(await rows({ where: { room: 'attic' } }), [])
+    },
+  )
 
   it('removes expired sums only as a whole', async () => {
     const { handIn, erase, clock, count } = mesh()
@@ -300,7 +304,7 @@ describe('an erasure', () => {
 })
 
 describe('a longer time', () => {
-  it('fits its batches into commands, with the longest name and two hosts', async () => {
+  inFull.it('fits its batches into commands, with the longest name and two hosts', async () => {
     const { handIn, lengthen } = mesh({ signal: 'x'.repeat(64), hosts: ['b'.repeat(32), 'c'.repeat(32)] })
     for (let at = 0; at < 60; at++) await handIn(readings(1, START_US + at * MINUTE_US))
     assert.equal(await lengthen(3 * 86_400), 60)

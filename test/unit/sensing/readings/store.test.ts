@@ -9,6 +9,7 @@ import { isLost as isLostInCell } from '../../../../node/sensing/readings/servic
 import { AcceptanceClock } from '../../../../node/sensing/readings/site/acceptance-clock.ts'
 import { Backlog } from '../../../../node/sensing/readings/site/backlog.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { NEVER, SITE_KEY as KEY, siteAndCell } from '../../../helpers/sensing/site-and-cell.ts'
 import { Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
@@ -69,7 +70,7 @@ describe('a span of readings', () => {
 })
 
 describe('handing in readings', () => {
-  it('adds nothing twice when the answers to its commits are lost', async () => {
+  inFull.it('adds nothing twice when the answers to its commits are lost', async () => {
     const { handIn, hooks, read, count } = siteAndCell()
     const readings = series(400, 1000 * DAY_MS * 2)
     hooks.afterCommit = () => Promise.reject(new CodedError('E_READINGS_BROKEN', 'lost'))
@@ -211,7 +212,7 @@ describe('the backlog of a site', () => {
     assert.deepEqual([...lengths], [9, 18])
   })
 
-  it('compacts its deleted rows once, even if the node dies before or during the compaction', async () => {
+  inFull.it('compacts its deleted rows once, even if the node dies before or during the compaction', async () => {
     const rows = new Map()
     const backlog = await opened(rows)
     await backlog.append(series(524_288))

@@ -5,6 +5,7 @@ import { outlookOf } from '../../../../node/sensing/coherence/outlook.ts'
 import { CoherenceService } from '../../../../node/sensing/coherence/service.ts'
 import { feedChain } from '../../../../node/sensing/signals/chain.ts'
 import { checkSettings } from '../../../../node/sensing/signals/settings.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { START_S, virtualSite } from '../../../helpers/sensing/signal-sites.ts'
 
 const tone =
@@ -78,7 +79,7 @@ describe('a signal that feeds the chain', () => {
     expect(hear(tone(50), 30).state).to.equal('collapsed')
   })
 
-  it('is warming up under a long window, and becomes phase-locked when it said that it would', () => {
+  inFull.it('is warming up under a long window, and becomes phase-locked when it said that it would', () => {
     const { hear } = site({ ...MAINS, windowS: 900 })
     for (const seconds of [0.2, 1, 5]) expect(hear(tone(50), seconds).state).to.equal('warming')
     const { state, leftS } = hear(tone(50), 480)
@@ -88,7 +89,7 @@ describe('a signal that feeds the chain', () => {
   })
 
   for (const hertz of [49.5, 49.98, 50.012])
-    it(`is off the rhythm at ${hertz} Hz, and names that frequency`, () => {
+    inFull.it(`is off the rhythm at ${hertz} Hz, and names that frequency`, () => {
       const { hear } = site(MAINS)
       for (let seconds = 60; seconds < 200; seconds += 7) {
         const { state, frequencyHz } = hear(tone(hertz), seconds)

@@ -5,13 +5,14 @@ import { readingOf } from '../../../../node/sensing/signals/reference/rules.ts'
 import { PeerSites } from '../../../../node/sensing/signals/sites.ts'
 import { lagText } from '../../../../node/sensing/signals/text.ts'
 import { signalsCodec, slotsToBytes } from '../../../../protocols/signals/index.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { compared, mains, START_S, virtualSite } from '../../../helpers/sensing/signal-sites.ts'
 
 const MAINS = { rhythmHz: 50 }
 const tone = (hertz) => (time) => Math.cos(2 * Math.PI * hertz * time)
 
 describe('the comparison of sites', () => {
-  it('finds sites together on wandering mains, with their lags, although one machine is 503 ms ahead', () => {
+  inFull.it('finds sites together on wandering mains, with their lags, although one machine is 503 ms ahead', () => {
     const result = compared(
       virtualSite('a', MAINS, { boundMs: 0.1 }).hear(mains(0, 1), 50),
       virtualSite('b', MAINS, { boundMs: 0.1, hostAheadMs: 503 }).hear(mains(31.2, 2), 50),
@@ -110,13 +111,13 @@ describe('the times of readings', () => {
     ['is 500 ppm slow, behind a known delay', { startS: 0.013, ppm: -500, delayMs: 7 }],
     ['loses readings', { startS: 0.5, ppm: 50, lostAt: 30 }],
   ])
-    it(`keeps the phase of a sensor that ${name}`, () => {
+    inFull.it(`keeps the phase of a sensor that ${name}`, () => {
       const { together, sites } = compared(reference, counted(sensor))
       expect(together).to.be.above(0.99)
       expect(sites[1].lag.degrees).to.be.closeTo(20, 1)
     })
 
-  it('locks a sensor without a clock, but gives no lag at 50 Hz unless its latency is known', () => {
+  inFull.it('locks a sensor without a clock, but gives no lag at 50 Hz unless its latency is known', () => {
     const site = counted({ startS: 0.5, ppm: 50, isDelayKnown: false })
     const { sites } = compared(reference, site)
     expect(sites[1]).to.include({ locked: true, lag: null, clocksTooCoarse: true })

@@ -3,6 +3,7 @@ import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { CoherenceService } from '../../../../node/sensing/coherence/service.ts'
 import { compareSites } from '../../../../node/sensing/signals/compare.ts'
 import { defaultSignal } from '../../../../node/sensing/signals/default-signal.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { makeNoise, type Curve } from '../../../helpers/sensing/replayed-grid.ts'
 
 const RATE_HZ = 400
@@ -46,7 +47,7 @@ describe('the frequency of the signal default', () => {
       expect(await play(makeWave(hz), block)).to.eql([null, null, null, 'outside-band'])
     })
 
-  it('is kept within half a turn a block, also under noise, a trend and a stronger harmonic', async () => {
+  inFull.it('is kept within half a turn a block, also under noise, a trend and a stronger harmonic', async () => {
     const [wave, harmonic] = [makeWave(50), makeWave(100)]
     expect(await play(makeWave(49.6, 1), 400)).to.eql([49.6, 49.6, 49.6, undefined])
     expect(await play(makeWave(49.3), 8)).to.eql([49.3, 49.3, 49.3, undefined])

@@ -29,7 +29,7 @@ describe('ten oscillators, of which three lie', () => {
         expect(group.nodes[0]!.oscillator.motion!.hertz, `seed ${seed}`).to.be.closeTo(1, 0.001)
         expect(locks(group), `seed ${seed}`).not.to.include(false)
       }
-    }).timeout(rounds(5000))
+    }).timeout(rounds(5000, 5000))
 })
 
 describe('an oscillator', () => {

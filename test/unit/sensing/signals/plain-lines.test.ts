@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { fieldValue, parsePoints } from '../../../../node/sensing/signals/line-protocol.ts'
+import { rounds } from '../../../helpers/seeds.ts'
 
-const RUNS = { seed: 7, numRuns: 1000 }
+const RUNS = { seed: 7, numRuns: rounds(1000) }
 
 describe('a plain line of line protocol', () => {
   it('is read like the same line after a blank, which takes the general path', () => {

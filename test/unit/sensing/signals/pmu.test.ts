@@ -3,7 +3,7 @@ import * as fc from 'fast-check'
 import { COMMAND, encodeCommand } from '../../../../node/sensing/signals/pmu/frames.ts'
 import { PmuSession } from '../../../../node/sensing/signals/pmu/session.ts'
 import { changedSettings, checkSettings } from '../../../../node/sensing/signals/settings.ts'
-import { rounds } from '../../../helpers/seeds.ts'
+import { IS_SAMPLE, rounds } from '../../../helpers/seeds.ts'
 import { makeConfiguration, makeData, makeFrame, STATION } from '../../../helpers/sensing/pmu.ts'
 import { virtualSite } from '../../../helpers/sensing/signal-sites.ts'
 
@@ -162,7 +162,7 @@ describe('a stream of IEEE C37.118.2', () => {
       }
     })
     fc.assert(property, { numRuns: rounds(500) })
-    expect(Math.min(seen.readings, seen.refusals)).to.be.above(50)
+    expect(Math.min(seen.readings, seen.refusals)).to.be.above(IS_SAMPLE ? 5 : 50)
   })
 
   it('refuses settings that do not fit a PMU, and drops its own with the input', () => {

@@ -6,6 +6,7 @@ import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 import { receive } from '../../../../node/sensing/signals/payload.ts'
 import { parseLines } from '../../../../node/sensing/signals/selection.ts'
 import { isSeriesKey, tagsOf } from '../../../../protocols/readings/series.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const NOW_S = 1.8e9
 
@@ -220,7 +221,7 @@ describe('the texts in a field', () => {
       expect(send(field, texts, { series: false })[0]).to.equal(values)
     })
 
-  it('are known as modes after a restart, and what is stored of them is limited', () => {
+  inFull.it('are known as modes after a restart, and what is stored of them is limited', () => {
     const learned = new Learned()
     for (let k = 0; k < 520; k++) send(`state${k}`, 'heat', { learned })
     expect(Object.keys(learned.facts.textKinds)).to.have.length(512)

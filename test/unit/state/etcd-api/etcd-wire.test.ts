@@ -4,6 +4,7 @@ import { withValidAuthority } from '../../../../node/state/etcd-api/hpack.ts'
 import { parseObjects } from '../../../../node/state/etcd-api/json.ts'
 import { METHODS } from '../../../../node/state/etcd-api/messages.ts'
 import { GrpcError } from '../../../../node/state/etcd-api/status.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const hex = (text) => Buffer.from(text.replaceAll(' ', ''), 'hex')
 
@@ -21,7 +22,7 @@ describe('the wire format of etcd', () => {
     expect(METHODS.Txn.request.decode(frame.subarray(5)).success[0].txn.failure).to.deep.equal([{ put }])
   })
 
-  it('decodes a damaged message or refuses it with a status', () => {
+  inFull.it('decodes a damaged message or refuses it with a status', () => {
     for (let at = 5; at < 30; at++) {
       for (let byte = 0; byte < 256; byte += 3) {
         try {

@@ -11,6 +11,7 @@ import { checkRoom } from '../../../../node/state/kv/room.ts'
 import { prove, verify } from '../../../../node/state/kv/shared-keys.ts'
 import { KEY } from '../../../../consensus/cell-state/records.ts'
 import { encode } from '../../../../protocols/shared/dag-cbor.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { KvCell } from '../../../helpers/keys/kv-cell.ts'
 
 setFlagsFromString('--expose-gc')
@@ -107,36 +108,39 @@ describe('the store of keys', () => {
     await put('b')
   })
 
-  it('holds 16,384 keys in one lease, compares at most 32,768, and deletes more only when all members can', async function () {
-    this.timeout(120_000)
-    await call({ type: 'grant', id: LEASE, ttl: 10 })
-    for (let high = 0; high < 128; high++)
-      await call(txn(Array.from({ length: 128 }, (_, low) => putting(`k${high}/${low}`, '', { lease: LEASE }))))
-    expect(await codeOf(put('k', '', { lease: LEASE }))).to.equal('E_KV_TOO_MANY_KEYS')
-    const { revision } = await put('k')
-    const all = kv.prefixRange(b('k'))
-    const compare = { ...all, target: 'version', result: 'equal', number: 1 }
-    expect(await codeOf(call({ ...txn([]), compare: [compare, compare] }))).to.equal('E_KV_TOO_MANY_KEYS')
-    const full = cell.state
-    await call({ type: 'revoke', id: LEASE })
-    expect(cell.store.status()).to.include({ revision: revision + 1, keys: 1, leases: 0 })
+  inFull.it(
+    'holds 16,384 keys in one lease, compares at most 32,768, and deletes more only when all members can',
+    async function () {
+      this.timeout(120_000)
+      await call({ type: 'grant', id: LEASE, ttl: 10 })
+      for (let high = 0; high < 128; high++)
+        await call(txn(Array.from({ length: 128 }, (_, low) => putting(`k${high}/${low}`, '', { lease: LEASE }))))
+      expect(await codeOf(put('k', '', { lease: LEASE }))).to.equal('E_KV_TOO_MANY_KEYS')
+      const { revision } = await put('k')
+      const all = kv.prefixRange(b('k'))
+      const compare = { ...all, target: 'version', result: 'equal', number: 1 }
+      expect(await codeOf(call({ ...txn([]), compare: [compare, compare] }))).to.equal('E_KV_TOO_MANY_KEYS')
+      const full = cell.state
+      await call({ type: 'revoke', id: LEASE })
+      expect(cell.store.status()).to.include({ revision: revision + 1, keys: 1, leases: 0 })
 
-    cell = Object.assign(new KvCell(), { version: 5 })
-    cell.install(full)
-    const refusal = await call({ type: 'deleteRange', ...all }).catch((error) => error)
-    expect([refusal.code, refusal.message.includes('old-1')]).to.deep.equal(['E_KV_TOO_MANY_KEYS', true])
-    cell.version = 6
-    const [next, nextOther] = [await watch(), await watch({ key: b('other'), rangeEnd: undefined })]
-    expect(await call({ type: 'deleteRange', ...all })).to.include({ deleted: 16_385, revision: revision + 1 })
-    await put('k64/64', 'again')
-    await put('other')
-    expect((await call({ type: 'range', ...all })).kvs.map(({ version }) => version)).to.deep.equal([1])
-    expect((await call({ type: 'timeToLive', id: LEASE, keys: true })).keys).to.deep.equal([])
-    const [{ events }] = await Promise.all([next(), cell.maintain()])
-    expect(events.filter((event) => event.kv.modRevision === revision + 1)).to.have.length(16_385)
-    expect((await nextOther()).events).to.have.length(1)
-    expect(cell.store.status()).to.include({ revision: revision + 3, keys: 2, bytes: 17 })
-  })
+      cell = Object.assign(new KvCell(), { version: 5 })
+      cell.install(full)
+      const refusal = await call({ type: 'deleteRange', ...all }).catch((error) => error)
+      expect([refusal.code, refusal.message.includes('old-1')]).to.deep.equal(['E_KV_TOO_MANY_KEYS', true])
+      cell.version = 6
+      const [next, nextOther] = [await watch(), await watch({ key: b('other'), rangeEnd: undefined })]
+      expect(await call({ type: 'deleteRange', ...all })).to.include({ deleted: 16_385, revision: revision + 1 })
+      await put('k64/64', 'again')
+      await put('other')
+      expect((await call({ type: 'range', ...all })).kvs.map(({ version }) => version)).to.deep.equal([1])
+      expect((await call({ type: 'timeToLive', id: LEASE, keys: true })).keys).to.deep.equal([])
+      const [{ events }] = await Promise.all([next(), cell.maintain()])
+      expect(events.filter((event) => event.kv.modRevision === revision + 1)).to.have.length(16_385)
+      expect((await nextOther()).events).to.have.length(1)
+      expect(cell.store.status()).to.include({ revision: revision + 3, keys: 2, bytes: 17 })
+    },
+  )
 
   it('hides shared and expiring keys at once, and sweeps them without touching their successors', async () => {
     cell = new KvCell({ deletedAtOnce: 1 })
@@ -159,7 +163,7 @@ describe('the store of keys', () => {
     expect(cell.store.status().keys).to.equal(601)
   })
 
-  it('leaves the rest of a batch to the next command when it has changed many keys', async () => {
+  inFull.it('leaves the rest of a batch to the next command when it has changed many keys', async () => {
     const prefixes = [...'abcd']
     const filling = (prefix) => txn(Array.from({ length: 128 }, (_, n) => putting(`${prefix}/${n}`)))
     for (const prefix of prefixes) for (let n = 0; n < 11; n++) await call(filling(prefix + n))
@@ -169,7 +173,7 @@ describe('the store of keys', () => {
     expect([cell.applied - applied, cell.store.status().keys]).to.deep.equal([2, 0])
   })
 
-  it('leaves the rest of a batch to the next command when it has compared or copied much', async () => {
+  inFull.it('leaves the rest of a batch to the next command when it has compared or copied much', async () => {
     await put('long', 'x'.repeat(1_048_576))
     const compare = [{ key: b('long'), target: 'value', result: 'notEqual', value: b('') }]
     for (const request of [putting('long', '', { ignoreValue: true }), { ...txn([putting('a')]), compare }]) {
@@ -203,7 +207,7 @@ describe('the store of keys', () => {
     expect(await codeOf(call({ type: 'grant', id: 'b'.repeat(16), ttl: 10 }))).to.equal('E_KV_FULL')
   })
 
-  it('bounds what one command copies of long values, and what it frees of their history', async () => {
+  inFull.it('bounds what one command copies of long values, and what it frees of their history', async () => {
     const keys = [...'abcdef']
     for (const key of keys) await put(key, 'x'.repeat(1_048_576))
     const keeping = (count) => txn(keys.slice(0, count).map((key) => putting(key, '', { ignoreValue: true })))
@@ -320,7 +324,7 @@ describe('the store of keys', () => {
       expect(await valueOf('a')).to.equal(undefined)
     })
 
-  it('expires more leases than it reads at once', async () => {
+  inFull.it('expires more leases than it reads at once', async () => {
     const ids = Array.from({ length: 2100 }, (_, n) => `${n + 1}`.padStart(16, '0'))
     await Promise.all(ids.map((id) => call({ type: 'grant', id, ttl: 2 })))
     for (const ms of [0, 2000, 0]) await ((cell.time += ms), cell.maintain())
@@ -349,7 +353,7 @@ describe('the store of keys', () => {
     await call(uses[1])
   })
 
-  it('cuts off a slow watcher and tells it where to resume', async () => {
+  inFull.it('cuts off a slow watcher and tells it where to resume', async () => {
     const next = await watch()
     await put('first')
     await next()
@@ -358,7 +362,7 @@ describe('the store of keys', () => {
     expect((await (await watch({ startRevision: 3 }))()).events[0].kv.modRevision).to.equal(3)
   })
 
-  it('holds no old state for a watcher that waits, or whose reader has stalled', async () => {
+  inFull.it('holds no old state for a watcher that waits, or whose reader has stalled', async () => {
     const { revision } = await put('a')
     const [waiting, stalled] = [
       await watch({ key: b('b'), rangeEnd: undefined }),

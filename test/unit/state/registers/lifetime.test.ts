@@ -16,6 +16,7 @@ import { bodyCodec, entryCodec } from '../../../../protocols/registers/index.ts'
 import { Crashed, Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { newSeeds, rounds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const CREW = { name: 'crew', writers: ['alpha'] }
 const privateKey = await generateKeyPair('Ed25519')
@@ -90,7 +91,7 @@ describe('registers over the years', () => {
       expect(['a', 'b'].map((key) => valuesOf(space.replica, key))).to.deep.equal([[null], ['offline', null]])
   })
 
-  it('show the same with an archive as without, under concurrent merges and restarts', async () => {
+  inFull.it('show the same with an archive as without, under concurrent merges and restarts', async () => {
     const keys = ['a', 'b', 'c', 'd']
     let archived = 0
     for (const seed of newSeeds(rounds(15))) {
@@ -120,7 +121,7 @@ describe('registers over the years', () => {
     expect(archived).to.be.above(0)
   })
 
-  it('let more nodes write one key than an entry can name', () => {
+  inFull.it('let more nodes write one key than an entry can name', () => {
     const space = { replica: new Replica(), id: 'ab'.repeat(16) }
     for (let n = 1; n <= 140; n++)
       for (const writer of [n, 0]) space.replica.add(entryIn(space, writer, { a: `${writer}/${n}` }))

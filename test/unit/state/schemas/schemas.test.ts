@@ -4,6 +4,7 @@ import { expect } from 'chai'
 import { Checker } from '../../../../node/state/schemas/checker.ts'
 import { whyUnreadable } from '../../../../node/state/schemas/compatibility.ts'
 import { createVersion, pack, unpack, validatorOf } from '../../../../node/state/schemas/version.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 
 const versionOf = (schema, known = []) =>
   createVersion(schema, (cid) => known.find((one) => one.cid === cid)?.documents)
@@ -28,7 +29,7 @@ describe('schemas', () => {
     expect(pack(versionOf({ description: randomBytes(49_000).toString('base64') })).length).to.be.below(60_000)
   })
 
-  it('are refused if they are hostile or not understood', () => {
+  inFull.it('are refused if they are hostile or not understood', () => {
     const repeated = {
       $defs: { e: { const: 'x'.repeat(30_000) } },
       anyOf: Array.from({ length: 900 }, () => ({ $ref: '#/$defs/e' })),
@@ -67,7 +68,7 @@ describe('schemas', () => {
     expect([schema, { items: [text] }, text].map((one) => versionOf(one).isExtended)).to.deep.equal([true, true, false])
   })
 
-  it('may be recursive, and check each part of a value once', () => {
+  inFull.it('may be recursive, and check each part of a value once', () => {
     const tree = object({ id: integer, children: { items: { $ref: '#' } } })
     expect(problem(tree, { children: [{}, { children: [{ id: 'x' }] }] })).to.equal(
       '/children/1/children/0/id must be integer',
@@ -92,7 +93,7 @@ describe('schemas', () => {
     expect(whyUnreadable(true, versionOf({ items: { anyOf: [{ $ref: '#' }] } }).expanded)).to.equal(undefined)
   })
 
-  it('from pydantic accept what pydantic writes', () => {
+  inFull.it('from pydantic accept what pydantic writes', () => {
     expect(problem({ ge: 1, le: '2000-01-01', max_digits: 3 }, 0)).to.equal('the value must be >= 1')
     const decimal = validatorOf(versionOf({ pattern: '^(?!^[-+.]*$)[+-]?\\d*\\.?\\d*$' }))
     expect([decimal.problem('1.5'), decimal.weight]).to.deep.equal([undefined, Infinity])
@@ -119,14 +120,14 @@ describe('schemas', () => {
     expect(problem(pet, { name: 'Rex', lives: 1 })).to.equal('the value must match exactly one schema in oneOf')
   })
 
-  it('check patterns and unique items in linear time', () => {
+  inFull.it('check patterns and unique items in linear time', () => {
     expect(problem({ pattern: '^(a+)+$' }, `${'a'.repeat(5000)}!`)).to.match(/must match pattern/)
     const items = Array.from({ length: 50_000 }, (_, n) => ({ n, m: 0 }))
     expect(problem({ uniqueItems: true }, items)).to.equal(undefined)
     expect(problem({ uniqueItems: true }, [...items, { m: 0, n: 7 }])).to.match(/duplicate/)
   })
 
-  it('stop a check that takes too long, and go on with small values', () => {
+  inFull.it('stop a check that takes too long, and go on with small values', () => {
     const validator = validatorOf(versionOf({ allOf: Array.from({ length: 300 }, () => ({ uniqueItems: true })) }))
     const checker = new Checker(undefined)
     const check = (value) => checker.run([{ name: 'slow', validator, value: JSON.stringify(value) }])

@@ -20,6 +20,7 @@ import {
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { collectAll, codeThrown } from '../../../../helpers/content/content-node.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 import { needs } from '../../../../helpers/systems.ts'
 
 const DAG_PB = 0x70
@@ -236,7 +237,7 @@ describe('BlockStore', () => {
     expect(await store.has(cid)).to.equal(true)
   })
 
-  it('has put all when putMany ends, in the order given, with at most 32 MiB under way', async () => {
+  inFull.it('has put all when putMany ends, in the order given, with at most 32 MiB under way', async () => {
     const store = await openStore()
     let [pulled, yielded, most] = [0, 0, 0]
     const block = await blockOf(randomBytes(MAX_BLOCK_BYTES))
@@ -254,7 +255,7 @@ describe('BlockStore', () => {
     expect(most).to.be.at.most(17)
   })
 
-  it('says what is wrong when a putMany or deleteMany fails in the middle, and keeps what it told', async () => {
+  inFull.it('says what is wrong when a putMany or deleteMany fails in the middle, and keeps what it told', async () => {
     const store = await openStore({ quotaBytes: 10 * SMALL })
     const told: CID[] = []
     const code = await codeThrown(async () => {

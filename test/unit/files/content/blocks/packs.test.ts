@@ -23,6 +23,7 @@ import {
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { codeThrown } from '../../../../helpers/content/content-node.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 
 const RECORD = SMALL + 48
 const { signal } = new AbortController()
@@ -89,7 +90,7 @@ describe('small blocks', () => {
     await rm(root, { recursive: true })
   })
 
-  it('go into packs only after 8 MiB and after a trial, and older releases then refuse the store', async () => {
+  inFull.it('go into packs only after 8 MiB and after a trial, and older releases then refuse the store', async () => {
     await start()
     const blocks = [...(await add(60, 130_000)), ...(await add(1))]
     beginTrial({ database: 1 })
@@ -139,23 +140,26 @@ describe('small blocks', () => {
       expect(count()).to.be.within(3, 12)
     })
 
-    it('are listed in order and with their codec, before and after a crash or the loss of the index', async () => {
-      const empty = await blockOf(new Uint8Array())
-      const blocks = [
-        ...(await add(70, 130_000)),
-        ...(await put([{ ...empty, cid: CID.createV1(0x70, empty.cid.multihash) }])),
-      ]
-      const cids = blocks.map(({ cid }) => cid).sort((a, b) => Buffer.compare(a.multihash.bytes, b.multihash.bytes))
-      expect(await readdir(join(path, 'packs'))).to.have.length(2)
-      for (const accident of [() => {}, crash, () => restart(loseIndex)]) {
-        await accident()
-        const listed: CID[] = []
-        for (let page; (page = await store.list({ limit: 7, after: listed.at(-1)?.multihash.bytes })).length > 0;)
-          listed.push(...page.map(({ cid }) => cid))
-        expect(listed.join()).to.equal(cids.join())
-      }
-      await expectExactly(blocks)
-    })
+    inFull.it(
+      'are listed in order and with their codec, before and after a crash or the loss of the index',
+      async () => {
+        const empty = await blockOf(new Uint8Array())
+        const blocks = [
+          ...(await add(70, 130_000)),
+          ...(await put([{ ...empty, cid: CID.createV1(0x70, empty.cid.multihash) }])),
+        ]
+        const cids = blocks.map(({ cid }) => cid).sort((a, b) => Buffer.compare(a.multihash.bytes, b.multihash.bytes))
+        expect(await readdir(join(path, 'packs'))).to.have.length(2)
+        for (const accident of [() => {}, crash, () => restart(loseIndex)]) {
+          await accident()
+          const listed: CID[] = []
+          for (let page; (page = await store.list({ limit: 7, after: listed.at(-1)?.multihash.bytes })).length > 0;)
+            listed.push(...page.map(({ cid }) => cid))
+          expect(listed.join()).to.equal(cids.join())
+        }
+        await expectExactly(blocks)
+      },
+    )
 
     it('are announced when a start rebuilds their index, and only then', async () => {
       await add(2)
@@ -168,7 +172,7 @@ describe('small blocks', () => {
       expect(told).to.deep.equal([1])
     })
 
-    it('are erased in place if few are deleted, and give their space back if more are', async () => {
+    inFull.it('are erased in place if few are deleted, and give their space back if more are', async () => {
       const blocks = await add(100)
       for (const [count, recordsLeft] of [
         [2, 100],

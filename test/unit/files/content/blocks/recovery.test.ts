@@ -17,6 +17,7 @@ import {
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { codeThrown } from '../../../../helpers/content/content-node.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 import { needs } from '../../../../helpers/systems.ts'
 
 async function putAll(store: BlockStore, blocks: Block[]): Promise<void> {
@@ -45,7 +46,7 @@ describe('BlockStore after what can happen to it', () => {
     await rm(dirname(path), { recursive: true, force: true })
   })
 
-  it('takes in a store without an index: all can be read and deleted at once, and counts', async () => {
+  inFull.it('takes in a store without an index: all can be read and deleted at once, and counts', async () => {
     const old = new FsBlockstore(path)
     await old.open()
     const blocks = [...(await randomBlocks(20, SMALL)), ...(await randomBlocks(5, LARGE))]
@@ -147,7 +148,7 @@ describe('BlockStore after what can happen to it', () => {
       }
     }
 
-    it('takes the room of deleted blocks that are scattered over its packs', async () => {
+    inFull.it('takes the room of deleted blocks that are scattered over its packs', async () => {
       await startPacks(path)
       const store = await openStore(path, { makeRoom: async () => false })
       const blocks = await randomBlocks(190, 100_000)
@@ -163,41 +164,44 @@ describe('BlockStore after what can happen to it', () => {
       ['packed', SMALL * 100],
       ['file', LARGE],
     ] as const) {
-      it(`refuses ${kind} blocks when it is full, keeps the others, and goes on when there is room`, async () => {
-        const fatal: unknown[] = []
-        const init = { onFatal: (error: unknown) => fatal.push(error) }
-        if (kind === 'packed') await startPacks(path)
-        const store = await openStore(path, init)
-        const blocks = await randomBlocks(Math.ceil(50_000_000 / size), size)
-        const results = await Promise.allSettled(blocks.map(({ cid, bytes }) => store.put(cid, bytes)))
-        const held = blocks.filter((_, i) => results[i]!.status === 'fulfilled')
-        const reasons = results.flatMap((result) => (result.status === 'rejected' ? [result.reason.code] : []))
-        expect(new Set(reasons)).to.deep.equal(new Set(['E_DISK_FULL']))
-        // Now others take what was left for the index, too.
-        const [late, later] = await randomBlocks(2, SMALL)
-        await fill()
-        for (const block of await randomBlocks(40, size)) {
-          const code = await store.put(block.cid, block.bytes).then(
-            () => 'held',
-            (error: { code: string }) => error.code,
-          )
-          if (code === 'held') held.push(block)
-          else expect(code).to.equal('E_DISK_FULL')
-        }
-        await expectHeld(store, held)
-        for (const file of [filler(), join(path, 'of-others')]) await rm(file)
-        await store.delete(held[0]!.cid)
-        for (const { cid } of held.splice(0, Math.ceil(held.length / 2))) await store.delete(cid)
-        await putAll(store, [late!, later!])
-        held.push(late!, later!)
-        const expected = [held.length, held.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)]
-        expect([await store.count(), await store.usedBytes()]).to.deep.equal(expected)
-        await store.close()
-        const again = await openStore(path, init)
-        expect([await again.count(), await again.usedBytes()]).to.deep.equal(expected)
-        await expectHeld(again, held)
-        expect(fatal).to.deep.equal([])
-      })
+      inFull.it(
+        `refuses ${kind} blocks when it is full, keeps the others, and goes on when there is room`,
+        async () => {
+          const fatal: unknown[] = []
+          const init = { onFatal: (error: unknown) => fatal.push(error) }
+          if (kind === 'packed') await startPacks(path)
+          const store = await openStore(path, init)
+          const blocks = await randomBlocks(Math.ceil(50_000_000 / size), size)
+          const results = await Promise.allSettled(blocks.map(({ cid, bytes }) => store.put(cid, bytes)))
+          const held = blocks.filter((_, i) => results[i]!.status === 'fulfilled')
+          const reasons = results.flatMap((result) => (result.status === 'rejected' ? [result.reason.code] : []))
+          expect(new Set(reasons)).to.deep.equal(new Set(['E_DISK_FULL']))
+          // Now others take what was left for the index, too.
+          const [late, later] = await randomBlocks(2, SMALL)
+          await fill()
+          for (const block of await randomBlocks(40, size)) {
+            const code = await store.put(block.cid, block.bytes).then(
+              () => 'held',
+              (error: { code: string }) => error.code,
+            )
+            if (code === 'held') held.push(block)
+            else expect(code).to.equal('E_DISK_FULL')
+          }
+          await expectHeld(store, held)
+          for (const file of [filler(), join(path, 'of-others')]) await rm(file)
+          await store.delete(held[0]!.cid)
+          for (const { cid } of held.splice(0, Math.ceil(held.length / 2))) await store.delete(cid)
+          await putAll(store, [late!, later!])
+          held.push(late!, later!)
+          const expected = [held.length, held.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)]
+          expect([await store.count(), await store.usedBytes()]).to.deep.equal(expected)
+          await store.close()
+          const again = await openStore(path, init)
+          expect([await again.count(), await again.usedBytes()]).to.deep.equal(expected)
+          await expectHeld(again, held)
+          expect(fatal).to.deep.equal([])
+        },
+      )
     }
   })
 

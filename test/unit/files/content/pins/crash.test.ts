@@ -16,6 +16,7 @@ import {
   type Block,
 } from '../../../../helpers/content/pin-fixtures.ts'
 import { checkHeld, checkSwept } from '../../../../helpers/content/pin-invariants.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 import { rounds } from '../../../../helpers/seeds.ts'
 
 type Mode = 'recursive' | 'direct'
@@ -129,7 +130,7 @@ async function runWithCrash(script: readonly Step[], fuse: Fuse, changesMind = f
 }
 
 describe('the pin index after a crash', () => {
-  it('at every step of disk and database has lost no acknowledged pin, and holds no orphan', async () => {
+  inFull.it('at every step of disk and database has lost no acknowledged pin, and holds no orphan', async () => {
     const whole = await new Machine().start()
     for (const step of SCRIPT) await whole.run(step)
     const { steps } = whole.fuse
@@ -141,7 +142,7 @@ describe('the pin index after a crash', () => {
     }
   })
 
-  it('can be left as it is: what was half pinned is unpinned, and gc takes the rest', async () => {
+  inFull.it('can be left as it is: what was half pinned is unpinned, and gc takes the rest', async () => {
     for (let at = 0; at < 30; at++) {
       const machine = await new Machine().start(new Fuse(at))
       for (const step of SCRIPT.slice(0, 3)) if (!(await machine.survives(step))) break

@@ -17,6 +17,7 @@ import {
   type Block,
 } from '../../../../helpers/content/pin-fixtures.ts'
 import { checkHeld, checkSwept } from '../../../../helpers/content/pin-invariants.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 
 const [a, b, c] = [rawBlock('a'), rawBlock('b'), rawBlock('c')]
 const root = node('root', [a, b])
@@ -88,7 +89,7 @@ describe('gc', () => {
     expect([...store.blocks.keys()].toSorted()).to.deep.equal(namesOf([top, root, a, b]))
   })
 
-  it('spares what is to be pinned since it began', async () => {
+  inFull.it('spares what is to be pinned since it began', async () => {
     const { pins, store } = await openIndex()
     // In the order of their names these are the last ones.
     const isLate = ({ cid }: Block): boolean => nameOf(cid) > '1220f8'
@@ -124,7 +125,7 @@ describe('gc', () => {
     await checkSwept((await openIndex({ rows, store })).pins, store, [])
   })
 
-  it('spares what is stored after it began', async () => {
+  inFull.it('spares what is stored after it began', async () => {
     const { pins, store } = await openIndex()
     await put(store, ...Array.from({ length: 300 }, (_, index) => rawBlock(`garbage ${index}`)))
     const gc = pins.gc(NEVER)

@@ -7,6 +7,7 @@ import * as Digest from 'multiformats/hashes/digest'
 import { linksOf, statedBytes } from '../../../../../node/files/content/pins/links.ts'
 import { codeOf } from '../../../../../protocols/shared/errors.ts'
 import { block, rawBlock } from '../../../../helpers/content/pin-fixtures.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 
 const [a, b] = [rawBlock('a').cid, rawBlock('b').cid]
 const texts = (cids: CID[]) => cids.map(String)
@@ -46,7 +47,7 @@ describe('the links of a block', () => {
     expect(texts(linked(dagCbor.code, dagCbor.encode([a, inner])))).to.deep.equal(texts([a, b]))
   })
 
-  it('are refused when they cannot be read, are too many, or no row can hold them', () => {
+  inFull.it('are refused when they cannot be read, are too many, or no row can hold them', () => {
     expect(refusal(() => linked(dagPb.code, Uint8Array.of(255)))).to.equal('E_CONTENT_MALFORMED')
     expect(refusal(() => linked(0x0129, Buffer.from('{"/": 1')))).to.equal('E_CONTENT_MALFORMED')
     expect(refusal(() => linked(0x0129, Buffer.from('{"/": "no cid"}')))).to.equal('E_CONTENT_MALFORMED')

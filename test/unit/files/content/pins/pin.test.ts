@@ -18,6 +18,7 @@ import {
   rawBlock,
 } from '../../../../helpers/content/pin-fixtures.ts'
 import { checkHeld, checkSwept } from '../../../../helpers/content/pin-invariants.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 import { unhandledIn } from '../../../../helpers/unhandled.ts'
 
 const [a, b, c] = [rawBlock('a'), rawBlock('b'), rawBlock('c')]
@@ -296,7 +297,7 @@ describe('a local pin', () => {
     )
   })
 
-  it('of more blocks than memory has room for is walked whole', async () => {
+  inFull.it('of more blocks than memory has room for is walked whole', async () => {
     const { pins, store } = await openIndex()
     const leaves = Array.from({ length: 5000 }, (_, index) => rawBlock(`leaf ${index}`))
     const parts = [node('left', leaves), node('right', leaves.slice(2000))]

@@ -4,6 +4,7 @@ import { MAX_BLOCK_BYTES } from '../../../../../node/files/content/constants.ts'
 import { PIN_ROOM_BYTES } from '../../../../../node/files/content/pins/constants.ts'
 import { MemoryBudget } from '../../../../../node/files/content/pins/memory-budget.ts'
 import { Mesh, NEVER, node, openIndex, rawBlock, type Block } from '../../../../helpers/content/pin-fixtures.ts'
+import { inFull } from '../../../../helpers/in-full.ts'
 
 const MIB = 1_048_576
 const turns = async (count = 50) => {
@@ -11,7 +12,7 @@ const turns = async (count = 50) => {
 }
 
 describe('the room of all pins', () => {
-  it('bounds what they have under way together, and all of them are pinned', async () => {
+  inFull.it('bounds what they have under way together, and all of them are pinned', async () => {
     const { pins, store } = await openIndex()
     const leaf = new Uint8Array(MIB)
     const roots: Block[] = []
