@@ -45,6 +45,7 @@ jobs:
       - if: matrix.names == 'containers'
         name: Hide the engine of the runner, so that the tests start their own
         run: umount /var/run/docker.sock && rm /var/run/docker.sock
+      # A step that is named fails if it cannot run, so a green job has run its tests.
       - run: .ci/run ${{ matrix.names }}
 
   tour:
