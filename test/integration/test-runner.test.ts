@@ -74,6 +74,18 @@ describe('the runner of the tests', () => {
     for (const name of ['full', 'unit/a.test.ts']) expect(runAnew(name)).to.deep.equal([0, '23 passed, 0 failed'])
   })
 
+  it('gives each slow story a process, and resumes with those that failed', () => {
+    const plays = (failing: string) =>
+      `let played = 0; for (const name of ['a', 'b-a', 'c']) it(name, () => { if (played++ || name === '${failing}') missing() })`
+    write('long', { 'world-stories': plays('b-a') })
+    mkdirSync(join(project, 'test/world/slow'), { recursive: true })
+    for (const name of ['a', 'b-a', 'c']) writeFileSync(join(project, `test/world/slow/${name}.story`), '')
+    expect(run('run.ts', 'long')).to.deep.equal([1, '2 passed, 1 failed'])
+    expect(listPassed()).to.have.members(['a.story', 'c.story'])
+    write('long', { 'world-stories': plays('') })
+    expect(run('run.ts', 'long')).to.deep.equal([0, '1 passed, 0 failed'])
+  })
+
   it('counts a process that ends without a report as a failure', () => {
     write('long', { a: `it('exits', () => process.exit(0))` })
     expect(run('run.ts', 'long')).to.deep.equal([1, '0 passed, 1 failed'])

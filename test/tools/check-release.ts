@@ -1,21 +1,17 @@
-import { execFileSync } from 'node:child_process'
 import { Argument, Command } from 'commander'
 import { runSuites } from './release/run.ts'
 import { SUITES } from './release/suites.ts'
 
-const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trim()
-
 const program = new Command('npm run check:release --')
-  .description('Runs every suite that has not passed on this commit. A suite that did not run is a failure.')
-  .addArgument(new Argument('[suite...]', 'run only these').choices(SUITES.map(({ name }) => name)))
+  .description('Runs every test that has not passed with its present inputs. A suite that did not run is a failure.')
+  .addArgument(new Argument('[suite...]', 'run only these, and whole').choices(SUITES.map(({ name }) => name)))
   .option('--install', 'install what a suite lacks, with apt-get and micromamba; this includes servers')
-  .option('--accept-earlier', 'count a pass on another commit too')
+  .option('--list', 'run nothing, and only show what is left')
   .parse()
 
-const commit = git('rev-parse', '--short', 'HEAD') + (git('status', '--porcelain') === '' ? '' : '+')
 const { table, isGreen } = runSuites(SUITES, {
+  root: '.',
   folder: '.kairos/release-check',
-  commit,
   only: program.args,
   ...program.opts(),
 })

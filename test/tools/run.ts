@@ -9,6 +9,7 @@ import { JOBS } from './runner/jobs.ts'
 import { MOCHA, runMocha, runSeparately } from './runner/mocha.ts'
 import { slowestFirst } from './runner/order.ts'
 import { runInPool } from './runner/pool.ts'
+import { dealOut, findPlayer } from './runner/stories.ts'
 import { filesOf, findPlace, QUICK, TIERS, type Mode } from './tiers.ts'
 
 /**
@@ -51,11 +52,12 @@ async function runTogether(some: string[], options: string[]): Promise<void> {
   if (some.length > 0) results.push((await runMocha('mocha', [MOCHA, ...some, ...options, ...flags])).counts)
 }
 
-async function runOne(file: string, worker: number): Promise<void> {
-  const { counts, output } = await runSeparately(file, flags, worker)
+async function runOne(dealt: string, worker: number): Promise<void> {
+  const player = findPlayer(dealt)
+  const { counts, output } = await runSeparately(player.file, [...flags, ...player.flags], worker)
   process.stdout.write(output)
   results.push(counts)
-  if (passedList !== undefined && counts.failures + counts.pending === 0) appendFileSync(passedList, `${file}\n`)
+  if (passedList !== undefined && counts.failures + counts.pending === 0) appendFileSync(passedList, `${dealt}\n`)
 }
 
 // Nodes in processes of their own start from it.
@@ -79,7 +81,10 @@ const withMode = (...modes: Mode[]) => direct.filter((file) => modes.includes(fi
 const isQuick = (file: string) => findPlace(file).tier === TIERS['quick'] || QUICK.includes(file)
 for (const some of [withMode('shared').filter(isQuick), withMode('shared').filter((file) => !isQuick(file))])
   await runTogether(some, ['--parallel', '--jobs', String(JOBS)])
-await runInPool(withMode('separate', 'simulated').values(), JOBS, runOne)
+// Mocha takes only one selection of tests, so the stories stay together if the user has given one.
+const selects = flags.some((flag) => /^(?:-[gf]|--f?grep)/.test(flag))
+const separate = withMode('separate', 'simulated').flatMap((file) => (selects ? [file] : dealOut(file)))
+await runInPool(separate.filter((dealt) => !passed.includes(dealt)).values(), JOBS, runOne)
 await runTogether(withMode('serial'), [])
 
 const total = addCounts(results)

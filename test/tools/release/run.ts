@@ -1,61 +1,54 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { Inputs } from './inputs.ts'
 import { installFor, missingFor, pathFor } from './needs.ts'
+import { Passes, type Keys } from './passes.ts'
 import type { Suite } from './suites.ts'
+import { describeCommit, readTree } from './tree.ts'
 
-interface Result {
+export interface Options {
+  /** The checkout. */
+  root: string
+  /** It keeps the passes and a log of each suite. */
+  folder: string
+  /** These suites run whole even if they have passed, and no others run. */
+  only: string[]
+  install?: boolean | undefined
+  /** Nothing runs, and the table shows what would. */
+  list?: boolean | undefined
+  /** Tests put another mark on uncommitted files, to play a later run. */
+  uncommitted?: string
+}
+
+interface Row {
   result: 'passed' | 'FAILED' | 'NOT RUN'
-  commit?: string
-  minutes?: number
   remark?: string
 }
 
-export interface Options {
-  /** It keeps the results and a log of each suite. */
-  folder: string
-  /** It ends with `+` while the checkout has uncommitted changes. */
-  commit: string
-  /** These suites run even if they have passed, and no others run. */
-  only: string[]
-  install?: boolean | undefined
-  /** A pass on another commit counts too. */
-  acceptEarlier?: boolean | undefined
-}
-
-/** Runs the suites that have not passed yet. Each suite and each test file that passes is saved at once, so a run can resume. */
+/** Runs whatever has not passed with its present inputs. Each test file that passes is saved at once, so a run can resume. */
 export function runSuites(suites: Suite[], options: Options): { table: string; isGreen: boolean } {
-  const { folder, commit, only, acceptEarlier } = options
-  const file = join(folder, 'results.json')
-  mkdirSync(folder, { recursive: true })
-  const results: Record<string, Result> = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {}
-  const ran = new Set<string>()
-  const save = (name: string, result: Result): void => {
-    results[name] = result
-    writeFileSync(file, JSON.stringify(results, null, 2))
+  const { root, folder, only } = options
+  const readInputs = (): Inputs => new Inputs(root, readTree(root, options.uncommitted))
+  const lacks = new Map<Suite, string[]>()
+  for (const suite of options.list ? [] : suites) {
+    const [passes, keys] = [new Passes(folder, suite.name), keysOf(suite, readInputs())]
+    passes.collect(keys)
+    const open = only.includes(suite.name) ? Object.keys(keys) : only.length > 0 ? [] : passes.listOpen(keys)
+    if (open.length === 0) continue
+    if (options.install) installFor(suite)
+    lacks.set(suite, missingFor(suite))
+    if (lacks.get(suite)!.length > 0) continue
+    passes.begin(describeCommit(root), keys, open)
+    const ended = runSuite(suite, passes.list, options)
+    passes.collect(keysOf(suite, readInputs()), ended)
   }
-  const isCurrent = (last: Result) => acceptEarlier === true || (last.commit === commit && !commit.endsWith('+'))
-  const resultOf = (name: string): Result => {
-    const last = results[name]
-    if (last === undefined) return { result: 'NOT RUN' }
-    const counts = ran.has(name) || isCurrent(last)
-    return counts ? last : { result: 'NOT RUN', remark: `its last result was "${last.result}" on ${last.commit}` }
-  }
-  for (const suite of suites) {
-    if (only.length > 0 ? !only.includes(suite.name) : resultOf(suite.name).result === 'passed') continue
-    const last = results[suite.name]
-    const passedFiles = resolve(folder, `${suite.name}.passed`)
-    const resumes = last !== undefined && last.result !== 'passed' && isCurrent(last) && existsSync(passedFiles)
-    if (!resumes) rmSync(passedFiles, { force: true })
-    // A suite whose files passed on several commits has passed on none of them alone.
-    const label = resumes && last.commit !== commit ? 'several' : commit
-    save(suite.name, { result: 'NOT RUN', commit: label, remark: 'it was interrupted' })
-    save(suite.name, runSuite(suite, passedFiles, { ...options, commit: label }))
-    ran.add(suite.name)
-  }
-  const rows = suites.map(({ name }) => ({ name, ...resultOf(name) }))
-  const lines = rows.map((row) => [row.name, row.result, row.commit, row.minutes?.toFixed(1), row.remark])
-  const table = [['SUITE', 'RESULT', 'COMMIT', 'MINUTES', 'REMARK'], ...lines]
+  const inputs = readInputs()
+  const rows = suites.map((suite) => {
+    const passes = new Passes(folder, suite.name)
+    const { result, remark } = judge(passes, keysOf(suite, inputs), lacks.get(suite) ?? [], logOf(suite, folder))
+    return [suite.name, result, passes.last?.commit, passes.last?.minutes?.toFixed(1), remark]
+  })
+  const table = [['SUITE', 'RESULT', 'LAST RUN', 'MINUTES', 'REMARK'], ...rows]
     .map((cells) =>
       cells
         .map((cell = '') => cell.padEnd(11))
@@ -63,19 +56,42 @@ export function runSuites(suites: Suite[], options: Options): { table: string; i
         .trimEnd(),
     )
     .join('\n')
-  return { table, isGreen: rows.every(({ result }) => result === 'passed') }
+  return { table, isGreen: rows.every(([, result]) => result === 'passed') }
 }
 
-function runSuite(suite: Suite, passedFiles: string, { folder, commit, install }: Options): Result {
-  if (install) installFor(suite)
-  const missing = missingFor(suite)
-  if (missing.length > 0) return { result: 'NOT RUN', commit, remark: `it needs ${missing.join(', ')}` }
-  const [log, started] = [join(folder, `${suite.name}.log`), performance.now()]
+const logOf = ({ name }: Suite, folder: string): string => join(folder, `${name}.log`)
+
+function keysOf(suite: Suite, inputs: Inputs): Keys {
+  const parts = suite.parts?.() ?? [{ name: suite.name, files: [] }]
+  if (parts.length === 0) throw new Error(`the suite ${suite.name} has no tests`)
+  return Object.fromEntries(parts.map((part) => [part.name, inputs.keyOf(suite, part)]))
+}
+
+function judge(passes: Passes, keys: Keys, lacks: string[], log: string): Row {
+  const [{ last }, open, count] = [passes, passes.listOpen(keys), Object.keys(keys).length]
+  if (lacks.length > 0) return { result: 'NOT RUN', remark: `it needs ${lacks.join(', ')}` }
+  if (open.length === 0) {
+    const ran = Object.keys(last!.keys).length
+    return ran < count
+      ? { result: 'passed', remark: `its last run took ${ran} of ${count} parts` }
+      : { result: 'passed' }
+  }
+  if (last === undefined) return { result: 'NOT RUN' }
+  const left = count > 1 ? `${open.length} of ${count} parts are left; ` : ''
+  if (!open.some((name) => last.keys[name] === keys[name]))
+    return { result: 'NOT RUN', remark: `${left}its inputs have changed` }
+  return last.hasPassed === false
+    ? { result: 'FAILED', remark: `${left}${log}` }
+    : { result: 'NOT RUN', remark: `${left}it did not finish` }
+}
+
+function runSuite(suite: Suite, list: string, { root, folder }: Options): { hasPassed: boolean; minutes: number } {
+  const started = performance.now()
   // With CI set, a test that skips itself fails. The seeds and sizes are the fixed ones, whatever the shell has set.
   const fixed = { CI: 'true', TEST_SEED: undefined, TEST_ROUNDS: undefined }
-  const env = { ...process.env, ...fixed, PATH: pathFor(suite), TEST_PASSED: passedFiles }
+  const env = { ...process.env, ...fixed, PATH: pathFor(suite), TEST_PASSED: list }
   const script = `set -o pipefail; echo "== $2"; (${suite.command}) 2>&1 | tee "$1"`
-  const { status } = spawnSync('bash', ['-c', script, 'bash', log, suite.name], { stdio: ['ignore', 1, 2], env })
-  const minutes = (performance.now() - started) / 60_000
-  return status === 0 ? { result: 'passed', commit, minutes } : { result: 'FAILED', commit, minutes, remark: log }
+  const args = ['-c', script, 'bash', resolve(logOf(suite, folder)), suite.name]
+  const { status } = spawnSync('bash', args, { cwd: root, stdio: ['ignore', 1, 2], env })
+  return { hasPassed: status === 0, minutes: (performance.now() - started) / 60_000 }
 }
