@@ -89,6 +89,7 @@ export class BlockStorage {
       isPinned: async (cid) => (await pinnedBytes(cid)) !== undefined,
       isStoredAs: (cid, row, bytes) => this.#isStoredAs(cid, row, bytes),
       examine: (cid) => this.#read(cid, 'checksum').catch(() => undefined),
+      isBusy: () => this.#queue.isBusy(RECLAIMING),
       exclusively: (outer, task) => this.#exclusively(outer, task),
     })
   }

@@ -7,7 +7,7 @@ import { cidOf, type Row } from './row.ts'
 
 const PAGE = 256
 /** The start waits for the sizes of this many files. */
-const FILES_AT_ONCE = 512
+const FILES_AT_ONCE = 256
 /** Work that nobody has asked for rests this many times as long as it took. */
 const [FILES_REST_FACTOR, WATCH_REST_FACTOR] = [10, 100]
 /** So few lost packs are looked at after every miss. */
@@ -18,6 +18,8 @@ export interface StoreCheckInit extends Omit<PackKeeper, 'packs' | 'findLosses'>
   packs: () => Packs
   /** Reads a block, and reports it if it is lost. */
   examine: (cid: CID) => Promise<unknown>
+  /** Whether a task of `exclusively` runs or waits. */
+  isBusy: () => boolean
   /** Runs a task while no other one moves or erases the blocks of packs. */
   exclusively: (signal: AbortSignal | undefined, task: (signal: AbortSignal) => Promise<void>) => Promise<void>
 }
@@ -67,7 +69,8 @@ export class StoreCheck {
   watch(): Promise<boolean> | boolean {
     if (this.#watched.size === 0) return false
     const begunMs = performance.now()
-    if (this.#watching !== undefined || this.isSearching || begunMs < this.#nextWatchMs) return this.#watching ?? false
+    if (this.#watching !== undefined || this.#init.isBusy() || begunMs < this.#nextWatchMs)
+      return this.#watching ?? false
     const pause = (factor: number): void => void (this.#nextWatchMs = begunMs + factor * (performance.now() - begunMs))
     if (!this.#watched.values().some((pack) => this.#init.packs().hasChanged(pack))) {
       if (this.#watched.size > ALWAYS_WATCHED) pause(WATCH_REST_FACTOR)
