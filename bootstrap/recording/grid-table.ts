@@ -108,8 +108,7 @@ async function readColumns(
 function reword(file: string, error: unknown): never {
   if (!(error instanceof CodedError) || error.code === 'E_INPUT_UNREADABLE') throw error
   const hint = error.hint
-    ?.replace(`, or ${SKIP_BAD} to skip it`, '')
-    .replace(`, or ${GIVE_RATE}`, '')
+    ?.replace(new RegExp(`, or (?:${SKIP_BAD}|${GIVE_RATE}).*`), '')
     .replace(/; [^;]*--(?:zone|where|missing)[^;]*/g, '')
   throw new CodedError(error.code, `${file}: ${error.message}`, { hint })
 }
@@ -127,7 +126,7 @@ function chooseColumn(file: string, columns: Column[]): Column {
   const filled = columns.filter(({ hz }) => hz.length > 0)
   if (filled.length === 0)
     throw new CodedError('E_INPUT_EMPTY', `${file} holds no numbers beside its times`, {
-      hint: 'give a table with a time and a frequency in each row',
+      hint: 'give each row a time and a frequency, as a plain number without its unit',
     })
   const found = filled.filter((column) => findNominal(column) !== undefined)
   if (found.length === 1) return found[0]!

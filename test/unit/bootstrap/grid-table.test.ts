@@ -86,6 +86,7 @@ describe('a table of times and grid frequencies', () => {
     ['two frequencies', 'time,a,b\n0,50,50\n1,50,50\n', /--column: a, b/],
     ['a frequency that no site tracks', 'time,hz\n0,50\n1,5\n2,50\n', /hz is 5 at 1 s.*within 10 %/],
     ['a word for a number', 'time,hz\n0,50\n1,fifty\n', /line 3.*fifty/],
+    ['a row of totals', 'time,hz\n0,50\n1,50\nTotal,100\n', /line 4.*Total/],
     ['times that go back', 'time,hz\n0,50\n5,50\n3,50\n6,50\n', /line 3: time 5 s is followed by 3 s/],
   ] as const)
     it(`is refused with ${what}`, async () => {
