@@ -89,6 +89,10 @@ export class BlockStorage {
       isPinned: async (cid) => (await pinnedBytes(cid)) !== undefined,
       isStoredAs: (cid, row, bytes) => this.#isStoredAs(cid, row, bytes),
       examine: (cid) => this.#read(cid, 'checksum').catch(() => undefined),
+      onGone: (cids) => {
+        const cause = damaged(cids[0]!)
+        for (const cid of cids) if (!this.#unreadable.delete(textOf(cid.multihash))) init.onDamaged?.(cid, cause)
+      },
       isBusy: () => this.#queue.isBusy(RECLAIMING),
       exclusively: (outer, task) => this.#exclusively(outer, task),
     })

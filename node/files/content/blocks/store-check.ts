@@ -3,6 +3,7 @@ import { rest } from '../../../../protocols/shared/pause.ts'
 import type { BlockFiles } from './block-files.ts'
 import { reviewPacks, type PackKeeper } from './pack-review.ts'
 import type { Packs } from './packs.ts'
+import { ignoreDiskError } from './refusals.ts'
 import { cidOf, type Row } from './row.ts'
 
 const PAGE = 256
@@ -18,6 +19,8 @@ export interface StoreCheckInit extends Omit<PackKeeper, 'packs' | 'findLosses'>
   packs: () => Packs
   /** Reads a block, and reports it if it is lost. */
   examine: (cid: CID) => Promise<unknown>
+  /** Reports blocks whose rows were removed. */
+  onGone: (cids: CID[]) => void
   /** Whether a task of `exclusively` runs or waits. */
   isBusy: () => boolean
   /** Runs a task while no other one moves or erases the blocks of packs. */
@@ -135,7 +138,7 @@ export class StoreCheck {
     const packs = this.#init.packs()
     // The deletions of many rows share a sync.
     const doubted: CID[] = []
-    const examine = () => Promise.all(doubted.splice(0).map(this.#init.examine))
+    const examine = () => this.#examineAll(doubted.splice(0))
     for (
       let page = await packs.list(undefined, PAGE);
       page.length > 0;
@@ -146,6 +149,25 @@ export class StoreCheck {
       if (doubted.length >= PAGE) await examine()
     }
     await examine()
+  }
+
+  /** A block beyond the end of its pack is lost, and a failed read of each would cost more than fetching it again. */
+  async #examineAll(cids: CID[]): Promise<void> {
+    const packs = this.#init.packs()
+    const gone = new Set<CID>()
+    await this.#init
+      .lock(cids, async () => {
+        const changes = []
+        for (const cid of cids) {
+          const [key, before] = [cid.multihash.bytes, await packs.row(cid.multihash.bytes)]
+          if (before !== undefined && this.isCutOff(before)) changes.push({ cid, key, row: undefined, before })
+        }
+        if (changes.length > 0) await packs.commit(changes)
+        for (const { cid } of changes) gone.add(cid)
+      })
+      .catch(ignoreDiskError)
+    if (gone.size > 0) this.#init.onGone([...gone])
+    await Promise.all(cids.filter((cid) => !gone.has(cid)).map(this.#init.examine))
   }
 
   #search(search: Promise<void>): Promise<void> {
