@@ -74,6 +74,33 @@ describe('memory', function () {
     await says('two', 'memory ls', /sealing: +not begun; a new cell/)
   })
 
+  it('is recovered from a host with each of its keys, and a revoked key says what it lacks', async () => {
+    await did('beta', 'init --name beta --cell beta --profile test')
+    await mesh().run('beta')
+    await mesh().join('alpha', 'beta', '--cell', 'alpha', '--rights', 'issue', 'found')
+    await mesh().admit('alpha', 'beta')
+    await did('beta', 'host allow alpha --space 100MiB')
+    const keep = async (flags: string) => {
+      await snapshot('alpha', 'moment')
+      await did('alpha', `memory keep ${flags}`)
+      for (let round = 0; round < 3; round++) await delay(5000).then(() => did('alpha', 'memory seal'))
+      return json('alpha', 'memory ls')
+    }
+    await keep('--with beta --key-file ./first')
+    const { roots, recoveryKeys } = await keep('--for 365d --key-file ./second')
+    assert.equal(recoveryKeys, 2)
+    await mesh().join('site', 'beta', '--role', 'light')
+    for (const key of ['./first', './second']) {
+      for (const { cid } of roots)
+        assert.equal((await json('site', `memory show ${cid} --key-file ${key}`)).verified, 'all')
+      const { problems, nodes } = await json('site', `memory recover --key-file ${key}`)
+      assert.deepEqual({ problems, nodes }, { problems: [], nodes: ['alpha'] })
+    }
+    assert.equal((await keep('--key-file ./second --revoke-other-keys')).recoveryKeys, 1)
+    const { code, stdout } = await ran('site', 'memory recover --key-file ./first')
+    assert.deepEqual([code, /does not open \d+ further part/.test(stdout)], [5, true], stdout)
+  })
+
   it('is read and verified a month later from a host, with the recovery key alone', async () => {
     await did('beta', 'init --name beta --cell beta --profile test')
     await mesh().run('beta')

@@ -83,6 +83,15 @@ async function read(io: Io, cid: string, { at, keyFile }: ReadFlags): Promise<vo
   await io.document(document, () => formatContent(document))
 }
 
+interface KeepFlags {
+  for?: number
+  space?: number
+  with?: string[]
+  keyFile?: string
+  revokeOtherKeys?: true
+  off?: true
+}
+
 function registerKeep(memory: Command, io: Io): void {
   const command = memory
     .command('keep')
@@ -92,15 +101,40 @@ function registerKeep(memory: Command, io: Io): void {
     )
     .option('--space <size>', 'beyond this the oldest is given up; by default a tenth of the quota', sizeArgument)
     .option('--with <cells>', 'have exactly these other operators keep a copy', listArgument)
-    .option(KEY_FILE[0], 'the file of the recovery key, which is created if it does not exist')
+    .option(
+      KEY_FILE[0],
+      'the file of a recovery key, which is created if it does not exist; earlier keys go on working',
+    )
+    .option('--revoke-other-keys', 'make the key of --key-file the only one for what is sealed from now on')
     .option('--off', 'seal nothing more')
-    .action(async (flags: { for?: number; space?: number; with?: string[]; keyFile?: string; off?: true }) => {
-      const { for: keepSeconds, space: spaceBytes, keyFile, ...given } = flags
+    .action(async (flags: KeepFlags) => {
+      const { for: keepSeconds, space: spaceBytes, keyFile, revokeOtherKeys: revokeOthers, ...given } = flags
+      const client = createClient(io)
+      const before = keyFile === undefined ? undefined : await client.ask(listMemory)
+      if (before?.hasRecoveryKey && before.recoveryKeys === undefined && keyFile !== '-' && !existsSync(keyFile!))
+        throw new CodedError(
+          'E_MEMORY_KEY',
+          'the node runs an earlier release, in which another key would end the existing one',
+          {
+            hint: 'leave out --key-file to keep that key, or restart the node with this release',
+          },
+        )
       const recipient = keyFile && (await provideKey(io, keyFile))
-      const document = await createClient(io).ask(keepMemory, { ...given, keepSeconds, spaceBytes, recipient })
+      const document = await client.ask(keepMemory, { ...given, keepSeconds, spaceBytes, recipient, revokeOthers })
       await io.document(document, () => formatKept(document))
+      if (revokeOthers)
+        io.note('Earlier recovery keys are revoked. Whoever has read memory with one may still read on.')
+      else if (before?.hasRecoveryKey && document.recoveryKeys! > before.recoveryKeys!)
+        io.note(
+          `This is a further key, and each earlier recovery key goes on working.${document.hosts.length > 0 ? ' A host needs release 0.8.0 to find the memory by a further key.' : ''}`,
+        )
     })
-  spelled(command, { keepSeconds: '--for', spaceBytes: '--space', recipient: '--key-file' })
+  spelled(command, {
+    keepSeconds: '--for',
+    spaceBytes: '--space',
+    recipient: '--key-file',
+    revokeOthers: '--revoke-other-keys',
+  })
   examples(command, 'kairos memory keep', 'kairos memory keep --for 365d --with beta --key-file memory.key')
 }
 
@@ -124,7 +158,10 @@ function registerRecover(memory: Command, io: Io): void {
       await io.document(document, () => lines.map((line) => printable(line)).join('\n'))
       advise(io, '`kairos memory TIME --peer NODE` reads it')
       if (reason === null)
-        advise(io, 'A new cell has no copy at a host until you run `kairos memory keep --with CELL --key-file FILE`.')
+        advise(
+          io,
+          'A new cell has no copy at a host until you run `kairos memory keep --with CELL --key-file FILE`. Do so with each of your recovery keys.',
+        )
     })
   examples(command, 'kairos memory recover --key-file memory.key')
 }

@@ -46,6 +46,8 @@ const root = z.object({
   kind: z.literal('root'),
   level: z.int().min(0),
   locator: z.string().max(64),
+  /** The locators of the further recovery keys. Earlier releases drop this field. */
+  further: z.array(z.string().max(64)).max(64).exactOptional(),
   stretches: z.array(listed).min(1).max(STRETCHES_OF_ROOT),
   keys: bytes(1, BLOCK_BYTES),
 })
@@ -118,7 +120,7 @@ export async function openStretch(block: StretchBlock, keys: Identity[], get: Ge
   })
 }
 
-type Listing = Pick<RootBlock, 'level' | 'locator' | 'stretches'>
+type Listing = Pick<RootBlock, 'level' | 'locator' | 'further' | 'stretches'>
 
 const formatBinding = ({ level, locator, stretches }: Listing): string =>
   `# ${hash('sha256', encode({ level, locator, stretches }))}\n`

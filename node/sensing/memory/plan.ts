@@ -1,4 +1,6 @@
-// Decides, without any effect, which roots are merged and which are given up.
+// Decides, without any effect, which roots are merged or given up, and which keys open them.
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { MAX_FURTHER_KEYS } from './commands.ts'
 import { STRETCHES_OF_ROOT, type Listed } from './format.ts'
 import { formatMonth, type OpenRoot, type PinnedRoot } from './roots.ts'
 
@@ -25,6 +27,27 @@ export function findFloor(roots: readonly OpenRoot[], [cutoff, latest]: [number,
   return unwanted === undefined ? 0 : unwanted.times[1] + 1
 }
 
+export interface KeyChange {
+  recipient?: string | undefined
+  revokeOthers?: boolean | undefined
+}
+
+/** A new key never ends an earlier one, which may lie in a safe. @returns all recipients, beginning with the first */
+export function planKeys(had: readonly string[], { recipient, revokeOthers }: KeyChange): readonly string[] {
+  if (revokeOthers && !recipient)
+    throw new CodedError('E_MEMORY_KEY', 'name the key that is to stay', { hint: 'add --key-file FILE' })
+  if (revokeOthers) return [recipient!]
+  if (!recipient || had.includes(recipient)) return had
+  if (had.length <= MAX_FURTHER_KEYS) return [...had, recipient]
+  throw new CodedError(
+    'E_MEMORY_KEY',
+    `the memory already has ${had.length} recovery keys, so this one was not added`,
+    {
+      hint: 'leave out --key-file to keep these keys, or add --revoke-other-keys to replace them all',
+    },
+  )
+}
+
 interface Plan {
   /** Each root that nobody needs once the given ones are safe. */
   replaced: Map<PinnedRoot, OpenRoot[]>
@@ -35,7 +58,7 @@ interface Plan {
 /** All nodes rank roots alike, so two of them never give up two roots for each other. */
 export function planRoots(
   roots: readonly OpenRoot[],
-  { floor, locator, now }: { floor: number; locator: string; now: number },
+  { floor, locator, further = [], now }: { floor: number; locator: string; further?: string[]; now: number },
   locked: readonly PinnedRoot[] = [],
 ): Plan {
   const [listers, needed, replaced] = [new Map<string, OpenRoot>(), [] as OpenRoot[], new Map<PinnedRoot, OpenRoot[]>()]
@@ -51,7 +74,9 @@ export function planRoots(
     if (heirs?.every((heir) => heir !== undefined)) replaced.set(root, [...new Set(heirs)])
   }
   const isStale = ({ block }: OpenRoot): boolean =>
-    block.locator !== locator || block.stretches.some(({ times }) => times[1] < floor)
+    block.locator !== locator ||
+    `${block.further ?? []}` !== `${further}` ||
+    block.stretches.some(({ times }) => times[1] < floor)
   const merges = [...Map.groupBy(needed, ({ block }) => formatMonth(block.stretches[0]!.times[1]))].filter(
     ([month, group]) => {
       const spare = group.length - [...divide(listDistinct(group, floor))].length

@@ -5,6 +5,7 @@ import { cidOf } from '../../../consensus/chain/index.ts'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
+import { counted } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { parseIdentities } from '../../files/folders/index.ts'
@@ -36,12 +37,13 @@ const hostedRow = z.object({ root: z.string().regex(/^bafyrei[a-z2-7]{52}$/) })
 
 /** What a hosted block is to the search. Other content has neither field. */
 interface Hosted {
-  locator?: string
+  locators?: string[]
   isSnapshot?: true
 }
 
 /**
- * Finds the roots of memory that this node stores for tenants, and then the snapshots of the same tenants, which have no locator.
+ * Finds the roots of memory that this node stores for tenants. Then come the snapshots of the same tenants, which have no
+ * locator, and their other roots, which show a recovery what it lacks.
  * It reads each block once, and needs no quorum.
  */
 export function createHostedSearch({ cellState, content }: NodeContext): (locator: unknown) => Promise<string[]> {
@@ -51,7 +53,7 @@ export function createHostedSearch({ cellState, content }: NodeContext): (locato
     if (bytes === undefined) return undefined
     const block = orUndefined(() => blockCodec.decode(bytes))
     if (block?.kind === 'snapshot') return { isSnapshot: true }
-    return block?.kind === 'root' ? { locator: block.locator } : {}
+    return block?.kind === 'root' ? { locators: [block.locator, ...(block.further ?? [])] } : {}
   }
   return async (locator) => {
     const found: { tenant: string; root: string; hosted: Hosted }[] = []
@@ -61,10 +63,10 @@ export function createHostedSearch({ cellState, content }: NodeContext): (locato
       if (hosted) found.push({ tenant, root, hosted })
     }
     known = new Map(found.map(({ root, hosted }) => [root, hosted]))
-    const roots = found.filter(({ hosted }) => hosted.locator && hosted.locator === locator)
+    const roots = found.filter(({ hosted }) => hosted.locators?.some((one) => one !== '' && one === locator))
     const tenants = new Set(roots.map(({ tenant }) => tenant))
-    const snapshots = found.filter(({ tenant, hosted }) => hosted.isSnapshot && tenants.has(tenant))
-    return [...new Set([...roots, ...snapshots].map(({ root }) => root))]
+    const others = found.filter(({ tenant, hosted }) => (hosted.isSnapshot || hosted.locators) && tenants.has(tenant))
+    return [...new Set([...roots, ...others].map(({ root }) => root))]
   }
 }
 
@@ -116,8 +118,7 @@ export async function recover(
   for (const { pin, block } of own) if (block !== undefined) offers.set(pin.cid, pin.allocations)
   const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
   const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
-  const misses = new Map<string, number>()
-  const offered: SnapshotBlock[] = []
+  const [misses, offered, locked] = [new Map<string, number>(), [] as SnapshotBlock[], [] as Listed[]]
   for (const [cid, holders] of offers)
     await withBlocks(node, async (_, lease) => {
       const fetch = createGet(node, holders, signal)
@@ -129,6 +130,7 @@ export async function recover(
       if (block === undefined) misses.set(holders.join(), missed + 1)
       if (block?.kind === 'snapshot' && isSigned(block)) offered.push(block)
       const keys = block?.kind === 'root' && openRoot(block, given)
+      if (!keys && block?.kind === 'root') locked.push(...block.stretches)
       if (!keys) return
       const stretches: Listed[] = []
       for (const listed of block.stretches) {
@@ -144,11 +146,11 @@ export async function recover(
     })
   if (found.size + lost.size === 0)
     throw new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
-      hint: `check the key${silent.length === 0 ? '' : `; these cells are away, or need an upgrade to 0.7.0: ${silent.join(', ')}`}`,
+      hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away, or need an upgrade to 0.7.0: ${silent.join(', ')}`}`,
     })
   const all = [...found.values()]
   const { snapshots, refusals } = await pinSnapshots(node, reason === null ? offered : [], all, signal)
-  const problems = [...lost.values(), ...refusals].slice(0, 100)
+  const problems = [...describeLacking(locked, [found, had, lost]), ...lost.values(), ...refusals].slice(0, 100)
   const floor = await predictFloor(node, reason === null, signal)
   const kept = all.filter(({ times }) => times[1] >= floor)
   if (kept.length < all.length)
@@ -160,6 +162,13 @@ export async function recover(
   const stored = reason === null ? all : kept
   const nodes = [...new Set(stored.map(({ name }) => name))]
   return { stretches: stored.length, snapshots, nodes, problems, silent, reason }
+}
+
+/** @param locked - the stretches in roots that the key does not open, which other roots may list too */
+function describeLacking(locked: Listed[], known: { has(id: string): boolean }[]): string[] {
+  const { size } = new Set(locked.map(({ stretch }) => `${stretch}`).filter((id) => !known.some((one) => one.has(id))))
+  const what = `this key does not open ${counted(size, 'further part')} of the journals`
+  return size === 0 ? [] : [`${what}; repeat the command with your other recovery keys`]
 }
 
 /** A host can offer anything, so only the snapshots count whose signers have written a recovered stretch. */

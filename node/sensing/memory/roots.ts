@@ -10,7 +10,7 @@ import { identityOf, type Identity } from '../../files/folders/index.ts'
 import type { PinDocument } from '../../files/pins/index.ts'
 import { derive, holdsSecrets, isAway, secretsOf } from '../../mesh/cell/index.ts'
 import { createPart, refuseStretch, type Part } from '../journal/index.ts'
-import { agreedMemory, type Settings } from './commands.ts'
+import { agreedFurtherKeys, agreedMemory, type Settings } from './commands.ts'
 import { blockCodec, encodeRoot, locate, openRoot, openStretch } from './format.ts'
 import type { Get, Listed, Put, RootBlock } from './format.ts'
 
@@ -28,6 +28,8 @@ export const isOpen = (root: PinnedRoot): root is OpenRoot => root.keys !== unde
 export const formatMonth = (time: number): string => new Date(time).toISOString().slice(0, -17).replace('+', '')
 export const readSettings = ({ cellState }: NodeContext): Settings | undefined =>
   cellState && agreedMemory.get(cellState.tree, 'settings')
+export const readFurtherKeys = ({ cellState }: NodeContext): string[] =>
+  (cellState && agreedFurtherKeys.get(cellState.tree, 'keys')) ?? []
 export const readJournalKeepMs = ({ config }: NodeContext): number =>
   1000 * (Reflect.get(config, 'journal') as { keep_s: number }).keep_s
 
@@ -120,11 +122,13 @@ export async function withBlocks<T>(
 /** Returns a key that no removed member has, and all for whom new blocks are encrypted. */
 export async function prepareKeys(
   node: NodeContext,
-): Promise<{ key: Identity; recipients: Uint8Array[]; locator: string }> {
+): Promise<{ key: Identity; recipients: Uint8Array[]; locator: string; further: string[] }> {
   const key = deriveKey(await secretsOf(node).forSealing())
-  const recovery = Buffer.from(readSettings(node)?.recipient ?? '', 'hex')
-  if (recovery.length === 0) return { key, recipients: [key.recipient], locator: '' }
-  return { key, recipients: [key.recipient, recovery], locator: locate(recovery) }
+  const recovery = [readSettings(node)?.recipient || [], readFurtherKeys(node)]
+    .flat()
+    .map((one) => Buffer.from(one, 'hex'))
+  const [locator = '', ...further] = recovery.map(locate)
+  return { key, recipients: [key.recipient, ...recovery], locator, further }
 }
 
 export function pinMemory(
@@ -142,8 +146,8 @@ export async function pinRoot(
   { stretches, keys, level }: { stretches: Listed[]; keys: Identity[]; level: number },
   signal: AbortSignal,
 ): Promise<void> {
-  const { recipients, locator } = await prepareKeys(node)
-  const bytes = encodeRoot({ level, locator, stretches }, keys, recipients)
+  const { recipients, locator, further } = await prepareKeys(node)
+  const bytes = encodeRoot({ level, locator, stretches, ...(further.length > 0 && { further }) }, keys, recipients)
   await withBlocks(node, async (put) =>
     pinMemory(node, await put(dagCbor.code, bytes), formatMonth(stretches[0]!.times[1]), signal),
   )

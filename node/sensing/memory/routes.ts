@@ -55,6 +55,7 @@ const keptMemory = z
     spaceBytes: count.nullable(),
     hosts: z.array(z.string()),
     hasRecoveryKey: z.boolean(),
+    recoveryKeys: count.exactOptional().describe('How many recovery keys open the memory'),
     waiting: z
       .array(z.string())
       .exactOptional()
@@ -106,7 +107,7 @@ export const keepMemory = defineRoute({
   method: 'POST',
   path: '/api/v1/memory/keep',
   policy: 'admin',
-  subject: ['off', 'keepSeconds', 'spaceBytes', 'with'],
+  subject: ['off', 'keepSeconds', 'spaceBytes', 'with', 'revokeOthers'],
   summary: 'Has the full nodes seal their journals daily, beginning now. An absent setting stays as it is.',
   params: z.strictObject({
     off: z.boolean().default(false).describe('Seal nothing more'),
@@ -117,7 +118,8 @@ export const keepMemory = defineRoute({
       .string()
       .regex(/^[0-9a-f]{64}$/)
       .exactOptional()
-      .describe('The public X25519 key of the recovery key'),
+      .describe('The public X25519 key of a recovery key. Earlier keys go on working'),
+    revokeOthers: z.boolean().exactOptional().describe('Make `recipient` the only recovery key'),
   }),
   answers: { document: keptMemory },
 })

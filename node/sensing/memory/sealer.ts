@@ -7,9 +7,9 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { hosting } from '../../files/hosting/index.ts'
 import { checkStored, copiesOf, type PinDocument } from '../../files/pins/index.ts'
 import { Coverage, findWriter, journal, type Part } from '../journal/index.ts'
-import { memorySet, type Settings } from './commands.ts'
+import { memorySet, memorySetKeys, type Settings } from './commands.ts'
 import { writeStretch, type Listed } from './format.ts'
-import { divide, findFloor, listDistinct, planRoots } from './plan.ts'
+import { divide, findFloor, listDistinct, planKeys, planRoots, type KeyChange } from './plan.ts'
 import {
   isOpen,
   listParts,
@@ -17,6 +17,7 @@ import {
   listRoots,
   pinRoot,
   prepareKeys,
+  readFurtherKeys,
   readJournalKeepMs,
   readSettings,
   withBlocks,
@@ -51,12 +52,16 @@ export class Sealer {
   }
 
   /** @param isDefault - whether the change applies only to a cell that has no settings */
-  async change(given: Partial<Settings>, isDefault = false): Promise<void> {
+  async change({ recipient, revokeOthers, ...given }: Partial<Settings> & KeyChange, isDefault = false): Promise<void> {
     const spaceBytes = Math.floor(QUOTA_SHARE * (await this.#node.content.usage()).quotaBytes)
     const usual = { isOn: true, keepMs: null, spaceBytes, hosts: [], recipient: '', floor: 0, revision: 0 }
     for (;;) {
       const before = readSettings(this.#node)
-      if ((isDefault && before !== undefined) || (await this.#agree({ ...usual, ...before, ...given }))) return
+      if (isDefault && before !== undefined) return
+      const had = [before?.recipient || [], readFurtherKeys(this.#node)].flat()
+      const [first = '', ...further] = planKeys(had, { recipient, revokeOthers })
+      const isSame = `${further}` === `${had.slice(1)}`
+      if (await this.#agree({ ...usual, ...before, ...given, recipient: first }, isSame ? undefined : further)) return
     }
   }
 
@@ -91,8 +96,9 @@ export class Sealer {
     return keepMs === 0 ? 0 : this.#node.clock.cutoff(keepMs)
   }
 
-  #agree(settings: Settings): Promise<boolean> {
-    return execute(this.#node.cellState!, memorySet, { settings: { ...settings, revision: settings.revision + 1 } })
+  #agree(changed: Settings, further?: string[]): Promise<boolean> {
+    const [cell, settings] = [this.#node.cellState!, { ...changed, revision: changed.revision + 1 }]
+    return further ? execute(cell, memorySetKeys, { settings, further }) : execute(cell, memorySet, { settings })
   }
 
   /** Anybody who may pin can add a root, so only those count that this cell has made, and whose blocks are not lost. */
@@ -151,7 +157,7 @@ export class Sealer {
   /** @returns whether nothing is left to do */
   async #tidy(signal: AbortSignal): Promise<boolean> {
     const [node, cell, now] = [this.#node, this.#node.cellState!, this.#node.clock.now()]
-    const { locator } = await prepareKeys(node)
+    const { locator, further } = await prepareKeys(node)
     const [settings, roots] = [readSettings(node)!, await this.#listSound(signal)]
     const cutoff = this.#findCutoff(settings.keepMs ?? (cell.isLeader ? readJournalKeepMs(this.#node) : 0))
     const floor = Math.max(
@@ -160,7 +166,7 @@ export class Sealer {
     )
     if (floor > settings.floor && !(await this.#agree({ ...settings, floor }))) return false
     const locked = (await listRoots(node, signal)).filter((root) => !isOpen(root))
-    const { merges, replaced } = planRoots(roots, { floor, locator, now }, locked)
+    const { merges, replaced } = planRoots(roots, { floor, locator, further, now }, locked)
     let isDone = merges.length === 0
     const safe = new Set<OpenRoot>()
     for (const root of new Set([...replaced.values()].flat())) if (await this.#isSafe(root, signal)) safe.add(root)

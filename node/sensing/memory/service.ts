@@ -15,7 +15,7 @@ import type { Listed } from './format.ts'
 import { listDistinct } from './plan.ts'
 import { readContent } from './read.ts'
 import { createHostedSearch, recover } from './recover.ts'
-import { isOpen, listParts, listRoots, readSettings } from './roots.ts'
+import { isOpen, listParts, listRoots, readFurtherKeys, readSettings } from './roots.ts'
 import * as route from './routes.ts'
 import { Sealer } from './sealer.ts'
 import { pinSnapshot } from './snapshot.ts'
@@ -136,9 +136,11 @@ async function describe(node: NodeContext, signal: AbortSignal): Promise<route.K
   }))
   roots.sort((a, b) => Date.parse(a.to ?? '0') - Date.parse(b.to ?? '0'))
   const settings = { isOn, keepSeconds: keepMs && keepMs / 1000, spaceBytes, hosts, hasRecoveryKey: Boolean(recipient) }
+  const recoveryKeys = Number(Boolean(recipient)) + readFurtherKeys(node).length
   const start = readSettings(node) ? undefined : node.use(journal).findSealingStart()
   return {
     ...settings,
+    recoveryKeys,
     ...(start !== undefined && { beginsAfter: new Date(start).toISOString() }),
     ...measure(listDistinct(all.filter(isOpen))),
     roots,

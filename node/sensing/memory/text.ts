@@ -74,7 +74,7 @@ function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {
 }
 
 export function formatKept(kept: KeptMemory): string {
-  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, bytes, roots, waiting } = kept
+  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, recoveryKeys = 0, bytes, roots, waiting } = kept
   const head = formatLines([
     ['sealing', formatSealing(kept)],
     [
@@ -83,7 +83,7 @@ export function formatKept(kept: KeptMemory): string {
     ],
     ['space', `${humanSize(bytes)}${spaceBytes === null ? '' : ` of ${humanSize(spaceBytes)}`}`],
     ['hosts', hosts.join(', ') || 'none'],
-    ['recovery key', hasRecoveryKey ? 'yes' : 'none'],
+    ['recovery key', recoveryKeys > 1 ? `yes, ${recoveryKeys} keys` : hasRecoveryKey ? 'yes' : 'none'],
     ['snapshots', '`kairos pin ls --metadata kind=memory` lists them'],
     [
       'waiting',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { divide, findFloor, listDistinct, planRoots } from '../../../node/sensing/memory/plan.ts'
+import { divide, findFloor, listDistinct, planKeys, planRoots } from '../../../node/sensing/memory/plan.ts'
 import { inFull } from '../../helpers/in-full.ts'
 
 const DAY_MS = 86_400_000
@@ -19,6 +19,15 @@ describe('the plan for the roots of memory', () => {
       roots = roots.filter((root) => !replaced.has(root))
     }
     assert.equal(listDistinct(roots).length, 3 * 365)
+  })
+
+  it('keeps earlier recovery keys, up to its limit, unless they are revoked', () => {
+    const had = Array.from({ length: 16 }, (_, at) => `${at}`)
+    assert.deepEqual(planKeys(['a'], { recipient: 'b' }), ['a', 'b'])
+    assert.deepEqual(planKeys(had, { recipient: '3' }), had)
+    assert.throws(() => planKeys(had, { recipient: 'b' }), { code: 'E_MEMORY_KEY' })
+    assert.throws(() => planKeys(had, { revokeOthers: true }), { code: 'E_MEMORY_KEY' })
+    assert.deepEqual(planKeys(had, { recipient: 'b', revokeOthers: true }), ['b'])
   })
 
   it('gives up the oldest stretches, but none for those of the future', () => {
