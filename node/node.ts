@@ -13,7 +13,7 @@ import { startContent, startPins } from './app/start/content.ts'
 import { earlyContext, partsOf } from './app/start/context.ts'
 import { startNetwork } from './app/start/network.ts'
 import { Runtime, type NodeInit } from './app/start/runtime.ts'
-import { openStorage, startReserves } from './app/start/storage.ts'
+import { openStorage, startMarks, startReserves } from './app/start/storage.ts'
 
 export type { NodeHelia, NodeInit }
 
@@ -61,6 +61,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const api = new Api(runtime)
   const context: NodeContext = { ...parts, operations, ...api.hooks, started: runtime.started.promise }
   await features.start(context)
+  await startMarks(runtime)
   await startReserves(runtime)
 
   const url = await api.start()

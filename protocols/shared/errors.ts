@@ -6,6 +6,7 @@ export type ErrorCase =
   | 'invalid-parameter'
   | 'limited-node'
   | 'missing-keys'
+  | 'missing-store'
   | 'no-public-address'
   | 'out-of-range'
   | 'out-of-time'
@@ -14,6 +15,7 @@ export type ErrorCase =
   | 'taken-address'
   | 'taken-port'
   | 'token-expired'
+  | 'unfit-file-system'
   | 'unknown-parameter'
   | 'unknown-route'
 

@@ -7,6 +7,7 @@ import { fitHeapToLoad, keepHeapSmall, keepTickShape, shrinkHeap, tuneHeap } fro
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
+import { becomeOwner } from '../../base/system/owner.ts'
 
 /** A terminal, npm and this program's own launcher may all pass on the same Ctrl-C. */
 const SAME_SIGNAL_MS = 500
@@ -39,7 +40,7 @@ export const register: Register = (program, io) => {
 
 async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node: RunningNode; config: Config }> {
   const { flags, env } = io
-  const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
+  const [{ loadConfig }, { applyConfiguredPaths, resolvePaths }, { createLog }, { startNode }] = await Promise.all([
     import('../../base/config/node-config.ts'),
     import('../../base/config/paths.ts'),
     import('../../base/telemetry/log.ts'),
@@ -51,10 +52,7 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
   const { config, raised } = raiseSourceValues(await loadConfig({ path: paths.config, env, flags: overrides }))
   checkConfig(config)
   for (const sentence of raised) io.note(sentence)
-  const { missingDirectory } = await import('../../base/host/drives.ts')
-  const missing = await missingDirectory(paths, env).catch(() => undefined)
-  if (missing !== undefined)
-    io.note(`${missing} is missing, so the node starts without that data. If its drive is not mounted, stop the node.`)
+  becomeOwner(applyConfiguredPaths(paths, config), io)
   const node = await startNode({ paths, config, log: createLog(config.logging), passphrase: passphraseFrom(io) })
   return { node, config }
 }

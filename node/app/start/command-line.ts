@@ -7,7 +7,7 @@ import { loaderOf, VERBS } from './verb-table.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { usageError, report } from '../../base/cli/failure.ts'
 import { useOverview } from '../../base/cli/help.ts'
-import { createIo, type Io, type Streams } from '../../base/cli/io.ts'
+import { advise, createIo, type Io, type Streams } from '../../base/cli/io.ts'
 import { createProgram, globalFlags } from '../../base/cli/program.ts'
 import { inTypedWords, isCalled, verbIn } from '../../base/cli/typed-words.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
@@ -39,13 +39,14 @@ export async function runProgram(interrupt: AbortSignal, launch: Launch): Promis
   }
 }
 
-async function waitForDrives({ flags, env, signal, note }: Io): Promise<void> {
+async function waitForDrives(io: Io): Promise<void> {
+  const { flags, env, signal } = io
   const { awaitDrives } = await import('../../base/host/drives.ts')
   const { resolvePaths } = await import('../../base/config/paths.ts')
   // `service keep` stops its node by closing the channel.
   const end = (): never => process.exit(EXIT.ok)
   process.once('disconnect', end)
-  await awaitDrives(resolvePaths({ path: flags.path, env }), { env, signal, note })
+  await awaitDrives(resolvePaths({ path: flags.path, env }), { env, signal, note: (text) => advise(io, text) })
   process.off('disconnect', end)
 }
 

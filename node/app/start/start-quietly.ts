@@ -1,9 +1,10 @@
 import type { Io } from '../../base/cli/io.ts'
+import { becomeOwner } from '../../base/system/owner.ts'
 import type { RunningNode } from '../../node.ts'
 
 /** The node shares the terminal with the command, so it neither logs there nor reads a signal from it. */
 export async function startQuietly(io: Io): Promise<RunningNode> {
-  const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
+  const [{ loadConfig }, { applyConfiguredPaths, resolvePaths }, { createLog }, { startNode }] = await Promise.all([
     import('../../base/config/node-config.ts'),
     import('../../base/config/paths.ts'),
     import('../../base/telemetry/log.ts'),
@@ -18,5 +19,6 @@ export async function startQuietly(io: Io): Promise<RunningNode> {
     await loadConfig({ ...given, flags: isPiped ? { 'signal.source': 'none' } : {} }),
   )
   const log = createLog({ ...config.logging, write: () => undefined })
+  becomeOwner(applyConfiguredPaths(paths, config), io)
   return startNode({ paths, config, log, passphrase: passphraseFrom(io) })
 }

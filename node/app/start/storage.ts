@@ -1,8 +1,9 @@
+import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { clockConfigOf } from '../../mesh/clock/config.ts'
 import { NodeClock } from '../../mesh/clock/node-clock.ts'
-import { noteDrives } from '../../base/host/drives.ts'
+import { noteDrives, prepareSurvey } from '../../base/host/drives.ts'
 import { prepareDirectories, requireNode } from '../../base/host/preflight.ts'
 import type { CellRecord } from '../../mesh/membership/cell-record.ts'
 import { openIdentity } from '../../mesh/membership/identity.ts'
@@ -12,9 +13,12 @@ import { importSigningKey } from '../../mesh/network/transport/signing-key.ts'
 import { openNodeKey, SEALED_STORES, sealOf, type AskPassphrase } from '../../base/sealing/node-key.ts'
 import type { Sealing } from '../../base/sealing/start.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
+import { ensureDirectory } from '../../base/storage/files.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
+import { findStoreFaults, markStores, refuseStoreFaults } from '../../base/storage/own-stores.ts'
 import { adjustReserves } from '../../base/storage/reserve.ts'
 import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
+import { requireOwner } from '../../base/system/owner.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { Runtime } from './runtime.ts'
 
@@ -31,22 +35,34 @@ export interface Stored {
 }
 
 const RESERVE_EVERY_MS = 10_000
+const MARK_EVERY_MS = 10_000
 
 const nothingToRelease = async (): Promise<void> => undefined
 
 /** Locks the node's directory and opens its database, clock and identity. */
 export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase): Promise<Stored> {
   const { life, paths, config, fatal } = runtime
+  requireOwner(paths)
   await requireNode(paths)
   // Even the lock needs room.
   await keepReserves(runtime, { isStarting: true })
   await life.hold(
     'lock',
-    () => prepareDirectories(paths).then(() => acquireLock(paths.lock)),
+    () => ensureDirectory(paths.root).then(() => acquireLock(paths.lock)),
     (lock) => lock.release(),
   )
   for (const { name, beforeOpen } of allFeatures())
     if (beforeOpen) await life.create(name, () => beforeOpen(paths.root))
+  await life.hold(
+    'stores',
+    async () => {
+      const survey = await prepareSurvey(paths, config.node.role)
+      refuseStoreFaults(findStoreFaults(survey))
+      await markStores(survey)
+      await prepareDirectories(paths)
+    },
+    nothingToRelease,
+  )
   const database = await life.hold(
     'database',
     () =>
@@ -93,6 +109,21 @@ export async function startReserves(runtime: Runtime): Promise<void> {
     'reserve',
     () => run().then(() => runtime.scheduler.schedule([task])),
     (tasks) => tasks.stop(),
+  )
+}
+
+/** Call this when all stores are open. The packs and a validator's log of votes may begin later. */
+export async function startMarks({ life, paths, config, scheduler }: Runtime): Promise<void> {
+  const mark = async () => markStores(await prepareSurvey(paths, config.node.role))
+  let unmarked: string[] = []
+  const run = async () => void (unmarked.some(existsSync) && (unmarked = await mark()))
+  await life.hold(
+    'marks',
+    async () => {
+      unmarked = await mark()
+      return scheduler.schedule([{ name: 'mark new stores', everyMs: MARK_EVERY_MS, delayMs: MARK_EVERY_MS, run }])
+    },
+    (tasks) => tasks.stop().then(run),
   )
 }
 

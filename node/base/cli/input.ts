@@ -1,9 +1,10 @@
-import { constants, createReadStream, open } from 'node:fs'
+import { constants, open } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { Socket } from 'node:net'
 import { addAbortSignal } from 'node:stream'
 import { promisify } from 'node:util'
 import { codeOf } from '../../../protocols/shared/errors.ts'
+import { isHeldOpen, streamInput } from '../system/owner.ts'
 import type { Io } from './io.ts'
 
 /**
@@ -11,7 +12,8 @@ import type { Io } from './io.ts'
  * without a thread, because the process cannot exit while a thread waits for a writer.
  */
 export async function* readInput(path: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
-  if (!(await stat(path)).isFIFO()) return yield* createReadStream(path, { signal }) as AsyncIterable<Uint8Array>
+  if (isHeldOpen(path) || !(await stat(path)).isFIFO())
+    return yield* streamInput(path, { signal }) as AsyncIterable<Uint8Array>
   const fd = await promisify(open)(path, constants.O_RDONLY | constants.O_NONBLOCK)
   yield* addAbortSignal(signal, new Socket({ fd, readable: true, writable: false })) as AsyncIterable<Uint8Array>
 }

@@ -70,7 +70,7 @@ export const CORE_ERRORS: ErrorTable = {
   E_KEY_INVALID: invalid('The key file does not contain an ed25519 key.'),
   E_DATA_VERSION: refused('The data were written by a newer release.'),
   E_DISK_FULL: io('No space is left on the disk.', 507),
-  E_STORAGE_UNWRITABLE: io('A path cannot be written.'),
+  E_STORAGE_UNWRITABLE: io('A path cannot be written, or a store is not in its place.'),
   E_STORAGE_IO: io('The disk reports an error.'),
   E_STORAGE_SYNC: io('An fsync failed, so the node writes nothing more to this disk.'),
   E_STORAGE_CORRUPT: io('Stored data do not match their checksum.'),

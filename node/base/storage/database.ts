@@ -1,3 +1,5 @@
+import { statSync } from 'node:fs'
+import { chmod } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ClassicLevel, type OpenOptions } from 'classic-level'
@@ -7,7 +9,7 @@ import { checkFiles } from './check-files.ts'
 import { unseal } from './checksum.ts'
 import { directorySize } from './directory-size.ts'
 import { spaceAt } from './disk-room.ts'
-import { ensureDirectory } from './files.ts'
+import { ensureDataDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
 import { InlineReads } from './inline-reads.ts'
@@ -17,6 +19,7 @@ import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation
 import type { Sublevel, SublevelOptions, Write, WriteOptions } from './sublevel.ts'
 import { SyncMark } from './sync-mark.ts'
 import { flushDrive } from '../system/files.ts'
+import { IS_WINDOWS } from '../system/system.ts'
 
 /** Version of the data layout. A newer store is refused, an older one is migrated, none is ever downgraded. */
 export const DATA_VERSION = 1
@@ -104,10 +107,12 @@ export interface DatabaseOptions {
  * Opens the database, making it where there is none. Damage is refused, and the files stay as they are.
  *
  * @throws {CodedError} E_STORAGE_CORRUPT, E_DATA_VERSION, E_LOCKED, E_STORAGE_UNWRITABLE,
- *   E_MODE_TOO_WIDE, E_DISK_FULL
+ *   E_DISK_FULL
  */
 export async function openDatabase(directory: string, options: DatabaseOptions): Promise<Database> {
-  await ensureDirectory(directory, options.configKey)
+  await ensureDataDirectory(directory, options.configKey)
+  // LevelDB lets everybody read its files. A file system without modes may still hold a store that has no secrets.
+  if (!IS_WINDOWS && (statSync(directory).mode & 0o077) !== 0) await chmod(directory, 0o700).catch(() => undefined)
   const explain = (error: unknown) =>
     withRemedy(levelError(error, directory, options.configKey), directory, options.remedy)
   const sequence = await checkFiles(directory).catch((error: unknown) => Promise.reject(explain(error)))

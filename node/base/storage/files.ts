@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { accessSync, statSync } from 'node:fs'
-import { constants, link, mkdir, open, opendir, readFile, rm, stat } from 'node:fs/promises'
-import { dirname, resolve, sep } from 'node:path'
+import { constants, link, mkdir, open, opendir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isMissing, storageError } from './storage-error.ts'
 import { rename, syncDirectory } from '../system/files.ts'
+import { nameFileSystem } from '../system/mounts.ts'
 import { IS_WINDOWS } from '../system/system.ts'
 
 export { syncDirectory }
@@ -55,7 +56,7 @@ export async function writeFileDurable(file: string, data: string | Uint8Array, 
  */
 export async function readSecretFile(file: string): Promise<string> {
   try {
-    checkMode(file, (await stat(file)).mode, SECRET_MODE)
+    await checkMode(file, (await stat(file)).mode, SECRET_MODE)
     return await readFile(file, 'utf8')
   } catch (error) {
     throw storageError(error, file)
@@ -63,16 +64,21 @@ export async function readSecretFile(file: string): Promise<string> {
 }
 
 /**
- * Creates a node directory (0700) if it is missing, and checks an existing one.
+ * Creates a directory for secrets (0700) if it is missing, and checks an existing one.
  *
  * @throws {CodedError} E_MODE_TOO_WIDE, E_STORAGE_UNWRITABLE, E_DISK_FULL
  */
 export async function ensureDirectory(directory: string, configKey?: string): Promise<void> {
+  await ensureDataDirectory(directory, configKey)
+  await checkMode(directory, statSync(directory).mode, DIRECTORY_MODE)
+}
+
+/** As {@link ensureDirectory}, but an existing directory may have any mode, as the top of a mounted disk does. */
+export async function ensureDataDirectory(directory: string, configKey?: string): Promise<void> {
   try {
     const created = await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE })
     if (created !== undefined) await syncDirectory(dirname(resolve(created)))
     if (IS_WINDOWS) await restrictIfEmpty(resolve(directory))
-    checkMode(directory, statSync(directory).mode, DIRECTORY_MODE)
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK)
   } catch (error) {
     throw storageError(error, directory, configKey)
@@ -91,8 +97,29 @@ async function restrictIfEmpty(directory: string): Promise<void> {
   CHECKED.add(`${directory}${sep}`)
 }
 
-function checkMode(path: string, mode: number, wanted: number): void {
+/** FAT and some network drives show one mode for all files, whatever is asked. */
+async function keepsModes(directory: string): Promise<boolean> {
+  const probe = join(directory, `mode.${randomBytes(4).toString('hex')}.tmp`)
+  try {
+    await writeFile(probe, '', { flag: 'wx', mode: SECRET_MODE })
+    return ((await stat(probe)).mode & OTHERS) === 0
+  } catch {
+    return true
+  } finally {
+    await rm(probe, { force: true }).catch(() => undefined)
+  }
+}
+
+async function checkMode(path: string, mode: number, wanted: number): Promise<void> {
   if (IS_WINDOWS || (mode & OTHERS) === 0) return
+  if (!(await keepsModes(wanted === DIRECTORY_MODE ? path : dirname(path))))
+    throw new CodedError(
+      'E_MODE_TOO_WIDE',
+      `${nameFileSystem(path)} keeps no modes, so other users could read the secrets in ${path}`,
+      {
+        hint: 'choose a place on another file system, such as ext4. `kairos config set content.path DIR` can still put the content on this one',
+      },
+    )
   const octal = (bits: number) => (bits & 0o777).toString(8).padStart(4, '0')
   throw new CodedError(
     'E_MODE_TOO_WIDE',

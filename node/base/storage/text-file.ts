@@ -1,4 +1,6 @@
 import { readFile } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
+import { isHeldOpen, streamInput } from '../system/owner.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { encodingOf } from './encoding.ts'
 
@@ -23,7 +25,7 @@ export function textOf(bytes: Uint8Array, file: string, code = 'E_INVALID_INPUT'
 
 /** Reads a file and decodes it with `textOf`. */
 export async function readText(file: string, code?: string): Promise<string> {
-  return textOf(await readFile(file), file, code)
+  return textOf(await (isHeldOpen(file) ? buffer(streamInput(file)) : readFile(file)), file, code)
 }
 
 /** Finds the first byte that is not UTF-8. Everything before it decodes, except perhaps a partial character. */

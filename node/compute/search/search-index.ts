@@ -1,4 +1,4 @@
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
@@ -7,6 +7,7 @@ import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
+import { OWNER_FILE } from '../../base/storage/store-marks.ts'
 import { directorySize } from '../../base/storage/directory-size.ts'
 import { folders, type FolderContents } from '../../files/folders/index.ts'
 import type { SearchConfig } from './config.ts'
@@ -33,7 +34,10 @@ export async function eraseIndex({ paths: { root } }: NodeContext): Promise<numb
   let bytes = 0
   for (const directory of [join(root, NAME), ...ids.map((id) => join(root, 'folders', id, NAME))]) {
     bytes += await directorySize(directory)
-    await rm(directory, { recursive: true, force: true })
+    // The directory may be a mount point or a link, which must stay with its mark.
+    for (const name of await readdir(directory).catch(() => []))
+      if (name !== OWNER_FILE) await rm(join(directory, name), { recursive: true, force: true })
+    await rmdir(directory).catch(() => undefined)
   }
   return bytes
 }

@@ -1,6 +1,6 @@
 import { access, statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths } from '../../base/config/paths.ts'
@@ -17,7 +17,14 @@ type Changes = Record<string, string | undefined>
 
 /** Creates the node's key if there is none. @returns its peer id, which is the multihash of its public key */
 export async function ensureKey({ paths }: Workplace): Promise<string> {
-  if (!(await exists(paths.key))) await createNodeKey(paths.key)
+  // The key of a node that has run may only lie elsewhere, and a new one would shut the node out of its stores.
+  const hasRun = (await exists(paths.genesis)) && (await exists(join(paths.root, 'mesh')))
+  if (await exists(paths.key)) return peerIdOfKey(paths.key)
+  if (hasRun)
+    throw new CodedError('E_KEY_MISSING', `the node in ${paths.root} has lost its key, and a new key is a new node`, {
+      hint: `put ${paths.key} back, or run \`kairos restore FILE --key-only\`. For a new node, use an empty directory, or move the directories cell and mesh away`,
+    })
+  await createNodeKey(paths.key)
   return peerIdOfKey(paths.key)
 }
 
@@ -96,6 +103,7 @@ function alreadyMember({ genesis }: MembershipFiles, more = ''): CodedError {
 
 async function hasJoiners({ paths, env }: Workplace): Promise<boolean> {
   const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
+  await (await import('../../base/host/drives.ts')).requireDrives(paths, env)
   if (!(await exists(data))) return false
   const { openDatabase } = await import('../../base/storage/database.ts')
   const database = await openDatabase(data, { onFatal: () => undefined, configKey: 'storage.path' })

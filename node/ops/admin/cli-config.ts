@@ -67,7 +67,10 @@ function registerSet(config: Command, io: Io): void {
       const [{ readConfigFile }, { resolvePaths }] = await load()
       const { dirname } = await import('node:path')
       const { ensureDirectory } = await import('../../base/storage/files.ts')
-      const { config: path } = resolvePaths({ path: io.flags.path, env: io.env })
+      const { becomeOwner } = await import('../../base/system/owner.ts')
+      const paths = resolvePaths({ path: io.flags.path, env: io.env })
+      const path = paths.config
+      becomeOwner(paths, io)
       await ensureDirectory(dirname(path))
       const document = await readConfigFile(path)
       document.set(key, value)

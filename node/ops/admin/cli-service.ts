@@ -11,6 +11,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { resolvePaths, type Paths } from '../../base/config/paths.ts'
+import { becomeOwner } from '../../base/system/owner.ts'
 import { lacksNode } from '../../base/host/drives.ts'
 import { showVersion } from '../../base/http/identity-routes.ts'
 import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
@@ -63,6 +64,7 @@ function keepVerb(group: Command, io: Io): void {
       const isRemoved = () =>
         existsSync(paths.root) && !existsSync(manager.file) && dirname(manager.file) !== paths.root
       while (lacksNode(paths) && !isRemoved()) await sleep(5 * POLL_MS, io.signal)
+      becomeOwner(paths, io)
       await withOrderlyEnd(io, ({ signal }) => keep(service, { file: manager.file, signal }))
     })
   examples(command, 'kairos service keep')

@@ -3,7 +3,8 @@ import { rm } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
 import { setAside } from '../../mesh/cell/index.ts'
 import { readOptional, syncDirectory, writeFileDurable } from '../../base/storage/files.ts'
-import { storageError } from '../../base/storage/storage-error.ts'
+import { requireMovable, storageError } from '../../base/storage/storage-error.ts'
+import { forgetStores } from '../../base/storage/store-marks.ts'
 import { rename } from '../../base/system/files.ts'
 
 const PLAN_FILE = 'restore.plan'
@@ -20,6 +21,8 @@ export function stagedOf(target: string): string {
  * @returns where the replaced files and directories are kept
  */
 export async function commitRestore(root: string, targets: readonly string[]): Promise<string[]> {
+  targets.forEach(requireMovable)
+  await forgetStores(root, targets)
   for (const directory of new Set(targets.map(dirname))) await syncDirectory(directory)
   await writeFileDurable(join(root, PLAN_FILE), JSON.stringify(targets.map((target) => relative(root, target))))
   return finishRestore(root)

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { confirm } from '../../base/cli/confirm.ts'
@@ -9,6 +9,11 @@ import { createTemporary, writeNew } from '../../base/cli/output.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
+import { prepareSurvey } from '../../base/host/drives.ts'
+import { findStoreFaults, refuseStoreFaults } from '../../base/storage/own-stores.ts'
+import { requireMovable } from '../../base/storage/storage-error.ts'
+import { forgetStores } from '../../base/storage/store-marks.ts'
+import { becomeOwner } from '../../base/system/owner.ts'
 import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
 import { sealOf } from '../../base/sealing/node-key.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
@@ -31,7 +36,10 @@ export interface RestoreFlags {
 /** Verifies the whole backup before it touches the directory. A pipe cannot be read twice, so it is copied first. */
 export async function runRestore(io: Io, file: string, flags: RestoreFlags): Promise<void> {
   const isPipe = file === '-' || (await stat(file).catch(() => undefined))?.isFIFO() === true
-  const { root } = resolvePaths({ path: io.flags.path, env: io.env })
+  const paths = resolvePaths({ path: io.flags.path, env: io.env })
+  // The temporary files are still needed while the directory is changed.
+  becomeOwner(paths, io)
+  const { root } = paths
   const temporary = isPipe ? createTemporary(temporaryParent(root)) : undefined
   const scratch = new ScratchTree(() => createTemporary(temporaryParent(root, { isLarge: true })))
   try {
@@ -63,12 +71,18 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
     return advise(io, 'next: kairos run')
   }
   const identity = await identityFor(backup, paths, config, flags.key)
+  // Whoever has deleted the blocks and restores a backup has asked for new ones.
+  const isDeleted = !existsSync(paths.blocks) && dirname(paths.blocks) === paths.root
+  const faults = findStoreFaults(await prepareSurvey(paths, config.node.role))
+  refuseStoreFaults(faults.filter(({ name, state }) => !(name === 'blocks' && state === 'missing' && isDeleted)))
+  requireMovable(placesOf(paths).cell)
   const { created, pins } = backup.header
   if (flags.yes !== true && existsSync(placesOf(paths).cell))
     await confirm(io, `The cell of the node in ${paths.root} goes back to ${created}, and loses every later write.`)
   const { generation, kept } = await untilTerminated(io, (signal) =>
     restore({ backup, scratch, chunks: () => chunksOfFile(source, signal), identity, place: { paths, env }, signal }),
   )
+  await forgetStores(paths.root, isDeleted ? [paths.blocks] : [], backup.header.peerId)
   const { peerId, meshId, kind } = identity
   const document = { peerId, meshId, isNewMesh: kind === 'new', generation, created, pins, path: paths.root, kept }
   await io.document(document, () =>

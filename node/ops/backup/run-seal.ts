@@ -6,6 +6,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { readSource } from '../../base/cli/input.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
+import { requireDrives } from '../../base/host/drives.ts'
 import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, type Paths } from '../../base/config/paths.ts'
@@ -181,6 +182,7 @@ async function dropCounter(io: Io, seal: TpmSeal): Promise<void> {
 
 async function settle({ paths, env }: Workplace, key: Ed25519PrivateKey, toSeal: boolean): Promise<void> {
   const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
+  await requireDrives(paths, env)
   if (!existsSync(data)) return
   const database = await openDatabase(data, { onFatal: () => undefined, remedy: mainDatabaseRemedy(data) })
   try {

@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs'
 import {
   fromSorted,
   root,
@@ -10,6 +9,7 @@ import {
 } from '../../../consensus/cell-state/index.ts'
 import { meshIdOf, parseGenesis, type Genesis } from '../../../protocols/admission/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { streamInput } from '../../base/system/owner.ts'
 import { parseNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
 import { damaged, type Row } from './frames.ts'
@@ -71,7 +71,7 @@ export async function verifyBackup(
 /** @throws {CodedError} E_INVALID_INPUT when the file cannot be read */
 export async function* chunksOfFile(file: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   try {
-    yield* createReadStream(file, { highWaterMark: 1_048_576, signal })
+    yield* streamInput(file, { highWaterMark: 1_048_576, signal })
   } catch (cause) {
     signal.throwIfAborted()
     throw new CodedError('E_INVALID_INPUT', `${file} cannot be read`, {

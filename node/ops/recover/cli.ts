@@ -2,7 +2,20 @@ import { Option } from 'commander'
 import { examples, type Register } from '../../base/cli/program.ts'
 import type { RecoverFlags } from './request.ts'
 
-const FLAGS = ['lost', 'stolen', 'accept', 'backup', 'copy', 'keep', 'import', 'discard', 'line', 'newKey', 'cancel']
+const FLAGS = [
+  'lost',
+  'stolen',
+  'accept',
+  'backup',
+  'copy',
+  'keep',
+  'import',
+  'discard',
+  'line',
+  'newKey',
+  'newStore',
+  'cancel',
+]
 
 function alone(flag: string, description: string): Option {
   const option = new Option(flag, description)
@@ -42,6 +55,7 @@ export const register: Register = (program, io, startNode) => {
     .addOption(alone('--discard', 'give those pins, names and keys up'))
     .addOption(alone('--line', 'print the line by which another node admits this one'))
     .addOption(alone('--new-key', 'continue the cell from this node under a new key, because its key is revoked'))
+    .addOption(alone('--new-store <names...>', 'give up these stores, such as blocks, whose drive is gone for good'))
     .addOption(alone('--cancel', 'withdraw from a recovery that is not finished'))
     .option('--dry-run', 'only show the plan')
     .option('-y, --yes', 'do not ask, and take only those for lost that you name')

@@ -2,6 +2,7 @@
 import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
 import { diagnoseChain } from './diagnose-chain.ts'
 import { describeExport, adviseOnExport, exportPlan, YIELDED } from './diagnose-history.ts'
+import { LOSSES, newStoresPlan } from './diagnose-stores.ts'
 import {
   asksForVote,
   cancelPlan,
@@ -26,12 +27,9 @@ const EMPTY = 'There is no node in this directory.'
 const REPLACEMENTS = {
   db: [
     'Set the main database aside. The node keeps its key, its content, its epochs and the state of its cell.',
-    'Bans, the addresses of peers, and the local data of features, such as named signals, roll-ups and readings that were not handed in. A light node or a witness must pin its own content again.',
+    LOSSES.db,
   ],
-  journal: [
-    'Set the journal aside, and begin a new one.',
-    'The history of this node, unless a witness or another full node keeps it.',
-  ],
+  journal: ['Set the journal aside, and begin a new one.', LOSSES.memory],
   chain: ['Set the epochs aside, and fetch them from other nodes.', 'Epochs that no other node has.'],
   wal: ['Set the log of this node’s votes aside.', 'This node does not vote on the next epoch.'],
 } as const satisfies Partial<Record<Store, readonly [step: string, loss: string]>>
@@ -104,6 +102,7 @@ function withLeftovers(plan: Plan, { exports, hasFormerKey }: RunningFacts, requ
 function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   const { fault } = facts
   const problem = sentence(fault.message)
+  if (facts.missing !== undefined) return newStoresPlan(facts, request)
   if (request.wish === 'newKey' && CELL_FAULT.test(fault.code)) return newKeyPlan(facts.cell)
   if (request.wish !== undefined)
     throw refusal(`this node does not start: ${fault.message}`, 'run `kairos recover` without flags first')

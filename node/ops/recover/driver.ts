@@ -77,9 +77,11 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     if (first === 'new-key') request.wish = undefined
     if (plan.steps.some(({ kind }) => kind === 'restore')) request.backup = undefined
     // A retired node cannot start. A restored one would pause the members that still run, so its operator starts it.
+    // A service may be waiting for the new stores, or a restore may have to follow.
     const last = report.done.includes(plan.steps.at(-1)!.text) ? plan.steps.at(-1)!.kind : undefined
     if (last === 'retire') node.isLeftStopped = false
-    if (last === 'retire' || last === 'restore') return void Object.assign(report, planOf({ advice }))
+    if (last === 'retire' || last === 'restore' || last === 'new-stores')
+      return void Object.assign(report, planOf({ advice }))
   }
 }
 

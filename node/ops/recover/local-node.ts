@@ -5,7 +5,6 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../base/config/paths.ts'
-import { requireDrives } from '../../base/host/drives.ts'
 import { StartFailure } from '../../base/host/lifecycle.ts'
 import { checkFiles } from '../../base/storage/check-files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
@@ -54,6 +53,8 @@ export class LocalNode {
       if (/^E_(NODE_UNREACHABLE|NODE_NOT_RUNNING|STOPPING)$/.test(codeOf(error)) && (await this.#hasEnded()))
         return this.facts()
       if (!(error instanceof CodedError)) throw error
+      if (error.details?.kind === 'missing-store')
+        return { fault: faultOf(error), cell: null, missing: error.details.values! }
       const damaged = await damagedDatabase(this.#io, error)
       if (damaged !== undefined) return { fault: faultOf(error), cell: null, damaged }
       if (!isKnownFault(error.code)) throw error
@@ -69,7 +70,6 @@ export class LocalNode {
     this.isLeftStopped = true
     // A start would make a key and a database in an empty directory.
     if (!existsSync(paths.key)) await requireMembership(paths)
-    await requireDrives(paths, env)
     this.#own = await this.#start()
     this.#own.stopped.catch(() => undefined)
   }

@@ -19,6 +19,8 @@ export interface StoppedFacts {
   supersededBy?: string | undefined
   /** Which database is damaged, if the code does not say so. */
   damaged?: Exclude<Store, 'mesh'> | undefined
+  /** The names of the stores that are not in their place. */
+  missing?: string[]
   /** Only in an empty directory, where `cell` is the state of this backup. */
   backup?: BackupFacts
 }
@@ -47,6 +49,8 @@ export interface Request {
   accept: Terms[]
   backup?: string | undefined
   isCopy: boolean
+  /** The names of the stores that are gone for good. */
+  newStores: string[]
   /** The node whose history is kept. It is looked up later, because it may not have connected yet. */
   keep?: string | undefined
   /** The signers of another cell that a line may displace although they answer. */
@@ -77,6 +81,7 @@ type Action =
   | { kind: 'generation'; revoke: string[] }
   | { kind: 'restore'; file: string }
   | { kind: 'set-aside'; store: Store }
+  | { kind: 'new-stores'; names: string[] }
   | { kind: 'retire' | 'new-key' | 'withdraw' }
   | { kind: 'keep' | 'import' | 'discard' | 'forget' | 'folders' }
   | { kind: 'trust'; peerId: string; cell: string; addresses: string[]; checkpoint?: string }

@@ -12,6 +12,7 @@ export interface RecoverFlags extends Partial<Record<(typeof WISHES)[number], tr
   stolen?: string[]
   accept?: string[]
   backup?: string
+  newStore?: string[]
   copy?: true
   yes?: true
   dryRun?: true
@@ -39,6 +40,8 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
   const [lost, stolen] = [wordsIn(flags.lost), wordsIn(flags.stolen)]
   if (flags.displace !== undefined && flags.accept === undefined)
     throw new CodedError('E_USAGE', '--displace applies to a line', { hint: 'add --accept LINE' })
+  if ('fault' in facts && facts.missing !== undefined && [...lost, ...stolen, ...(flags.accept ?? [])].length > 0)
+    throw refusal(`this node does not start: ${facts.fault.message}`, facts.fault.hint!)
   const hasNoNames = facts.cell === null && lost.length + stolen.length > 0
   if ('fault' in facts && (flags.accept !== undefined || hasNoNames))
     throw refusal(
@@ -62,6 +65,7 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     isTrusted: false,
     hasTriedFolders: false,
     isCopy: flags.copy === true,
+    newStores: wordsIn(flags.newStore),
     isAttended: flags.yes === undefined,
     isFollowUp: false,
   }

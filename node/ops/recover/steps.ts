@@ -6,6 +6,8 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { atWorkplace } from '../../base/cli/workplace.ts'
 import type { Paths } from '../../base/config/paths.ts'
+import { requireMovable } from '../../base/storage/storage-error.ts'
+import { forgetStores } from '../../base/storage/store-marks.ts'
 import {
   beginTrial,
   endTrial,
@@ -29,6 +31,7 @@ import { placesOf, runRestore } from '../backup/index.ts'
 import { cancelReplacement } from '../replace/index.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
+import { beginNewStores } from './new-stores.ts'
 import type { Request, Step, Store } from './plan.ts'
 import { showFacts, takeStep, trustKey } from './routes.ts'
 
@@ -49,7 +52,7 @@ interface Outcome {
 }
 
 export function needsDirectory({ kind }: Step): boolean {
-  return ['rejoin', 'generation', 'restore', 'set-aside', 'retire', 'new-key'].includes(kind)
+  return ['rejoin', 'generation', 'restore', 'set-aside', 'new-stores', 'retire', 'new-key'].includes(kind)
 }
 
 /** @param isLast - whether the plan has no step after this one */
@@ -78,6 +81,8 @@ export async function carryOut(work: Work, step: Step, isLast: boolean): Promise
       return restore(io, step.file)
     case 'set-aside':
       return setPlacesAside(io, (paths) => placeOf(paths, step.store).then((place) => [place]))
+    case 'new-stores':
+      return keptIn(await beginNewStores(io, step.names))
     case 'retire':
       // The key goes first, so that the copy cannot start again after a crash.
       return setPlacesAside(io, async (paths) => {
@@ -145,7 +150,10 @@ function atPaths<T>(io: Io, work: (paths: Paths) => Promise<T>): Promise<T> {
 function setPlacesAside(io: Io, places: (paths: Paths) => Promise<string[]>): Promise<Outcome> {
   return atPaths(io, async (paths) => {
     const kept: (string | undefined)[] = []
-    for (const place of await places(paths)) kept.push(await setAside(place))
+    const all = await places(paths)
+    all.forEach(requireMovable)
+    await forgetStores(paths.root, all)
+    for (const place of all) kept.push(await setAside(place))
     return keptIn(kept)
   })
 }
@@ -177,6 +185,7 @@ async function rejoin(
   // The end of the cell's trial is the commit, so it comes last.
   const places = [...(target?.withEpochs ? [dirname(chain)] : []), cell]
   const begin = async (): Promise<undefined> => {
+    places.forEach(requireMovable)
     for (const place of places) await beginTrial(place, target?.generation)
   }
   const end = async (isPassed: boolean): Promise<Outcome> => {

@@ -30,6 +30,10 @@ export const MUTANTS: Record<string, Mutant> = {
     ],
     check: /a start counts a copy whose pack is lost/,
   },
+  'empty-directory-is-a-new-store': {
+    changes: [['node/app/start/storage.ts', 'refuseStoreFaults(findStoreFaults(survey))', '']],
+    check: /a late drive hides/,
+  },
   'writes-not-synced': {
     changes: [['node/base/storage/database.ts', 'batch(operations, { sync })', 'batch(operations, { sync: false })']],
     check: /an acknowledged write is lost|a store breaks on a sound disk/,

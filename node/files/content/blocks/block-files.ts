@@ -7,7 +7,7 @@ import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { ensureDirectory } from '../../../base/storage/files.ts'
+import { ensureDataDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
 import { INDEX_DIRECTORY } from './block-index.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
@@ -46,9 +46,9 @@ export class BlockFiles {
     this.#path = path
   }
 
-  /** @throws {CodedError} E_DISK_FULL, E_STORAGE_*, E_MODE_TOO_WIDE */
+  /** @throws {CodedError} E_DISK_FULL, E_STORAGE_* */
   async open(): Promise<void> {
-    await ensureDirectory(this.#path, CONFIG_KEY)
+    await ensureDataDirectory(this.#path, CONFIG_KEY)
     try {
       this.#device = (await stat(this.#path)).dev
       await markIfEmpty(this.#path)

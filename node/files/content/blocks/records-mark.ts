@@ -1,5 +1,6 @@
 import { access, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { OWNER_FILE } from '../../../base/storage/store-marks.ts'
 
 // This file says that the store's blocks did not come from a release without records of what it built. It lies beside the
 // blocks, so that a restore or a lost database does not make every block count as built here.
@@ -15,7 +16,7 @@ export function markAsUnrecorded(path: string): Promise<void> {
 }
 
 export async function isEmptyStore(path: string): Promise<boolean> {
-  return (await readdir(path)).every((name) => name === 'lost+found')
+  return (await readdir(path)).every((name) => name === 'lost+found' || name === OWNER_FILE)
 }
 
 export async function markIfEmpty(path: string): Promise<void> {

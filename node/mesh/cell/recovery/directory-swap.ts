@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs'
+import { existsSync, lstatSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { syncDirectory } from '../../../base/storage/files.ts'
-import { storageError } from '../../../base/storage/storage-error.ts'
+import { requireMovable, storageError } from '../../../base/storage/storage-error.ts'
 import { rename } from '../../../base/system/files.ts'
 
 /** The directories that this process is trying to do without, each with the generation that it is to join. */
@@ -19,6 +19,7 @@ export function draftOf(directory: string): string {
 
 /** Replaces the directory with its draft. The first rename is the commit. @returns as {@link finishSwap} */
 export async function commitSwap(directory: string): Promise<string | undefined> {
+  requireMovable(directory)
   await syncDirectory(draftOf(directory))
   await move(draftOf(directory), readyOf(directory))
   return finishSwap(directory)
@@ -62,11 +63,16 @@ export function setAside(directory: string): Promise<string | undefined> {
 }
 
 async function keepAs(source: string, directory: string): Promise<string | undefined> {
-  if (!existsSync(source)) return undefined
+  if (!isTaken(source)) return undefined
   let count = 1
-  while (existsSync(`${directory}.old-${count}`)) count += 1
+  while (isTaken(`${directory}.old-${count}`)) count += 1
   await move(source, `${directory}.old-${count}`)
   return `${directory}.old-${count}`
+}
+
+/** Unlike `existsSync`, this sees a link that leads nowhere. */
+function isTaken(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false }) !== undefined
 }
 
 function trialOf(directory: string): string {

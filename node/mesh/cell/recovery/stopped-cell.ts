@@ -15,9 +15,11 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { Io } from '../../../base/cli/io.ts'
 import { loadConfig } from '../../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../../base/config/paths.ts'
+import { requireDrives } from '../../../base/host/drives.ts'
 import { requireMembership } from '../../membership/index.ts'
 import { peerIdOfKey } from '../../../base/sealing/node-key.ts'
 import { acquireLock } from '../../../base/storage/lock.ts'
+import { becomeOwner } from '../../../base/system/owner.ts'
 import { finishSwap } from './directory-swap.ts'
 import { openStoredState } from '../log/log-behind.ts'
 import type { LogOwner } from '../log/log.ts'
@@ -45,9 +47,10 @@ export interface StoppedCell {
  * @throws {CodedError} E_LOCKED while the node runs, E_MEMBERSHIP_MISSING, E_NOT_IN_ROLE
  */
 export async function withStoppedCell<T>(
-  { flags, env }: Pick<Io, 'flags' | 'env'>,
+  io: Pick<Io, 'flags' | 'env' | 'note'>,
   work: (cell: StoppedCell) => Promise<T>,
 ): Promise<T> {
+  const { flags, env } = io
   if (flags.api !== undefined)
     throw new CodedError('E_USAGE', 'this command changes the directory of a stopped node, so it cannot use an API', {
       hint: 'run it on that machine, without --api and KAIROS_API',
@@ -61,9 +64,11 @@ export async function withStoppedCell<T>(
     throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no copy of its cell's state`, {
       hint: 'run the command on a full node of the cell',
     })
+  becomeOwner(paths, io)
   const lock = await acquireLock(paths.lock)
   try {
     const directory = resolve(paths.data, '../cell')
+    await requireDrives(paths, env)
     await finishSwap(directory)
     const owner = { meshId: meshIdOf(genesis), peerId: self.peerId, cell: self.cell }
     return await work({

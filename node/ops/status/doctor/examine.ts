@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs'
 import { readdir, statfs } from 'node:fs/promises'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, isCase, messageOf } from '../../../../protocols/shared/errors.ts'
 import { checkConfig, raiseSourceValues } from '../../../sensing/coherence/index.ts'
 import { loadConfig } from '../../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/config/paths.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
-import { missingDirectory, requireDrives } from '../../../base/host/drives.ts'
+import { requireDrives } from '../../../base/host/drives.ts'
 import { LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
 import { NO_NODE_REMEDY } from '../../../base/storage/key-file.ts'
@@ -37,7 +37,7 @@ export async function examine(io: Io): Promise<Finding[]> {
   if (running === undefined && io.flags.api === undefined) {
     const { checkStores } = await import('./stores.ts')
     // Without its drive the stores cannot be judged, and the node should not be started.
-    if (await missingDirectory(paths, io.env).catch(() => undefined)) return Promise.all(local)
+    if (await checkDrives(paths, io.env).catch(Boolean)) return Promise.all(local)
     if (config !== undefined) local.push(checked('API port', () => checkPort(config)))
     return [
       ...(await Promise.all(local)),
@@ -62,10 +62,17 @@ function checkFiles(paths: Paths, env: NodeJS.ProcessEnv): Promise<Finding>[] {
     checked('key', () => checkKey(paths)),
     checked('mesh', async () => `member of ${(await requireMembership(paths)).genesis.name}`),
     checked('disk', async () => {
-      await requireDrives(paths, env)
+      await checkDrives(paths, env)
       return checkDisk(paths)
     }),
   ]
+}
+
+/** An invalid configuration has a finding of its own. */
+function checkDrives(paths: Paths, env: NodeJS.ProcessEnv): Promise<void> {
+  return requireDrives(paths, env).catch((error: unknown) => {
+    if (isCase(error, 'missing-store') || codeOf(error) === 'E_STORAGE_UNWRITABLE') throw error
+  })
 }
 
 function checkToken(paths: Paths, isRead: boolean): Promise<Finding> {

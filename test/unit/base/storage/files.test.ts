@@ -2,7 +2,12 @@ import { expect } from 'chai'
 import { chmod, mkdir, mkdtemp, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ensureDirectory, readSecretFile, writeFileDurable } from '../../../../node/base/storage/files.ts'
+import {
+  ensureDataDirectory,
+  ensureDirectory,
+  readSecretFile,
+  writeFileDurable,
+} from '../../../../node/base/storage/files.ts'
 import { isMissing, storageError } from '../../../../node/base/storage/storage-error.ts'
 import { refused } from './refused.ts'
 import { needs } from '../../../helpers/systems.ts'
@@ -85,6 +90,13 @@ describe('files', () => {
       expect(await refused(ensureDirectory(path))).to.include({ code: 'E_MODE_TOO_WIDE', hint: `chmod 0700 '${path}'` })
     })
 
+    it('takes a directory of any mode for data', async () => {
+      await chmod(directory, 0o755)
+      const before = await modeOf(directory)
+      await ensureDataDirectory(directory)
+      expect(await modeOf(directory)).to.equal(before)
+    })
+
     it('refuses a file in its place and a place that cannot be', async () => {
       const file = join(directory, 'f')
       await writeFile(file, '')
@@ -93,6 +105,14 @@ describe('files', () => {
       expect(error.code).to.equal('E_STORAGE_UNWRITABLE')
       expect(error.hint).to.contain('memory.storage.path')
     })
+  })
+
+  it('storageError names a file system that lacks links or syncs', () => {
+    for (const [syscall, code] of Object.entries({ link: 'EPERM', fsync: 'EINVAL' })) {
+      const error = storageError(Object.assign(new Error(code), { code, syscall }), join(directory, 'lock'))
+      expect([error.code, error.details?.kind]).to.deep.equal(['E_STORAGE_UNWRITABLE', 'unfit-file-system'])
+      expect(error.message).to.match(/^the file system .* cannot (make hard links|sync)/)
+    }
   })
 
   it('storageError tells a full disk, an unwritable place and a broken disk apart', () => {

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { chmodSync, lstatSync, readdirSync, writeFileSync } from 'node:fs'
+import { BIN } from '../../helpers/kairos.ts'
+import { Stage } from '../../helpers/processes.ts'
+import { needs } from '../../helpers/systems.ts'
+
+const USER = 65_534
+
+describe('commands that root types for the node of another user', () => {
+  let stage: Stage
+  const findRootFiles = (node: string) =>
+    readdirSync(stage.path(node), { recursive: true }).filter((name) => lstatSync(stage.path(node, name)).uid !== USER)
+  /** A checkout may lie where no other user can read it, and then the commands must refuse. */
+  const isReadable = () => spawnSync('test', ['-r', BIN], { uid: USER, gid: USER, cwd: '/' }).status === 0
+
+  before(async function () {
+    needs(this, 'POSIX')
+    if (process.geteuid!() !== 0) this.skip()
+    stage = await Stage.open(BIN)
+    chmodSync(stage.path(), 0o755)
+    for (const node of ['a', 'b']) execFileSync('install', ['-d', '-m', '700', '-o', `${USER}`, stage.path(node)])
+  })
+  after(() => stage?.close())
+
+  it('leave every file to that user, and still read the files that only root can read', async () => {
+    const first = await stage.kairos('a', ['init', '--profile', 'test'])
+    if (!isReadable()) return assert.deepEqual([first.code, readdirSync(stage.path('a'))], [6, []])
+    assert.match(first.stderr, /runs as the user/)
+    await stage.did('a', ['config', 'set', 'logging.level', 'warn'])
+    const node = await stage.runApart('a')
+    const backup = stage.path('backup')
+    await stage.did('a', ['backup', '--secrets', '-o', backup])
+    await node.stop('SIGKILL')
+    await stage.did('a', ['cell', 'recover', '--yes'])
+    writeFileSync(stage.path('passphrase'), 'a long and secret phrase', { mode: 0o600 })
+    const env = { KAIROS_PASSPHRASE_FILE: stage.path('passphrase') }
+    await stage.did('a', ['key', 'seal', '--passphrase', '--backup', backup], { env })
+    await stage.did('b', ['restore', backup])
+    assert.deepEqual([findRootFiles('a'), findRootFiles('b'), lstatSync(backup).uid], [[], [], 0])
+  })
+
+  it('are refused in a program that embeds the node', async () => {
+    await assert.rejects(stage.run('b'), { code: 'E_STORAGE_UNWRITABLE', message: /belongs to the user/ })
+    assert.deepEqual(findRootFiles('b'), [])
+  })
+})
