@@ -23,8 +23,8 @@ import { say } from './watch.ts'
 const SITES = ['north', 'east', 'south', 'west']
 /** With `--once`, the replay ends so long after the greatest deviation. */
 const PAST_EXTREME_S = 11
-/** An event ends after ten normal seconds. An epoch that is this much later than the replay has signed all of it. */
-const SETTLED_S = 15
+/** An event wakes the chain, and ends after ten normal seconds. This long after the replay, all of it is signed. */
+const SETTLED_S = 60
 /** The default policy's band, as a share of the nominal frequency. */
 const BAND = 0.001
 const CLOSE_HZ = 0.01
@@ -178,8 +178,8 @@ class Replay {
       if (events === undefined || epoch === undefined) return false
       const [event] = events.toSorted((a, b) => deviationOf(b) - deviationOf(a))
       const isSigned = event && deviationOf(event) >= greatestHz - CLOSE_HZ && (!endsInBand || event.end !== undefined)
-      // A calm grid has no event, and the sites' means over 200 ms do not reach a sharp extreme.
-      const isSettled = Date.parse(epoch.time) >= endMs + 1000 * SETTLED_S
+      // The sites' means over 200 ms do not reach a sharp extreme, and a calm grid has no event to wait for.
+      const isSettled = greatestHz <= BAND * nominalHz || Date.now() >= endMs + 1000 * SETTLED_S
       return (isSigned || isSettled) && { event: event ?? null, height: (event ?? epoch).height }
     })
   }
