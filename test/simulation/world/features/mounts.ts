@@ -16,6 +16,9 @@ export function createFeature(world: World): Feature {
 
   async function bootEarly(node: Node, part: string, way: string): Promise<void> {
     const [place, drive] = [join(node.path, part), join(node.machine.home, 'late-drive')]
+    // A real drive was there at an earlier start, but these two directories may have appeared since.
+    if (/packs|wal/.test(part)) await world.stop(node)
+    if (!(await world.start(node))) return
     await halt(node)
     if (!existsSync(place)) return void (await world.start(node))
     renameSync(place, drive)
@@ -41,7 +44,8 @@ export function createFeature(world: World): Feature {
     actions: {
       [`{node} boots before the drive that is {mounted|mounted|linked} at ${PARTS}`]: {
         kind: 'mounts',
-        allows: (node, _, part) => !node.isBusy && isRunning(node) && existsSync(join(node.path, part)),
+        allows: (node, _, part) =>
+          !node.isBusy && isRunning(node) && !node.machine.disk.faultyPaths && existsSync(join(node.path, part)),
         run: (node, way, part) => world.occupy([node], () => bootEarly(node, part, way)),
       },
     },
