@@ -1,7 +1,7 @@
 // Each store has a mark that names its node, and `stores.json` lists the marked stores. A mark is written before the list
 // names it, so a kill never makes a store look missing. `store-survey.ts` compares the two.
 import { readFileSync } from 'node:fs'
-import { dirname, join, relative, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { z } from 'zod'
 import type { Paths } from '../config/paths.ts'
 import { writeFileDurable } from './files.ts'
@@ -61,11 +61,15 @@ export function readJson<T>(file: string, schema: z.ZodType<T>): T | undefined {
 
 const listFileOf = (root: string): string => join(root, 'stores.json')
 
-export const readOwnerMark = (directory: string): Mark | undefined => readJson(join(directory, OWNER_FILE), markSchema)
+/** The mark of the packs is hidden, so that it outlasts `rm packs/*`. Lost packs are healed, and are no missing disk. */
+const markFileOf = (directory: string): string =>
+  join(directory, basename(directory) === 'packs' ? '.owner' : OWNER_FILE)
+
+export const readOwnerMark = (directory: string): Mark | undefined => readJson(markFileOf(directory), markSchema)
 export const readStoreList = (root: string): StoreList | undefined => readJson(listFileOf(root), listSchema)
 
 export function writeOwnerMark(directory: string, mark: Mark): Promise<void> {
-  return writeFileDurable(join(directory, OWNER_FILE), `${JSON.stringify(mark)}\n`)
+  return writeFileDurable(markFileOf(directory), `${JSON.stringify(mark)}\n`)
 }
 
 export function writeStoreList(root: string, list: StoreList): Promise<void> {

@@ -32,7 +32,7 @@ export interface SurveyInit {
 export const isFault = (state: StoreState): state is StoreFault => !['sound', 'none', 'unreadable'].includes(state)
 
 /** A mount point may hold other files, such as a note that its disk is not mounted. */
-const STORE_FILE = /^(OWNER|CURRENT|recorded)$|^\d+\.(log|ldb|pack)$|\.data$/
+const STORE_FILE = /^(OWNER|\.owner|CURRENT|recorded)$|^\d+\.(log|ldb|pack)$|\.data$/
 
 function hasFiles(directory: string, depth = 1): boolean {
   return readdirSync(directory, { withFileTypes: true }).some((entry) =>

@@ -26,7 +26,9 @@ export function createFeature(world: World): Feature {
     CID.createV1(raw.code, Digest.create(0x12, createHash('sha256').update(content).digest())).toString()
   const findAction = (sentence: string) => world.features.find(({ actions }) => actions?.[sentence])!.actions![sentence]
   const findPack = (node: Node): string | undefined => {
-    const paths = listFiles(join(node.path, 'blocks/packs')).map(({ path }) => path)
+    const paths = listFiles(join(node.path, 'blocks/packs'))
+      .map(({ path }) => path)
+      .filter((path) => path.endsWith('.pack'))
     return paths.find((path) => listSmall(readFileSync(path)).length > 0) ?? paths[0]
   }
   const isOnDisk = (node: Node, content: string): boolean =>

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { resolvePaths } from '../../../../node/base/config/paths.ts'
@@ -49,6 +49,13 @@ describe('the marks of a node’s stores', () => {
     assert.deepEqual(faults(), [])
   })
 
+  it('takes packs that somebody has removed with a wildcard for lost packs, and not for a missing disk', async () => {
+    writeFileSync(at('blocks/packs/0000000001.pack'), 'blocks')
+    await markStores(node)
+    for (const file of globSync('*', { cwd: at('blocks/packs') })) rmSync(at(`blocks/packs/${file}`))
+    assert.deepEqual(faults(), [])
+  })
+
   it('knows a link that leads nowhere, or to an empty directory, also in the place of an optional part', async function () {
     needs(this, 'POSIX')
     mkdirSync(away())
@@ -89,7 +96,7 @@ describe('the marks of a node’s stores', () => {
     await markStores(node)
     rmSync(at('db'), { recursive: true })
     fill(at('db'))
-    writeFileSync(at('blocks/packs/OWNER'), '\0\0')
+    writeFileSync(at('blocks/packs/.owner'), '\0\0')
     assert.deepEqual(faults(), [])
     writeFileSync(at('stores.json'), '{')
     assert.deepEqual(faults(), [])
