@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, lstatSync, readdirSync, writeFileSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { chmodSync, chownSync, lstatSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { BIN } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
 import { needs } from '../../helpers/systems.ts'
@@ -19,7 +19,10 @@ describe('commands that root types for the node of another user', () => {
     if (process.geteuid!() !== 0) this.skip()
     stage = await Stage.open(BIN)
     chmodSync(stage.path(), 0o755)
-    for (const node of ['a', 'b']) execFileSync('install', ['-d', '-m', '700', '-o', `${USER}`, stage.path(node)])
+    for (const node of ['a', 'b']) {
+      mkdirSync(stage.path(node), { mode: 0o700 })
+      chownSync(stage.path(node), USER, 0)
+    }
   })
   after(() => stage?.close())
 
