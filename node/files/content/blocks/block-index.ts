@@ -326,7 +326,7 @@ function nullIfDamaged(error: unknown): null {
   throw error
 }
 
-const isInner = (row: Row | undefined): boolean => row?.packed === true && row.place === undefined
+export const isInner = (row: Row | undefined): boolean => row?.packed === true && row.place === undefined
 
 export function counted({ bytes, blocks, innerBytes = 0, staleBytes = 0 }: Totals, { row, before }: Change): Totals {
   const growth = (isInner(row) ? row!.bytes : 0) - (isInner(before) ? before!.bytes : 0)

@@ -157,8 +157,8 @@ export class BlockStorage {
   }
 
   /** Indexes the files and the records that somebody has put back. */
-  async takeBack(signal: AbortSignal): Promise<void> {
-    await this.check.reviewPacks(true, signal)
+  async takeBack(signal: AbortSignal, readsUnchangedPacks: boolean): Promise<void> {
+    await this.check.reviewPacks(readsUnchangedPacks, signal)
     await this.#strays.scan(signal)
   }
 
@@ -438,7 +438,8 @@ export class BlockStorage {
     const { multihash } = cid
     const row = await this.#row(multihash)
     if (row === undefined) return undefined
-    const bytes = await this.#sound(cid, 'hash')
+    let bytes = await this.#sound(cid, 'hash')
+    if (bytes === null && !row.packed) bytes = await this.#strays.resize(cid, row)
     if (bytes != null) return bytes
     // The file may come back with its directory, with its drive or from a copy, and is then indexed again.
     this.#strays.mayAppear ||= !row.packed

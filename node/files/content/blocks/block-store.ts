@@ -139,8 +139,8 @@ export class BlockStore implements Blockstore {
   }
 
   /** Looks in every file and pack for blocks that the store has given up, or does not know. */
-  takeBack(signal: AbortSignal): Promise<void> {
-    return this.#shelf.takeBack(signal).catch(ignoreDiskError)
+  takeBack(signal: AbortSignal, readsUnchangedPacks = true): Promise<void> {
+    return this.#shelf.takeBack(signal, readsUnchangedPacks).catch(ignoreDiskError)
   }
 
   /** The total size of all blocks. If the store is still being indexed, this waits until that is done. */

@@ -8,7 +8,7 @@ import { findStrayTables } from '../../../base/storage/check-files.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { salvage } from '../../../base/storage/salvage.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
-import { BlockIndex, INDEX_DIRECTORY, type BlockIndexInit, type Change } from './block-index.ts'
+import { BlockIndex, INDEX_DIRECTORY, isInner, type BlockIndexInit, type Change } from './block-index.ts'
 import { matches } from './hashes.ts'
 import type { BlockStoreInit } from './options.ts'
 import { cidOf } from './row.ts'
@@ -72,10 +72,11 @@ async function fill(index: BlockIndex, aside: string, isWanted: (cid: CID) => Pr
   for await (const { file, entries } of salvage(aside, 'packed')) {
     const changes = new Map<string, Change>()
     for (const [key, bytes] of entries) {
-      if (!(await isBlock(key, bytes)) || (await index.row(key)) !== undefined) continue
-      if (!(await isWanted(cidOf(key, undefined)))) continue
-      const row = { bytes: bytes.length, packed: true, codecs: [] }
-      changes.set(keyOf(key), { key, row, before: undefined, bytes })
+      if (!(await isBlock(key, bytes)) || !(await isWanted(cidOf(key, undefined)))) continue
+      const before = await index.row(key)
+      if (before !== undefined && (!isInner(before) || bytes.equals((await index.packed(key)) ?? Buffer.of()))) continue
+      const row = { bytes: bytes.length, packed: true, codecs: before?.codecs ?? [] }
+      changes.set(keyOf(key), { key, row, before, bytes })
     }
     await index.commit([...changes.values()])
     await rm(file)

@@ -1,6 +1,8 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
+import { MAX_BLOCK_BYTES } from '../constants.ts'
 import type { BlockFiles } from './block-files.ts'
+import { matches } from './hashes.ts'
 import type { Packs } from './packs.ts'
 import { pipelined } from './pipelined.ts'
 import { ignoreDiskError } from './refusals.ts'
@@ -57,6 +59,23 @@ export class StrayFiles {
     await packs.commit([{ key, row, before }])
     if ((await this.#init.pinnedBytes(cid)) !== undefined) onReturned(cid)
     return row
+  }
+
+  /**
+   * Reads a file that has another size than its row says, and corrects the row if the file is the block. It must be
+   * called only during the block's turn.
+   *
+   * @returns null if the file is damaged
+   */
+  async resize(cid: CID, before: Row): Promise<Uint8Array | null> {
+    const { files, packs, onReturned } = this.#init
+    const size = await files.sizeOf(cid.multihash)
+    if (size === undefined || size === before.bytes || size > MAX_BLOCK_BYTES) return null
+    const bytes = await files.read(cid.multihash, size)
+    if (bytes == null || !(await matches(cid, bytes))) return null
+    await packs().commit([{ key: cid.multihash.bytes, row: { ...before, bytes: size }, before }])
+    onReturned(cid)
+    return bytes
   }
 
   async scan(signal: AbortSignal): Promise<void> {

@@ -50,7 +50,7 @@ export class StoreHealth {
    */
   async checkAtStart(): Promise<number> {
     const [{ store, local }, { signal }] = [this.parts, this.#stopped]
-    const wasBroken = store.isUnsure && this.damage.pins.size > 0
+    const [{ isUnsure }, wasBroken] = [store, this.damage.pins.size > 0 || this.damage.hasMorePins]
     let [broken, isStarting] = [0, true]
     const checkRest = await store.checkIfNew(async () => {
       if (isStarting) broken = await local.recheck()
@@ -59,8 +59,9 @@ export class StoreHealth {
     await local.traced()
     isStarting = false
     this.#comparing = (async () => {
-      // An earlier release did not note in which packs it had found the damage.
-      if (wasBroken) await store.takeBack(signal)
+      // The last stop has recorded the directories with any file that had returned by then. An earlier release also did
+      // not note in which packs it had found the damage.
+      if (wasBroken) await store.takeBack(signal, isUnsure)
       await checkRest?.(signal)
     })().catch(() => undefined)
     return broken

@@ -31,6 +31,7 @@ import {
 } from '../../../helpers/content/blocks.ts'
 import { startLibp2p, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
+import { until } from '../../../helpers/until.ts'
 
 const { signal } = new AbortController()
 const RECORD = SMALL + 48
@@ -214,6 +215,43 @@ describe('a block store whose files change beneath it', () => {
         await gc()
         await expectWhole(blocks)
       })
+
+  it('takes back at the next start a block file that has returned while the node ran', async () => {
+    const blocks = await pin(1, LARGE)
+    const [file] = await blockFiles(path)
+    await restart(() => rename(file, saved()))
+    await restart()
+    await verify()
+    await copy(saved(), file)
+    await restart()
+    await until(() => content.has(blocks[0].cid), 10_000)
+    await expectWhole(blocks)
+  })
+
+  it('keeps a sound block file of which the index has noted another size', async () => {
+    const [block] = await pin(1, LARGE)
+    await restart(async () => {
+      // The previous release gave a row to a cut file when it rebuilt its index.
+      const rows = new BlockIndex(path, { onFatal: assert.fail, canReopen: async () => true })
+      const [key, before] = [block.cid.multihash.bytes, (await rows.row(block.cid.multihash.bytes))!]
+      await rows.commit([{ key, before, row: { ...before, bytes: 9 } }])
+      await rows.close()
+    })
+    assert.deepEqual([await countPinned(), await content.health.parts.store.usedBytes()], [1, LARGE])
+    await expectWhole([block])
+  })
+
+  it('takes a block from a table that has returned if its own copy is damaged', async () => {
+    await restart(() => rm(path, { recursive: true }))
+    const blocks = await pin(1)
+    await restart()
+    const table = (await readdir(index())).sort().findLast((name) => name.endsWith('.ldb'))!
+    await copy(join(index(), table), saved())
+    await content.health.parts.store.deleteAll([blocks[0].cid])
+    await content.health.parts.store.put(blocks[0].cid, Buffer.alloc(SMALL))
+    await restart(() => copy(saved(), join(index(), '999999.ldb')))
+    await expectWhole(blocks)
+  })
 
   it('compares the packs of the previous release, which recorded no stamps', async () => {
     await pin(10)
