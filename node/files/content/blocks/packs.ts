@@ -365,7 +365,8 @@ export class Packs {
       const row = { bytes: bytes.length, packed: true, codecs: before?.codecs ?? [cid.code], place }
       // A later copy has replaced a damaged one, or was moved here.
       if (!isSamePlace(before?.place, place)) this.#stage({ key, row, before })
-      else entry.live += weigh(bytes.length)
+      // A review keeps the rows of what it could not read, and their count.
+      else if (entry.indexed !== undefined) entry.live += weigh(bytes.length)
     }
     const found = records.map(({ range }) => range)
     const gaps = ranges.flatMap((range) => findGaps(range, found))

@@ -18,8 +18,10 @@ import { mock } from 'node:test'
 import { MemoryDatastore } from 'datastore-core'
 import { directorySize } from '../../../../node/base/storage/directory-size.ts'
 import { BlockIndex } from '../../../../node/files/content/blocks/block-index.ts'
+import { PackFiles } from '../../../../node/files/content/blocks/pack-files.ts'
 import { createContent } from '../../../../node/files/content/content.ts'
 import type { Content } from '../../../../node/files/content/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import {
   blockFiles,
   findOnDisk,
@@ -239,6 +241,20 @@ describe('a block store whose files change beneath it', () => {
     })
     assert.deepEqual([await countPinned(), await content.health.parts.store.usedBytes()], [1, LARGE])
     await expectWhole([block])
+  })
+
+  it('removes a pack that one start could not read, once nothing in it is pinned', async () => {
+    const blocks = await pin(5)
+    const [pack] = await listPacks()
+    await restart(async () => {
+      await utimes(pack, 1, 1)
+      mock.method(PackFiles.prototype, 'read', () => Promise.reject(new CodedError('E_STORAGE_UNWRITABLE', 'no')))
+    })
+    await restart(async () => mock.reset())
+    await expectWhole(blocks)
+    for (const { cid } of blocks) await content.local.unpin(cid)
+    await gc()
+    assert.deepEqual(await listPacks(), [])
   })
 
   it('takes a block from a table that has returned if its own copy is damaged', async () => {
