@@ -102,17 +102,21 @@ export class StoreCheck {
    * @returns the check of the files beyond the first ones, if there are any
    */
   async measureFiles(): Promise<((signal: AbortSignal) => Promise<void>) | undefined> {
-    let [after, tookMs]: [Uint8Array | undefined, number] = [undefined, 0]
+    let [after, tookMs, hasFound]: [Uint8Array | undefined, number, boolean] = [undefined, 0, false]
     const step = async (): Promise<void> => {
       const [packs, begunMs] = [this.#init.packs(), performance.now()]
       const keys = await packs.index.listFiles(after, FILES_AT_ONCE)
       for (const key of keys) {
         const row = await packs.row(key)
-        if (row !== undefined && this.#lacksFile(key, row)) await this.#init.examine(cidOf(key, row))
+        if (row === undefined || !this.#lacksFile(key, row)) continue
+        hasFound = true
+        await this.#init.examine(cidOf(key, row))
       }
       ;[after, tookMs] = [keys[FILES_AT_ONCE - 1], performance.now() - begunMs]
     }
     await step()
+    // Whatever has cut one file has probably cut others.
+    while (hasFound && after !== undefined) await step()
     if (after === undefined) return undefined
     return async (signal) => {
       while (after !== undefined) {

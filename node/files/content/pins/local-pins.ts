@@ -13,7 +13,7 @@ import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot, isLeaf } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
-import { describeLoss, findLacking, type RecheckInit } from './recheck.ts'
+import { describeLoss, findLacking, recheckPin, type RecheckInit } from './recheck.ts'
 import * as rows from './records.ts'
 import type { PinRecord } from './records.ts'
 import { stopping, unknown } from './refusals.ts'
@@ -50,6 +50,7 @@ class PinIndex implements LocalPins {
   readonly #sublevel: Sublevel
   readonly #store: PinStore
   readonly #onSettled: (root: CID, isPinned: boolean) => void
+  readonly #onBroken: (root: CID) => void
   readonly #now: () => number
   readonly #limits: WalkLimits
   readonly #ledger: Ledger
@@ -73,6 +74,7 @@ class PinIndex implements LocalPins {
     this.#sublevel = init.sublevel
     this.#store = init.store
     this.#onSettled = init.onSettled ?? (() => {})
+    this.#onBroken = init.onBroken ?? (() => {})
     this.#now = init.now ?? machineTime
     this.#limits = { ...PIN_LIMITS, ...init.limits }
     this.#ledger = new Ledger(init.sublevel)
@@ -89,7 +91,7 @@ class PinIndex implements LocalPins {
       turns: this.#turns,
       onLost: (root) => {
         this.#losses += 1
-        init.onBroken?.(root)
+        this.#onBroken(root)
         this.#onLost(root)
       },
     })
@@ -143,12 +145,17 @@ class PinIndex implements LocalPins {
   }
 
   async get(cid: CID): Promise<LocalPin | undefined> {
-    const isInDoubt = this.#store.isSearching === true || this.#lost.isInDoubt(cid)
+    const isInDoubt = this.#isInDoubt(cid)
     const pin = await this.#recorded(cid)
     if (isInDoubt && pin?.state === 'pinned' && !this.#closing.aborted)
       for await (const [lacking] of findLacking(this.#parts, cid.bytes, undefined, this.#closing))
         return { ...pin, state: 'failed', error: describeLoss(lacking!), wasWhole: true }
     return pin
+  }
+
+  /** Whether the pin's record may not tell of a loss yet. */
+  #isInDoubt(cid: CID): boolean {
+    return this.#store.isSearching === true || this.#lost.isInDoubt(cid)
   }
 
   async #recorded(cid: CID): Promise<LocalPin | undefined> {
@@ -316,7 +323,10 @@ class PinIndex implements LocalPins {
 
   async #pin(cid: CID, options: PinWalkOptions): Promise<LocalPin> {
     const isDirect = options.mode === 'direct'
+    const isInDoubt = this.#isInDoubt(cid)
     const known = await this.#recorded(cid)
+    if (isInDoubt && known?.state === 'pinned' && (await recheckPin(this.#parts, cid.bytes, undefined, options.signal)))
+      this.#onBroken(cid)
     if (!isDirect && known?.mode === 'direct') await this.#dropBelow(cid)
     const begin = (tx: Transaction): Promise<PinRecord> => steps.begin(tx, cid, options.mode, this.#now())
     const isNew = known === undefined && !isDirect

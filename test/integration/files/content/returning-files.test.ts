@@ -243,6 +243,14 @@ describe('a block store whose files change beneath it', () => {
     await expectWhole([block])
   })
 
+  it('measures all block files before the start ends once it has met a cut one', async () => {
+    await pin(260, 128 * 1024)
+    await content.stop()
+    for (const file of await blockFiles(path)) await truncate(file, 9)
+    await start()
+    assert.equal(await countPinned(), 0)
+  })
+
   it('removes a pack that one start could not read, once nothing in it is pinned', async () => {
     const blocks = await pin(5)
     const [pack] = await listPacks()
@@ -255,6 +263,14 @@ describe('a block store whose files change beneath it', () => {
     for (const { cid } of blocks) await content.local.unpin(cid)
     await gc()
     assert.deepEqual(await listPacks(), [])
+  })
+
+  it('does not confirm a pin while its loss is being traced', async () => {
+    const [lost, other] = await pin(2)
+    await truncate((await listPacks())[0], 0)
+    await content.stored(other.cid)
+    await pinAll([lost], async ({ cid, bytes }) => (await content.stored(cid)) ?? bytes)
+    assert.ok(await content.stored(lost.cid))
   })
 
   it('takes a block from a table that has returned if its own copy is damaged', async () => {
