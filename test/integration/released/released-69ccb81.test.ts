@@ -45,7 +45,8 @@ for (const source of ['store', 'backup'])
     })
 
     it('lists its signed event', async () => {
-      expect(await did('signal', 'events', 'mains')).to.match(/ 12s +49\.500 Hz .* 42$/)
+      const isListed = async () => / 12s +49\.500 Hz .* 42$/.test(await did('signal', 'events', 'mains'))
+      await eventually('the node has read the event from its epochs', isListed)
     })
 
     if (source === 'backup') return
