@@ -8,7 +8,7 @@ import { applyConfiguredPaths, type Paths } from '../config/paths.ts'
 import { peerIdOfKey } from '../sealing/node-key.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { lockHolder } from '../storage/lock.ts'
-import { describeStoreFault, findStoreFaults, refuseStoreFaults } from '../storage/own-stores.ts'
+import { adviseOnStoreFaults, describeStoreFault, findStoreFaults, refuseStoreFaults } from '../storage/own-stores.ts'
 import type { SurveyInit } from '../storage/store-survey.ts'
 
 const LOOK_MS = 1000
@@ -59,8 +59,7 @@ export async function obstacleOf(paths: Paths, env: NodeJS.ProcessEnv): Promise<
   if (link !== undefined) return `${link} is a link that leads nowhere; waiting for its drive`
   const faults = findStoreFaults(await loadSurvey(paths, env))
   if (faults.length === 0) return undefined
-  const command = `kairos recover --new-store ${faults.map(({ name }) => name).join(' ')}`
-  return `${faults.map(describeStoreFault).join('; ')}; waiting for its drive. If it is gone for good, run \`${command}\``
+  return `${faults.map(describeStoreFault).join('; ')}; waiting for its drive: ${adviseOnStoreFaults(faults)}`
 }
 
 /** Waits until the node's directories are there, and creates nothing. Any other fault is left for the start to report. */

@@ -2,6 +2,7 @@
 import { readlinkSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { CodedError, isCase } from '../../../protocols/shared/errors.ts'
+import { isMountPoint } from '../system/mounts.ts'
 import { listStores, readStoreList, toListed, writeOwnerMark, writeStoreList } from './store-marks.ts'
 import type { Entry } from './store-marks.ts'
 import { isFault, surveyStores, type Surveyed, type SurveyInit } from './store-survey.ts'
@@ -22,6 +23,20 @@ export function describeStoreFault({ name, path, state, mark }: Surveyed): strin
   return state === 'dangling' ? `${missing}, because its link to ${readlinkSync(path)} leads nowhere` : missing
 }
 
+/** `recover` sets the store of another node aside by renaming it, which is impossible for a mount point. */
+export const isImmovable = ({ state, path, isLink }: Surveyed): boolean =>
+  state === 'foreign' && !isLink && isMountPoint(path)
+
+export function adviseOnStoreFaults(faults: readonly Surveyed[]): string {
+  const immovable = faults.find(isImmovable)
+  if (immovable !== undefined)
+    return `mount the right drive at ${immovable.path}. If this node is to take that drive over, move the other node’s files off it, and start again`
+  const command = `\`kairos recover --new-store ${faults.map(({ name }) => name).join(' ')}\``
+  return faults.some(({ state }) => state === 'foreign')
+    ? `mount its drive, or give this node a directory of its own. If the other node is gone for good, run ${command}, which sets that node’s store aside`
+    : `mount its drive, or put the right directory back. If that is gone for good, run ${command}`
+}
+
 /** @throws {CodedError} E_STORAGE_UNWRITABLE, E_CELL_LOG_FOREIGN or E_MESH_STORE_FOREIGN, unless there is no fault */
 export function refuseStoreFaults(faults: readonly Surveyed[]): void {
   const [first] = faults
@@ -29,7 +44,7 @@ export function refuseStoreFaults(faults: readonly Surveyed[]): void {
   const names = faults.map(({ name }) => name)
   const code = (first.state === 'foreign' && FOREIGN_CODES[first.name.split('/')[0]!]) || 'E_STORAGE_UNWRITABLE'
   throw new CodedError(code, faults.map(describeStoreFault).join('; '), {
-    hint: `mount its drive, or put the right directory back. If that is gone for good, run \`kairos recover --new-store ${names.join(' ')}\``,
+    hint: adviseOnStoreFaults(faults),
     details: { kind: 'missing-store', subject: first.path, values: names },
   })
 }

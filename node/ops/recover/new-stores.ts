@@ -2,7 +2,7 @@
 import type { Io } from '../../base/cli/io.ts'
 import { atWorkplace } from '../../base/cli/workplace.ts'
 import { loadSurvey } from '../../base/host/drives.ts'
-import { findStoreFaults, giveUpStores } from '../../base/storage/own-stores.ts'
+import { findStoreFaults, giveUpStores, isImmovable, refuseStoreFaults } from '../../base/storage/own-stores.ts'
 import { setAside } from '../../mesh/cell/index.ts'
 import { refusal } from './plan.ts'
 
@@ -12,6 +12,7 @@ export function beginNewStores(io: Io, names: readonly string[]): Promise<(strin
     const survey = await loadSurvey(paths, env)
     const faults = findStoreFaults(survey).filter(({ name }) => names.includes(name))
     if (faults.length < names.length) throw refusal('a store has come back meanwhile', 'run the command again')
+    refuseStoreFaults(faults.filter(isImmovable))
     const kept: (string | undefined)[] = []
     for (const { path, state } of faults)
       if (state === 'foreign' || state === 'dangling') kept.push(await setAside(path))

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { chmod, cp, mkdir, readdir, rename, rm, symlink } from 'node:fs/promises'
+import { chmod, cp, mkdir, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { startKairos } from '../../helpers/kairos.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
@@ -124,6 +124,23 @@ describe('a node on drives that are mounted late', () => {
     await symlink(drive, cell)
     await stage.did('e', ['restore', stage.path('e.backup'), '--yes'])
     await (await stage.run('e')).stop()
+  })
+
+  it('says how to take over a mounted drive that holds the store of another node', async function () {
+    const [blocks, drive] = [stage.path('f', 'blocks'), stage.path('used-drive')]
+    await stage.did('f', ['init', '--profile', 'test'])
+    for (const path of [blocks, drive]) await mkdir(path)
+    await writeFile(`${drive}/OWNER`, JSON.stringify({ node: 'other', store: 'blocks', edition: 0 }))
+    if (spawnSync('mount', ['--bind', drive, blocks]).status !== 0) this.skip()
+    try {
+      const advice = 'move the other node’s files off it'
+      expect((await stage.refusal('f')).stderr).to.include(advice)
+      expect((await stage.kairos('f', ['recover', '--new-store', 'blocks', '--yes'])).stderr).to.include(advice)
+      await rm(`${drive}/OWNER`)
+      await (await stage.run('f')).stop()
+    } finally {
+      execFileSync('umount', ['-l', blocks])
+    }
   })
 
   it('makes no new key for a node whose key lies elsewhere', async () => {
