@@ -1,9 +1,11 @@
 // A file that root writes into the directory of another user's node would lock that user out. So root becomes that user
 // first, which also holds if the command is killed, and follows no link of that user with root's rights.
-import { accessSync, constants, createReadStream, openSync, read, realpathSync, statSync } from 'node:fs'
-import type { ReadStream, Stats } from 'node:fs'
+import { accessSync, constants, createReadStream, fstatSync, openSync, read, realpathSync, statSync } from 'node:fs'
+import type { Stats } from 'node:fs'
+import { Socket } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
+import type { Readable } from 'node:stream'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../config/paths.ts'
 
@@ -47,7 +49,10 @@ export function becomeOwner(paths: Paths, { env, note }: { env: NodeJS.ProcessEn
   if (owner === undefined) return
   for (const word of [...process.argv.slice(2), env['KAIROS_PASSPHRASE_FILE'] ?? '']) {
     const file = word.replace(/^--[\w-]+=/, '')
-    if (findStatus(file)?.isFile()) INPUTS.set(file, openSync(file, 'r'))
+    const status = findStatus(file)
+    // The pipe of `<(command)` belongs to root, too. Opening a named pipe must not wait for its writer.
+    if (status?.isFile() || status?.isFIFO())
+      INPUTS.set(file, openSync(file, constants.O_RDONLY | constants.O_NONBLOCK))
   }
   let name = `${owner.uid}`
   try {
@@ -83,8 +88,13 @@ function lookUp(uid: number): { username: string; gid: number } | undefined {
 export const isHeldOpen = (file: string): boolean => INPUTS.has(file)
 
 /** Reads a file that the command line names, even if only root may open it. */
-export function streamInput(file: string, options: { signal?: AbortSignal; highWaterMark?: number } = {}): ReadStream {
+export function streamInput(file: string, options: { signal?: AbortSignal; highWaterMark?: number } = {}): Readable {
   const fd = INPUTS.get(file)
+  if (fd !== undefined && fstatSync(fd).isFIFO()) {
+    // The socket closes the descriptor.
+    INPUTS.delete(file)
+    return new Socket({ fd, readable: true, writable: false, signal: options.signal })
+  }
   // Each stream has its own position, and none closes the descriptor, because a backup is read twice.
   const keepOpen = { read, close: (_fd: number, done: (error: null) => void) => done(null) }
   return createReadStream(file, { ...options, ...(fd !== undefined && { fd, start: 0, fs: keepOpen }) })

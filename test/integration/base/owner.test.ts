@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { chmodSync, chownSync, lstatSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { chmodSync, chownSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { BIN } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
 import { needs } from '../../helpers/systems.ts'
@@ -26,7 +27,7 @@ describe('commands that root types for the node of another user', () => {
   })
   after(() => stage?.close())
 
-  it('leave every file to that user, and still read the files that only root can read', async () => {
+  it('leave every file to that user, and still read the files and pipes that only root can read', async () => {
     const first = await stage.kairos('a', ['init', '--profile', 'test'])
     if (!isReadable()) return assert.deepEqual([first.code, readdirSync(stage.path('a'))], [6, []])
     assert.match(first.stderr, /runs as the user/)
@@ -40,6 +41,9 @@ describe('commands that root types for the node of another user', () => {
     const env = { KAIROS_PASSPHRASE_FILE: stage.path('passphrase') }
     await stage.did('a', ['key', 'seal', '--passphrase', '--backup', backup], { env })
     await stage.did('b', ['restore', backup])
+    const pipe = stage.path('pipe')
+    execFileSync('mkfifo', ['-m', '600', pipe])
+    await Promise.all([stage.did('b', ['restore', pipe, '--yes']), writeFile(pipe, readFileSync(backup))])
     assert.deepEqual([findRootFiles('a'), findRootFiles('b'), lstatSync(backup).uid], [[], [], 0])
   })
 
