@@ -32,6 +32,8 @@ export function adviseOnStoreFaults(faults: readonly Surveyed[]): string {
   if (immovable !== undefined)
     return `mount the right drive at ${immovable.path}. If this node is to take that drive over, move the other node’s files off it, and start again`
   const command = `\`kairos recover --new-store ${faults.map(({ name }) => name).join(' ')}\``
+  if (faults.every(({ state }) => state === 'outdated'))
+    return `mount its drive, or put the newer directory back. To continue with this copy, run ${command}`
   return faults.some(({ state }) => state === 'foreign')
     ? `mount its drive, or give this node a directory of its own. If the other node is gone for good, run ${command}, which sets that node’s store aside`
     : `mount its drive, or put the right directory back. If that is gone for good, run ${command}`

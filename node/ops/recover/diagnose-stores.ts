@@ -20,15 +20,30 @@ export const LOSSES = {
 const OTHER_LOSS = 'Indexes, working copies or libraries, which the node makes again or asks you to install.'
 
 /** An absence is no evidence of a loss, so under `--yes` a store is given up only if it is named. */
-export function newStoresPlan({ fault, missing = [] }: StoppedFacts, { newStores, isAttended }: Request): Plan {
+export function newStoresPlan(
+  { fault, missing = [], copies = [] }: StoppedFacts,
+  { newStores, isAttended }: Request,
+): Plan {
   const isNamed = missing.every((name) => newStores.includes(name))
   if (!isNamed && (!isAttended || newStores.length > 0))
     throw new CodedError(fault.code, fault.message, { hint: fault.hint })
-  const text = `Give up the ${missing.length === 1 ? 'store' : 'stores'} ${missing.join(', ')}, so that the node goes on without that data. If a drive is only not mounted, mount it instead.`
+  const gone = missing.filter((name) => !copies.includes(name))
+  const text = [
+    gone.length > 0 &&
+      `Give up the ${gone.length === 1 ? 'store' : 'stores'} ${gone.join(', ')}, so that the node goes on without that data.`,
+    copies.length > 0 && `Continue with the earlier copy of ${copies.join(', ')}, and keep what it holds.`,
+    'If a drive is only not mounted, mount it instead.',
+  ]
+    .filter(Boolean)
+    .join(' ')
+  const lossOf = (name: string): string =>
+    copies.includes(name)
+      ? `What the node has stored in ${name} since that copy was left behind, unless other nodes have it.`
+      : (LOSSES[name.split('/')[0] as keyof typeof LOSSES] ?? OTHER_LOSS)
   return planOf({
     problems: [sentence(fault.message)],
     steps: [{ kind: 'new-stores', names: missing, text }],
-    losses: [...new Set(missing.map((name) => LOSSES[name.split('/')[0] as keyof typeof LOSSES] ?? OTHER_LOSS))],
+    losses: [...new Set(missing.map(lossOf))],
     advice: ['When the node runs, `kairos doctor` says whether anything else is needed.'],
   })
 }

@@ -5,9 +5,11 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../base/config/paths.ts'
+import { loadSurvey } from '../../base/host/drives.ts'
 import { StartFailure } from '../../base/host/lifecycle.ts'
 import { checkFiles } from '../../base/storage/check-files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
+import { findStoreFaults } from '../../base/storage/own-stores.ts'
 import { openSurvived, readSuperseded, withStoppedCell } from '../../mesh/cell/index.ts'
 import { requireMembership } from '../../mesh/membership/index.ts'
 import { stopNode } from '../admin/index.ts'
@@ -54,7 +56,7 @@ export class LocalNode {
         return this.facts()
       if (!(error instanceof CodedError)) throw error
       if (error.details?.kind === 'missing-store')
-        return { fault: faultOf(error), cell: null, missing: error.details.values! }
+        return { fault: faultOf(error), cell: null, missing: error.details.values!, copies: await findCopies(this.#io) }
       const damaged = await damagedDatabase(this.#io, error)
       if (damaged !== undefined) return { fault: faultOf(error), cell: null, damaged }
       if (!isKnownFault(error.code)) throw error
@@ -122,6 +124,11 @@ export class LocalNode {
 export async function pathsOf({ flags, env }: Io): Promise<Paths> {
   const paths = resolvePaths({ path: flags.path, env })
   return applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
+}
+
+async function findCopies({ flags, env }: Io): Promise<string[]> {
+  const faults = findStoreFaults(await loadSurvey(resolvePaths({ path: flags.path, env }), env))
+  return faults.filter(({ state }) => state === 'outdated').map(({ name }) => name)
 }
 
 /** Several databases report their damage with one code. */

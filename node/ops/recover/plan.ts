@@ -21,6 +21,8 @@ export interface StoppedFacts {
   damaged?: Exclude<Store, 'mesh'> | undefined
   /** The names of the stores that are not in their place. */
   missing?: string[]
+  /** Those of them in whose place an earlier copy lies. */
+  copies?: string[]
   /** Only in an empty directory, where `cell` is the state of this backup. */
   backup?: BackupFacts
 }
