@@ -55,7 +55,7 @@ const program = new Command('npm start --')
   .addOption(
     new Option(
       '--grid [file]',
-      'instead, replay a table of times and grid frequencies at four operators, and prove its event; without a file, replay a model of Britain’s outage of 2019; --once ends after the greatest deviation',
+      'instead, replay a table of times and grid frequencies (such as CSV) at four operators, and prove its event; without a file, replay a model of Britain’s outage of 2019; --once ends after the greatest deviation',
     ).conflicts('speed'),
   )
   .option('--column <name>', 'with --grid FILE, the column of the frequencies, if several could be')

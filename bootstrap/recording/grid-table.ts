@@ -52,7 +52,9 @@ export async function readGridTable(file: string, choice: TableChoice = {}): Pro
     })
   const [firstS, lastS] = [times[0]!, times.at(-1)!]
   if (lastS - firstS < 1)
-    throw new CodedError('E_INPUT_EMPTY', `${file} covers less than a second`, { hint: 'give a longer table' })
+    throw new CodedError('E_INPUT_EMPTY', `${file} covers less than a second`, {
+      hint: 'give at least two rows, a second or more apart',
+    })
   const startS = Math.max(firstS, Math.min(times[extreme]! - BEFORE_EXTREME_S, lastS - LONGEST_S))
   const endS = Math.min(lastS, startS + LONGEST_S)
   const notes = [...warnings, ...describeGaps(times, startS, endS)]
@@ -125,7 +127,7 @@ function chooseColumn(file: string, columns: Column[]): Column {
   const list = (some: Column[]): string => some.map(({ name }) => name).join(', ')
   const filled = columns.filter(({ hz }) => hz.length > 0)
   if (filled.length === 0)
-    throw new CodedError('E_INPUT_EMPTY', `${file} holds no numbers beside its times`, {
+    throw new CodedError('E_INPUT_EMPTY', `${file} holds no numbers that could be frequencies`, {
       hint: 'give each row a time and a frequency, as a plain number without its unit',
     })
   const found = filled.filter((column) => findNominal(column) !== undefined)

@@ -17,6 +17,8 @@ const { table, isGreen } = runSuites(SUITES, {
 })
 console.log(`\n${table}\n`)
 console.log(
-  isGreen ? 'Every suite has passed.' : 'Not every suite has passed. `npm run check:release -- --install` resumes.',
+  isGreen
+    ? 'Every suite has passed.'
+    : 'Not every suite has passed. `npm run check:release` runs what is left; add `-- --install` if a suite lacks a package.',
 )
 process.exitCode = isGreen ? 0 : 1

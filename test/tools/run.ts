@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { appendFileSync } from 'node:fs'
 import { matchesGlob } from 'node:path'
 import { bundle } from '../../bootstrap/build/bundle.js'
+import { freshBundle } from '../../node/fresh-bundle.js'
 import { addCounts, printCounts, readLines, type Counts } from './runner/counts.ts'
 import { runWithCoverage } from './runner/coverage.ts'
 import { findFeatureTests } from './runner/features.ts'
@@ -61,7 +62,10 @@ async function runOne(dealt: string, worker: number): Promise<void> {
 }
 
 // Nodes in processes of their own start from it.
-if (process.env['NODE_V8_COVERAGE'] === undefined) await bundle()
+if (process.env['NODE_V8_COVERAGE'] === undefined && freshBundle() === undefined) {
+  console.log('Bundling the program, because its sources have changed.')
+  await bundle()
+}
 
 for (const [name, tier] of Object.entries(TIERS)) {
   const own = files.filter((file) => findPlace(file).tier === tier)

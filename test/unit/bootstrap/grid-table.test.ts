@@ -80,6 +80,8 @@ describe('a table of times and grid frequencies', () => {
 
   for (const [what, text, cause] of [
     ['no times', 'hz\n50\n49\n', /no column holds the times.*--time-column/],
+    ['nothing in it', '', /no numbers/],
+    ['a picture', Buffer.from('\x89PNG\r\n\x1a\n\0\0\0\rIHDR', 'latin1'), /not text, but a picture/],
     ['no rows', 'time,hz\n', /no numbers/],
     ['one row', 'time,hz\n0,50\n', /less than a second/],
     ['deviations', 'time,mhz\n0,12\n1,-20\n', /no frequencies near 50 or 60 Hz in mhz/],

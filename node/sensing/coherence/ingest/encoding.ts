@@ -22,6 +22,8 @@ export function decoded(bytes: Uint8Array): { text: string; encoding: Encoding }
 const NO_TEXT = [
   ['PK\u0003\u0004', 'a spreadsheet or an archive', 'save it as CSV, or unpack it'],
   ['\u001f\u008b', 'compressed', 'unpack it, for example with gunzip'],
+  ['\u0089PNG', 'a picture', 'give a table of numbers, such as a CSV file'],
+  ['\u00ff\u00d8\u00ff', 'a picture', 'give a table of numbers, such as a CSV file'],
   ['PAR1', 'a Parquet file', 'save it as CSV'],
 ] as const
 
