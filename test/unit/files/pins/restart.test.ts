@@ -26,7 +26,7 @@ class Member {
   readonly indexRows: Rows = new Map()
   readonly localRows: Rows = new Map()
   readonly store = new MemoryBlocks()
-  /** The pins whose local record was read since the start. */
+  /** The pins that were read or pinned again since the start. */
   looked = new Set<string>()
   /** While it is pending, no pin completes. */
   gate = Promise.resolve()
@@ -69,7 +69,7 @@ class Member {
     const [get, pin] = [local.get.bind(local), local.pin.bind(local)]
     this.looked = new Set()
     local.get = (cid) => (this.looked.add(String(cid)), get(cid))
-    local.pin = (cid, options) => this.gate.then(() => pin(cid, options))
+    local.pin = (cid, options) => this.gate.then(() => (this.looked.add(String(cid)), pin(cid, options)))
     const pinsetIndex = (this.#index = new PinsetIndex(new MemorySublevel(this.indexRows, fuse)))
     pinsetIndex.follow(cell as never)
     pinsetIndex.open(cell.tree, cell.applied)
