@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { cp } from 'node:fs/promises'
+import { cp, mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { ROOT } from '../../helpers/kairos.ts'
@@ -84,6 +84,15 @@ describe('the commands of docs/operate/recovery.md', function () {
     ])
       await follow(title)
     await works('one')
+  })
+
+  it('give up a disk that is gone for good', async () => {
+    await nodes.three.stop()
+    await rm(stage.path('three', 'blocks'), { recursive: true })
+    await mkdir(stage.path('three', 'blocks'))
+    expect((await stage.refusal('three')).stderr).to.include('is missing')
+    await follow('A disk is missing')
+    await works('three')
   })
 
   it('lead out of the loss of the founder, who was the only validator', async () => {
