@@ -79,7 +79,7 @@ describe('the events of a new mesh that began with a site of release 0.6.0', fun
     expect(await did('south', 'journal ls --from 10m --kind event --json')).to.match(
       /"disturbance"[^]*"lowestHz": ?49\.(39|4)/,
     )
-    expect(await did('north', 'alerts history')).to.include('frequency')
+    await eventually('the alert is raised', async () => (await did('north', 'alerts history')).includes('frequency'))
   })
 
   it('name both sides of a split, whose time --only-locked leaves out', async () => {
