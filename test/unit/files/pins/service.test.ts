@@ -67,7 +67,10 @@ class Cell implements PinCell {
 }
 
 const nobodyHas: GetBlock = (_, signal) =>
-  new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)))
+  new Promise((_, reject) => {
+    signal.throwIfAborted()
+    signal.addEventListener('abort', () => reject(signal.reason as Error))
+  })
 
 describe('the pins of a full node', () => {
   let cell: Cell
