@@ -19,7 +19,7 @@ export {
   type ChainSummary,
   type ValidatorsDocument,
 } from './schemas.ts'
-export { chainText, dissentersText, formatEvent, formatSplit, hertzText } from './text.ts'
+export { chainText, dissentersText, formatEvent, formatSplit } from './text.ts'
 export { damagedWal } from './wal.ts'
 export { factsOf } from './attestation-proposer.ts'
 export type { NodeChain } from './service.ts'

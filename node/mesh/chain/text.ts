@@ -11,6 +11,7 @@ import type {
 } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable, table, humanDuration, counted } from '../../base/cli/text.ts'
+import { omegaText, rhythmText } from '../../base/cli/rhythm-text.ts'
 import { explainMissingVote } from './participation-text.ts'
 import type { MotionDocument } from './types.ts'
 
@@ -35,13 +36,8 @@ export function chainText(chain: ChainSummary): string {
 
 function verdictText({ frequency, dissent, split }: Omit<Verdict, 'reference'>): string {
   if (split !== undefined) return `, split into ${formatSplit(split)}`
-  const at = frequency === undefined ? '' : ` at ${hertzText(frequency.hz)}`
+  const at = frequency === undefined ? '' : ` at ${rhythmText(frequency.hz)}`
   return dissent === undefined ? at : `${at}, without ${dissentersText(dissent.sites, dissent.named)}`
-}
-
-/** Six digits show a tenth of a millihertz on the mains. */
-export function hertzText(hz: number): string {
-  return `${Number(hz.toPrecision(6))} Hz`
 }
 
 /** Names the first few of so many sites. */
@@ -52,7 +48,7 @@ export function dissentersText(sites: number, named: readonly Pick<Dissenter, 'n
 }
 
 export function formatSplit(groups: NonNullable<Verdict['split']>): string {
-  return groups.map(({ sites, named, hz }) => `${dissentersText(sites, named)} at ${hertzText(hz)}`).join('; ')
+  return groups.map(({ sites, named, hz }) => `${dissentersText(sites, named)} at ${rhythmText(hz)}`).join('; ')
 }
 
 export function formatEvent({
@@ -66,8 +62,8 @@ export function formatEvent({
 }: SignedEvent): string {
   const parts = [
     end === undefined ? `since ${start}` : `from ${start} to ${end}`,
-    lowestHz !== undefined && `lowest ${hertzText(lowestHz)}`,
-    highestHz !== undefined && `highest ${hertzText(highestHz)}`,
+    lowestHz !== undefined && `lowest ${rhythmText(lowestHz)}`,
+    highestHz !== undefined && `highest ${rhythmText(highestHz)}`,
     greatestRateHzPerS !== undefined && `changing by up to ${greatestRateHzPerS.toFixed(3)} Hz/s`,
     untracked !== undefined && `true extreme unknown, because the frequency left the band of --rhythm at ${untracked}`,
     voltageLost !== undefined && `voltage lost at ${voltageLost}`,
@@ -102,7 +98,7 @@ export function epochsText(rows: EpochRow[], width?: number): string {
           ? `split in ${split.length}`
           : '-'
         : dissentersText(dissent.sites, dissent.named.slice(0, 2))
-    return columns(row).toSpliced(AFTER_STATE, 0, frequency === undefined ? '-' : hertzText(frequency.hz), dissenters)
+    return columns(row).toSpliced(AFTER_STATE, 0, frequency === undefined ? '-' : rhythmText(frequency.hz), dissenters)
   })
   return narrowTable(HEADER.toSpliced(AFTER_STATE, 0, 'FREQUENCY', 'DISSENT'), verdicts, width, { ids, drop })
 }
@@ -145,7 +141,7 @@ export function epochText(epoch: EpochDocument, width?: number): string {
   const isCompared = epoch.reference === 'mesh'
   const rows = epoch.reportRows.map((row) => [
     ...reportColumns(row),
-    ...(hasRhythms ? [rhythmText(row.omega)] : []),
+    ...(hasRhythms ? [row.omega === undefined ? '-' : omegaText(row.omega)] : []),
     ...(isCompared ? [ownFrequencyText(row)] : []),
   ])
   const more = [...(hasRhythms ? ['RHYTHM'] : []), ...(isCompared ? ['FREQUENCY'] : [])]
@@ -183,7 +179,7 @@ function headPairs(epoch: EpochDocument): Pair[] {
 function verdictPairs({ reference, frequency, dissent, event, split, collapsed }: EpochDocument): Pair[] {
   const pairs: Pair[] = [['reference', reference === 'mesh' ? 'the mesh' : 'the oscillator']]
   if (frequency !== undefined)
-    pairs.push(['frequency', `${hertzText(frequency.hz)}, the mean from ${frequency.from} to ${frequency.to}`])
+    pairs.push(['frequency', `${rhythmText(frequency.hz)}, the mean from ${frequency.from} to ${frequency.to}`])
   else if (reference === 'mesh')
     pairs.push([
       'frequency',
@@ -193,7 +189,7 @@ function verdictPairs({ reference, frequency, dissent, event, split, collapsed }
   if (split !== undefined) pairs.push(['split', formatSplit(split)])
   if (dissent === undefined) return pairs
   for (const { name, peerId, cell, isIsland, frequencyHz } of dissent.named) {
-    const at = frequencyHz === undefined ? '' : ` at ${hertzText(frequencyHz)}`
+    const at = frequencyHz === undefined ? '' : ` at ${rhythmText(frequencyHz)}`
     pairs.push([
       'dissent',
       `${nameOr(name, peerId)} of cell ${cell}, ${isIsland ? 'an island' : 'not phase-locked'}${at}`,
@@ -205,7 +201,7 @@ function verdictPairs({ reference, frequency, dissent, event, split, collapsed }
 
 function ownFrequencyText({ frequencyHz, isWarming }: EpochDocument['reportRows'][number]): string {
   if (isWarming) return 'warming up'
-  return frequencyHz === undefined ? '-' : hertzText(frequencyHz)
+  return frequencyHz === undefined ? '-' : rhythmText(frequencyHz)
 }
 
 function recoveryPairs({ height, recovery }: EpochDocument): Pair[] {
@@ -232,10 +228,6 @@ function factPairs({ attestations, governanceRows, evidenceRows }: EpochDocument
 
 function reportColumns({ name, peerId, cell, t: [re, im], counted }: EpochDocument['reportRows'][number]): string[] {
   return [nameOr(name, peerId), cell, (re * re + im * im).toFixed(3), counted ? 'yes' : 'no']
-}
-
-function rhythmText(omega: number | undefined): string {
-  return omega === undefined ? '-' : `${omega} rad/s`
 }
 
 export function nameOr(name: string, peerId: string): string {
@@ -345,7 +337,7 @@ function sitePairs({ policy: { arithmetic, rhythm, summaries }, operators }: Val
       'signal sites',
       summaries ? `${names || 'no full node'}; \`kairos coherence\` also shows the light nodes` : names || 'none yet',
     ],
-    ['rhythm', typeof rhythm === 'number' ? rhythmText(rhythm) : 'the one with the most weight'],
+    ['rhythm', typeof rhythm === 'number' ? omegaText(rhythm) : 'the one with the most weight'],
   ]
 }
 

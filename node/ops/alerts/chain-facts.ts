@@ -1,6 +1,7 @@
 import { bandPpm } from '../../../consensus/chain/reference.ts'
 import type { Policy } from '../../../consensus/chain/types.ts'
-import { dissentersText, formatEvent, formatSplit, hertzText, type ChainSummary } from '../../mesh/chain/index.ts'
+import { dissentersText, formatEvent, formatSplit, type ChainSummary } from '../../mesh/chain/index.ts'
+import { rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { Condition } from './types.ts'
 
 export const CHAIN_ALERTS = ['island', 'frequency', 'voltage']
@@ -29,7 +30,7 @@ export function chainFacts(
       dissent.islands,
       dissent.named.filter(({ isIsland }) => isIsland),
     )
-    const at = frequency === undefined ? '' : ` at ${hertzText(frequency.hz)}`
+    const at = frequency === undefined ? '' : ` at ${rhythmText(frequency.hz)}`
     // The alert outlasts this epoch while the mesh has no lock, so it says what was, and not what is.
     add('island', `${islands} left the other sites, which stayed phase-locked${at}`)
   }
@@ -38,13 +39,13 @@ export function chainFacts(
   const nominalHz = (frequency ?? recent)?.nominalHz ?? 0
   const bandHz = (nominalHz * bandPpm(policy)) / 1e6
   const isOutside = (hz = nominalHz): boolean => Math.abs(hz - nominalHz) > bandHz
-  const band = `the band of ${hertzText(nominalHz - bandHz)} to ${hertzText(nominalHz + bandHz)}`
+  const band = `the band of ${rhythmText(nominalHz - bandHz)} to ${rhythmText(nominalHz + bandHz)}`
   const extremes =
     recent && (recent.untracked || isOutside(recent.lowestHz) || isOutside(recent.highestHz))
       ? ` (${formatEvent(recent)})`
       : ''
   if (isOutside(frequency?.hz))
-    add('frequency', `the sites have moved together to ${hertzText(frequency!.hz)}, outside ${band}${extremes}`)
+    add('frequency', `the sites have moved together to ${rhythmText(frequency!.hz)}, outside ${band}${extremes}`)
   else if (extremes !== '') add('frequency', `the frequency left ${band}${extremes}`)
   return facts
 }

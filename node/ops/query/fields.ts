@@ -60,7 +60,10 @@ export class UntrustedValue implements PeerValue {
   }
 
   exponential(digits: number): string {
-    return typeof this.#value === 'number' ? this.#value.toExponential(digits) : '-'
+    if (typeof this.#value !== 'number') return '-'
+    // Only a number with many leading zeros is easier to read with an exponent.
+    const isTiny = this.#value !== 0 && Math.abs(this.#value) < 0.001
+    return isTiny ? this.#value.toExponential(digits) : String(Number(this.#value.toPrecision(digits + 1)))
   }
 
   flag(yes: string, no: string): string {

@@ -1,6 +1,6 @@
 import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
+import { rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, LockStatus } from './schemas.ts'
-import { rhythmText } from './slots/text.ts'
 import { explainUnknown } from './tracking/text.ts'
 import type { UnknownReason } from './tracking/unknown.ts'
 
@@ -67,9 +67,7 @@ function warmingText({ leftS }: LockStatus | Outlook): string {
 }
 
 function measuredText({ frequencyHz: hertz }: LockStatus | Outlook): string {
-  if (hertz === null) return ''
-  const isSlow = hertz > 0 && hertz < 0.01
-  return `: measured ${isSlow ? `a cycle of ${humanDuration(1 / hertz)}` : `${Number(hertz.toPrecision(6))} Hz`}`
+  return hertz === null ? '' : `: measured ${rhythmText(hertz)}`
 }
 
 /** Chance that noise alone looks like this. */

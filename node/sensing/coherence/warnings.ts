@@ -1,6 +1,7 @@
 import { countsSites } from '../../../consensus/chain/sites.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
+import { omegaText } from '../../base/cli/rhythm-text.ts'
 import type { ReportPool } from './reports/reports.ts'
 import type { CoherenceService } from './service.ts'
 
@@ -18,11 +19,15 @@ export function warningsOf(
   const shared = membership.genesis.omega
   const { state, error, badSamples } = coherence.signal
   if (countsSites(chain.state.policy)) {
-    const { rhythm, otherRhythm = [] } = pool.global()
+    const { rhythm = 0, otherRhythm = [] } = pool.global()
     if (otherRhythm.length > 0)
-      warnings.push(`these nodes do not use the mesh's ω = ${rhythm} rad/s and count as zero: ${someOf(otherRhythm)}`)
+      warnings.push(
+        `these nodes do not use the mesh's rhythm (${omegaText(rhythm)}) and count as zero: ${someOf(otherRhythm)}`,
+      )
   } else if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && chain.summary().operators > 1) {
-    warnings.push(`this node uses ω = ${own} rad/s and the mesh uses ${shared}, so their phases cannot be compared`)
+    warnings.push(
+      `this node's rhythm (${omegaText(own)}) differs from the mesh's (${omegaText(shared)}), so their phases cannot be compared`,
+    )
   }
   if (state === 'ended') warnings.push('the signal has ended: this node reports no coherence')
   if (state === 'running' && !coherence.isLive) warnings.push('the signal is silent: this node reports no coherence')

@@ -1,11 +1,5 @@
-import {
-  referenceFrequencyText,
-  rhythmText,
-  spanText,
-  tenths,
-  withPoint,
-  type Disturbance,
-} from '../coherence/index.ts'
+import { referenceFrequencyText, spanText, tenths, withPoint, type Disturbance } from '../coherence/index.ts'
+import { isSlowRhythm, rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { Gap, SignalComparison, SignalSite } from './routes.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */
@@ -55,9 +49,9 @@ export function gapText({ fromMs, toMs, cause, messages }: Gap): string {
   return `readings may be missing from ${from} to ${to}, because ${why[cause]}`
 }
 
-/** Six digits show a tenth of a millihertz of the mains. */
+/** A column of frequencies keeps its trailing zeros, so that the digits of the mains line up. */
 export function frequencyText(hertz: number): string {
-  return hertz >= 0.01 ? `${hertz.toPrecision(6)} Hz` : rhythmText(hertz)
+  return isSlowRhythm(hertz) ? rhythmText(hertz) : `${hertz.toPrecision(6)} Hz`
 }
 
 export function lagText({ lag, clocksTooCoarse }: SignalSite, decimal = withPoint): string {

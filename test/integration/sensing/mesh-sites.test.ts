@@ -80,7 +80,7 @@ describe('three sites of one cell that are 120° apart', () => {
     )
     expect(reportRows[0]).to.include({ counted: false, omega: 6.28318530718 })
     await eventually('status names them', async () =>
-      /314\.159265359 rad\/s and count as zero: one, three, two/.test((await mesh.status('one'))!.warnings.join()),
+      /\(50 Hz\) and count as zero: one, three, two/.test((await mesh.status('one'))!.warnings.join()),
     )
     await move('1s')
     await epochThat('counts all', ({ decision }) => decision.reporting === 1)

@@ -87,7 +87,7 @@ describe('a mesh that switches to summaries by cell', () => {
   it('tells a site that is on another rhythm why it is not counted', async () => {
     await mesh.end('sensor')
     await mesh.run('sensor', { ...PATIENT, KAIROS_SIGNAL_PERIOD_S: '0.25' })
-    await doctorSays('sensor', /did not count the report of this node: its ω is 25\.13/)
+    await doctorSays('sensor', /did not count the report of this node: its rhythm \(4 Hz\)/)
   })
 
   it('keeps the share of a dead light site at zero until a command removes the site', async () => {

@@ -45,7 +45,7 @@ describe('oscillators and acting, on a full and a light node', function () {
     expect(await stage.did('one', ['signal', 'pulse'])).to.match(
       /\ntwo +0\.0°.*oscillator, locked\n[^]*oscillators: phase-locked/,
     )
-    expect(await stage.did('one', ['signal', 'ls'])).to.match(/pulse +1 Hz +2 .*oscillator/)
+    expect(await stage.did('one', ['signal', 'ls'])).to.match(/pulse +60 a minute +2 .*oscillator/)
     const ran = await stage.did('two', [
       'signal',
       'watch',

@@ -1,3 +1,4 @@
+import { rhythmText } from '../../../base/cli/rhythm-text.ts'
 import { locale, t } from './words.ts'
 /** Numbers, times and chances as people read them. */
 
@@ -26,6 +27,9 @@ export const clock = (ms: number): string => time.format(ms)
 export const date = (when: string | number): string => day.format(new Date(when))
 export const plural = (number: number, one: string, many = `${one}s`): string =>
   `${count(number)} ${number === 1 ? one : many}`
+
+export const rhythm = (hertz: number): string =>
+  rhythmText(hertz, (phrase, value) => t(phrase, value.toLocaleString(locale, { maximumSignificantDigits: 6 })))
 
 export function list(parts: readonly string[]): string {
   return parts.length < 2 ? (parts[0] ?? '') : t('{0} and {1}', parts.slice(0, -1).join(', '), parts.at(-1))

@@ -1,6 +1,6 @@
 import type { CoherenceDocument, Outlook, LockStatus } from '../../../sensing/coherence/schemas.ts'
-import { duration } from './format.ts'
-import { locale, t } from './words.ts'
+import { duration, rhythm } from './format.ts'
+import { t } from './words.ts'
 
 /** Whether a site's signal is phase-locked, and if not, why. */
 export function lockStatusOf(standing: LockStatus | undefined, reference: CoherenceDocument['reference']): string {
@@ -37,8 +37,5 @@ function leftOf({ leftS }: LockStatus | Outlook): string {
 }
 
 function rhythmOf({ frequencyHz: hertz }: LockStatus | Outlook): string {
-  if (hertz === null) return t('another frequency')
-  const isSlow = hertz > 0 && hertz < 0.01
-  if (isSlow) return t('a cycle of {0} h', (1 / hertz / 3600).toLocaleString(locale, { maximumSignificantDigits: 4 }))
-  return `${hertz.toLocaleString(locale, { maximumSignificantDigits: 6 })} Hz`
+  return hertz === null ? t('another frequency') : rhythm(hertz)
 }

@@ -14,6 +14,7 @@ import {
   summariesOption,
   type ArithmeticFlags,
 } from './arithmetic-option.ts'
+import { omegaText } from '../../../base/cli/rhythm-text.ts'
 
 interface Flags extends ArithmeticFlags {
   name: string
@@ -123,7 +124,7 @@ function describe(meshId: string, genesis: Genesis, width: number | undefined): 
     ['name', genesis.name],
     ['created', new Date(genesis.created).toISOString()],
     ['open', genesis.open ? 'yes, to the policy reference=auto; the mesh admits members only' : 'no'],
-    ['omega', `${genesis.omega} rad/s`],
+    ['omega', `${Number(genesis.omega.toPrecision(6))} rad/s, which is ${omegaText(genesis.omega)}`],
     ['threshold', String(genesis.collapseThreshold)],
     ['epoch', `${genesis.epochMs} ms`],
     ...(genesis.idleEpochMs === undefined ? [] : [['idle epoch', `${genesis.idleEpochMs} ms`] as [string, string]]),

@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import type { IngestEvent } from '../ingest/events.ts'
+import { omegaText } from '../../../base/cli/rhythm-text.ts'
 import { namingFlags } from './flag-words.ts'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
 import { analyzeMatrix, type MatrixOptions } from './matrix.ts'
@@ -150,7 +151,7 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
     ['input', result.input],
     ['samples', `${result.samples}`],
     ['blocks', `${result.blocks}`],
-    ['omega', `${short(result.omega)} rad/s`],
+    ['omega', `${short(result.omega)} rad/s, which is ${omegaText(result.omega)}`],
     ['tau', result.tau === null ? 'boxcar' : `${short(result.tau)} s`],
     ['N_eff', result.nEff.toFixed(1)],
     ['T', `${t[0].toFixed(6)} ${t[1] < 0 ? '-' : '+'} ${Math.abs(t[1]).toFixed(6)}i`],

@@ -1,4 +1,5 @@
 import { list, printable, table } from '../../../base/cli/text.ts'
+import { omegaText } from '../../../base/cli/rhythm-text.ts'
 import type { MatrixResult, Pair } from './matrix.ts'
 
 /** A wider matrix does not fit a terminal; its strongest pairs say more. */
@@ -11,7 +12,7 @@ export function matrixText(result: MatrixResult): string {
   const facts = list([
     ['input', input],
     ['samples', `${samples}`],
-    ['compared', omega === null ? `${blocks} phases` : `${blocks} blocks at ${Number(omega.toPrecision(7))} rad/s`],
+    ['compared', omega === null ? `${blocks} phases` : `${blocks} blocks at ${omegaText(omega)}`],
     ['N_eff', nEff.toFixed(1)],
     ['false alarm', 'at most the chance that noise alone shows such a |T|² in any pair'],
   ])

@@ -1,9 +1,3 @@
-/** A slow rhythm is shown as its period. */
-export function rhythmText(hertz: number): string {
-  const short = (value: number): number => Number(value.toPrecision(5))
-  return hertz >= 0.01 || hertz === 0 ? `${short(hertz)} Hz` : `a cycle of ${spanText(1000 / hertz)}`
-}
-
 /** Writes a number with this many digits behind the point. The page passes one for its language. */
 type Decimal = (value: number, digits: number) => string
 export const withPoint: Decimal = (value, digits) => value.toFixed(digits)

@@ -9,6 +9,7 @@ import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import { holds, SIGNAL_WRITERS } from '../../../base/host/member-limit.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
+import { omegaText } from '../../../base/cli/rhythm-text.ts'
 import { mayBeSite } from './exchange.ts'
 
 const CHECK = 'own report'
@@ -107,7 +108,7 @@ async function examine({ chain, membership, privateKey, proofs }: Parts, height:
   const { rhythm } = countSites(chain.state, summaries, used)
   if (site.omega === rhythm) return good(CHECK, `epoch ${height} counted the report of this node`)
   return uncounted(
-    `its ω is ${site.omega} rad/s, and that of the mesh is ${rhythm} rad/s`,
+    `its rhythm (${omegaText(site.omega ?? 0)}) differs from that of the mesh (${omegaText(rhythm ?? 0)})`,
     'set signal.period_s to the period of the mesh, and restart the node',
   )
 }

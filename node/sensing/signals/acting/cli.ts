@@ -5,9 +5,10 @@ import type { Io } from '../../../base/cli/io.ts'
 import { countArgument, examples } from '../../../base/cli/program.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { EXIT } from '../../../base/host/error-kinds.ts'
-import { explainUnknown, rhythmText, spanText, tenths, withPoint } from '../../coherence/index.ts'
+import { explainUnknown, spanText, tenths, withPoint } from '../../coherence/index.ts'
 import { watchSignal, type SignalComparison, type WatchRow } from '../routes.ts'
 import { formatDisturbance } from '../text.ts'
+import { rhythmText } from '../../../base/cli/rhythm-text.ts'
 import { CommandRunner } from './exec.ts'
 
 interface WatchFlags {

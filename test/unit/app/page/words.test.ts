@@ -5,6 +5,9 @@ import { de } from '../../../../node/app/page/browser/words/de.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 const FOLDER = fileURLToPath(new URL('../../../../node/app/page/browser/', import.meta.url))
+const NODE = new URL('../../../../node/', import.meta.url)
+/** The page translates the phrases of these files, which the command line uses too. */
+const SHARED = ['base/cli/rhythm-text.ts']
 
 describe('the texts of the page', () => {
   const texts = Object.entries(de)
@@ -17,7 +20,7 @@ describe('the texts of the page', () => {
   inFull.it('are said somewhere', () => {
     const files = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'))
     const code = files.filter((name) => !name.startsWith('words')).map((name) => readFileSync(FOLDER + name, 'utf8'))
-    const said = code.join('\n')
+    const said = [...code, ...SHARED.map((name) => readFileSync(new URL(name, NODE), 'utf8'))].join('\n')
     const unsaid = texts.map(([english]) => english).filter((english) => !said.includes(`'${english}'`))
     expect(unsaid).to.deep.equal([])
   })

@@ -40,7 +40,7 @@ export const deCoherence = {
   'There are not yet two sites to compare.': 'Es gibt noch keine zwei Standorte zum Vergleichen.',
   'Own frequency': 'Eigene Frequenz',
   'The mean from {0} to {1}': 'Mittelwert von {0} bis {1}',
-  'Measured frequency at {0}: {1} Hz.': 'Gemessene Frequenz bei {0}: {1} Hz.',
+  'The rhythm at {0} is {1}.': 'Der Rhythmus bei {0} ist {1}.',
   Site: 'Standort',
   'Behind {0}': 'Hinter {0}',
   'In step': 'Im Gleichtakt',

@@ -3,7 +3,7 @@ import type { exportEpoch, showEpoch } from '../../../../../mesh/chain/routes.ts
 import type { EpochDocument } from '../../../../../mesh/chain/schemas.ts'
 import { bytes, get } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { clock, count, date, decimal, duration, list } from '../../format.ts'
+import { clock, count, date, decimal, duration, list, rhythm } from '../../format.ts'
 import { Action } from '../../live.ts'
 import { missing, problem } from '../../room.ts'
 import { save } from '../../save.ts'
@@ -90,7 +90,7 @@ class EpochDialog extends Dialog {
 }
 
 function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][] {
-  const facts: [string, string][] = frequency ? [[t('Agreed frequency'), formatHz(frequency.hz, 4)]] : []
+  const facts: [string, string][] = frequency ? [[t('Agreed frequency'), rhythm(frequency.hz)]] : []
   if (dissent === undefined) return facts
   const names = dissent.named.map(({ name, isIsland }) => (isIsland ? t('{0} (an island)', name) : name))
   const unnamed = dissent.sites - names.length
@@ -100,12 +100,10 @@ function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][]
   ]
 }
 
-const formatHz = (hz: number, digits = 3): string => `${decimal(hz, hz < 1 ? 8 : digits)} Hz`
-
 function listEventFacts({ event, split = [] }: EpochDocument): [string, string][] {
   const groups = split.map(({ hz, sites, named }): [string, string] => {
     const unnamed = sites > named.length ? [t('{0} without a name', count(sites - named.length))] : []
-    return [t('Group at {0}', formatHz(hz)), list([...named.map(({ name }) => name), ...unnamed])]
+    return [t('Group at {0}', rhythm(hz)), list([...named.map(({ name }) => name), ...unnamed])]
   })
   return event === undefined ? groups : [...groups, [t('Event'), `${date(event.start)}: ${describeEvent(event)}`]]
 }
@@ -114,8 +112,8 @@ export function describeEvent(event: NonNullable<EpochDocument['event']>): strin
   const { start, end, lowestHz, highestHz, greatestRateHzPerS: rate, voltageLost, untracked } = event
   const parts = [
     untracked && t('extremes unknown, because the frequency left the measured band'),
-    !untracked && lowestHz !== undefined && t('lowest {0}', formatHz(lowestHz)),
-    !untracked && highestHz !== undefined && t('highest {0}', formatHz(highestHz)),
+    !untracked && lowestHz !== undefined && t('lowest {0}', rhythm(lowestHz)),
+    !untracked && highestHz !== undefined && t('highest {0}', rhythm(highestHz)),
     rate !== undefined && t('changing by up to {0} Hz/s', decimal(rate, 3)),
     voltageLost !== undefined && t('voltage lost at {0}', clock(Date.parse(voltageLost))),
     end === undefined

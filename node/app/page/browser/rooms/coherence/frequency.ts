@@ -3,11 +3,11 @@ import uPlot from 'uplot'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import type { listSignalEvents, showSignal } from '../../../../../sensing/signals/routes.ts'
 import { get } from '../../api.ts'
-import { count, date, shortTime } from '../../format.ts'
+import { count, date, shortTime, rhythm } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { problemOfPart } from '../../room.ts'
 import { tableOf } from '../../table.ts'
-import { locale, t } from '../../words.ts'
+import { t } from '../../words.ts'
 import { describeEvent, type EpochDialog } from '../chain/epoch.ts'
 import { PlotElement } from './plot-element.ts'
 
@@ -26,8 +26,6 @@ interface Line {
   /** Mesh time in milliseconds, and the frequency where it is known. */
   trace: [number, number | null][]
 }
-
-const formatHz = (hz: number): string => `${hz.toLocaleString(locale, { maximumSignificantDigits: 5 })} Hz`
 
 /** Plots the frequency of each site of one signal, and marks and lists the events that epochs have signed. */
 class FrequencyPlot extends PlotElement {
@@ -108,7 +106,7 @@ class FrequencyPlot extends PlotElement {
         {
           ...axis,
           size: (_, labels) => 20 + 7 * Math.max(8, ...(labels ?? []).map(({ length }) => length)),
-          values: (_, ticks) => ticks.map(formatHz),
+          values: (_, ticks) => ticks.map(rhythm),
         },
       ],
       series: [{}, ...strokes.map((stroke) => ({ stroke, width: 1.5, points: { show: false } }))],
@@ -140,7 +138,7 @@ function widenRange(least: number, most: number): [number, number] {
 
 function describeRange({ trace }: Line): string {
   const known = trace.flatMap(([, hz]) => hz ?? [])
-  return known.length === 0 ? t('no data') : `${formatHz(Math.min(...known))} – ${formatHz(Math.max(...known))}`
+  return known.length === 0 ? t('no data') : `${rhythm(Math.min(...known))} – ${rhythm(Math.max(...known))}`
 }
 
 function shadeEvents(plot: uPlot, events: readonly SignedEvent[], colour: string): void {

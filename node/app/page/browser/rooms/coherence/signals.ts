@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import { keyed } from 'lit/directives/keyed.js'
 import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
 import { lagText } from '../../../../../sensing/signals/text.ts'
-import { decimal } from '../../format.ts'
+import { decimal, rhythm } from '../../format.ts'
 import { lockStatusOf } from '../../lock-status.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
@@ -41,7 +41,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
     <h2>${t('Signal “{0}” by site', name)}</h2>
     <p class="quiet">
       ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.', compared, sites.length, decimal(together, 3))}
-      ${frequencyHz === null ? nothing : t('Measured frequency at {0}: {1} Hz.', reference, frequencyHz.toLocaleString(locale, { maximumSignificantDigits: 5 }))}
+      ${frequencyHz === null ? nothing : t('The rhythm at {0} is {1}.', reference, rhythm(frequencyHz))}
     </p>
     ${tableOf(titles, rows)}
     ${ofRhythm(keyed(name, html`<frequency-plot .name=${name} .feedsChain=${feedsChain}></frequency-plot>`))}
@@ -51,8 +51,7 @@ export function signalView(signal: SignalComparison): TemplateResult {
 function frequencyOf({ frequency }: SignalSite): TemplateResult | string {
   if (!frequency) return ''
   const [from, to] = [frequency.fromMs, frequency.toMs].map((ms) => new Date(ms).toLocaleString(locale))
-  const hertz = frequency.hz.toLocaleString(locale, { minimumSignificantDigits: 6, maximumSignificantDigits: 6 })
-  return html`<span title=${t('The mean from {0} to {1}', from!, to!)}>${hertz} Hz</span>`
+  return html`<span title=${t('The mean from {0} to {1}', from!, to!)}>${rhythm(frequency.hz)}</span>`
 }
 
 function lagOf(site: SignalSite): string {
