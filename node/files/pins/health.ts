@@ -105,12 +105,13 @@ export async function cellHealth({ cell, mesh, proofs, isRepairing }: CellHealth
 
 export async function summaryOf(
   tracker: Pick<Tracker, 'counts'>,
-  local: Pick<LocalPins, 'stat'>,
+  local: Pick<LocalPins, 'stat' | 'isChecking'>,
 ): Promise<Omit<PinSummary, 'agreed' | 'repair'>> {
   const { pin_error = 0, unpin_error = 0, ...others } = tracker.counts()
   const underWay = Object.values(others).reduce((sum, count) => sum + count, 0)
+  const doubt = local.isChecking && { isChecking: true as const }
   const { pins: held } = await local.stat()
-  return { pinned: held.pinned, underWay, failed: pin_error + unpin_error }
+  return { pinned: held.pinned, underWay, failed: pin_error + unpin_error, ...doubt }
 }
 
 function isFailed({ status }: Tracked): boolean {

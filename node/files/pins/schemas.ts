@@ -200,6 +200,10 @@ export const pinSummary = z
     pinned: count.describe('Pins stored completely on this node'),
     underWay: count.describe('Pins that this node is still pinning or unpinning'),
     failed: count,
+    isChecking: z
+      .literal(true)
+      .exactOptional()
+      .describe('The pins are being compared with the disk, so `pinned` may still fall'),
     memory: count.exactOptional().describe('Pins of memory on this node, which `agreed` and `pinned` leave out'),
     repair: z
       .boolean()

@@ -15,8 +15,8 @@ import { folded, humanDuration, humanSize, list, printable } from '../../base/cl
 import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
-export function pinSummaryText({ agreed, pinned, underWay, failed }: PinSummary): string {
-  const here = `${pinned} pinned, ${underWay} under way, ${failed} failed`
+export function pinSummaryText({ agreed, pinned, underWay, failed, isChecking }: PinSummary): string {
+  const here = `${pinned} pinned, ${underWay} under way, ${failed} failed${isChecking ? ', still being checked' : ''}`
   return agreed === null ? here : `${agreed} agreed; here ${here}`
 }
 

@@ -17,7 +17,7 @@ import { RecentRows } from './recent-rows.ts'
 import { reclaimPacks, type ReclaimOptions } from './reclaim.ts'
 import { absent, closed, damaged, ignoreDiskError, isDiskError, overQuota, unreadable } from './refusals.ts'
 import type { Row } from './row.ts'
-import { openIndex } from './salvage-index.ts'
+import { openIndex, takeStrayTables } from './salvage-index.ts'
 import { StoreCheck } from './store-check.ts'
 import { StrayFiles } from './stray-files.ts'
 import { UnreadableBlocks } from './unreadable-blocks.ts'
@@ -119,6 +119,8 @@ export class BlockStorage {
       await packs.open()
       this.#packs = packs
       await this.check.reviewPacks(false).catch(ignoreDiskError)
+      // After a failure, the tables wait for the next start.
+      await takeStrayTables(this.#init, (cid, bytes) => this.put(cid, bytes)).catch(() => undefined)
     } catch (error) {
       this.#packs = undefined
       await index.close()

@@ -47,6 +47,7 @@ export class BlockStore implements Blockstore {
   readonly #inFlight = new Semaphore(IN_FLIGHT_BYTES)
   #deletions = 0
   #mustReopen = false
+  #isComparing = false
   /** how many blocks were asked for */
   reads = 0
   /** how many blocks were put */
@@ -79,12 +80,24 @@ export class BlockStore implements Blockstore {
       return void (shelf.isUnsure = false)
     }
     const measureRest = await shelf.check.measureFiles()
-    if (!shelf.isUnsure) return measureRest
+    this.#isComparing = shelf.isUnsure || measureRest !== undefined
+    if (!this.#isComparing) return undefined
     return async (signal) => {
       await measureRest?.(signal)
-      await checkPins()
-      shelf.isUnsure = false
+      if (shelf.isUnsure) await checkPins()
+      this.#isComparing = shelf.isUnsure = false
     }
+  }
+
+  /** Whether the comparison of the start goes on in the background. Until it ends, only `confirm` vouches for a block. */
+  get isComparing(): boolean {
+    return this.#isComparing
+  }
+
+  /** As `has`, but it also looks at the block's file. */
+  async confirm(cid: CID): Promise<boolean> {
+    if (!isIdentity(cid)) await this.#shelf.check.measureFile(cid)
+    return this.has(cid)
   }
 
   /**

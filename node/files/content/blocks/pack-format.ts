@@ -50,9 +50,7 @@ export async function findRecords(
   matters?: (record: PackRecord) => Promise<boolean>,
 ): Promise<PackRecord[]> {
   const [records, part] = [[] as PackRecord[], file.subarray(0, to)]
-  // A pack that was put back under another number has other sums.
-  const first = decodeRecord(pack, file, file.indexOf(MARKER))
-  const isRenamed = first?.hasSum === false && !file.subarray(0, first.range[0]).some(Boolean)
+  const isRenamed = hasOtherSums(pack, file)
   for (let at = from; (at = part.indexOf(MARKER, at)) >= 0;) {
     const record = decodeRecord(pack, part, at)
     const isSound =
@@ -63,6 +61,14 @@ export async function findRecords(
     if (isSound && records.push(record) % HASHED_IN_A_TURN === 0) await nextTurn()
   }
   return records
+}
+
+/** A pack that was put back under another number has other sums. Its first record shows that, unless it is damaged. */
+function hasOtherSums(pack: number, file: Buffer): boolean {
+  const first = decodeRecord(pack, file, file.indexOf(MARKER))
+  if (first?.hasSum === false && !file.subarray(0, first.range[0]).some(Boolean)) return true
+  for (let at = 0; (at = file.indexOf(MARKER, at)) >= 0; at += 1) if (decodeRecord(pack, file, at)?.hasSum) return false
+  return true
 }
 
 async function matchesHash({ cid, bytes }: PackRecord): Promise<boolean> {

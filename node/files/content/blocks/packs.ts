@@ -274,8 +274,8 @@ export class Packs {
     await this.#sync()
     const [entry, stats] = [this.#edit(open.pack), this.files.stat(open.pack)]
     entry.dead += Math.max(0, (stats?.size ?? 0) - open.bytes)
-    // No file has a stamp without a time, so a pack that was cut or replaced is reviewed.
-    const isOwn = stats !== undefined && stats.ino === open.inode && stats.size >= open.bytes
+    // No file has a stamp without a time, so a pack that was cut, replaced or perhaps mended in place is reviewed.
+    const isOwn = stats !== undefined && stats.ino === open.inode && stats.size >= open.bytes && !entry.hasLost
     entry.stamp = isOwn ? this.files.stamp(open.pack) : [open.bytes]
     entry.indexed = this.#open = undefined
     await open.handle.close()

@@ -14,30 +14,31 @@ import type { BlockStoreInit } from './options.ts'
 import { cidOf } from './row.ts'
 import { rename } from '../../../base/system/files.ts'
 
+const STRAY = '.stray'
+const TAKEN_AT_ONCE = 256
+
 /**
  * Opens the index of the block store, and replaces it when it is damaged. The new index gets every small block of the
  * old one that still matches its hash. The other rows are rebuilt from the files and packs, as in any new index.
  *
  * LevelDB deletes a table that its manifest does not name. Somebody may have put that table back after the index was
- * replaced, so it is set aside first, and gives up the blocks that pins need.
+ * replaced, so it is set aside first, for `takeStrayTables`.
  */
 export async function openIndex(
   { path, onIndexDamaged, pinnedBytes }: BlockStoreInit,
   init: BlockIndexInit,
 ): Promise<BlockIndex> {
-  const [directory, damaged, stray] = ['', '.damaged', '.stray'].map((end) => join(path, INDEX_DIRECTORY + end)) as [
+  const [directory, damaged, stray] = ['', '.damaged', STRAY].map((end) => join(path, INDEX_DIRECTORY + end)) as [
     string,
     string,
     string,
   ]
-  const isPinned = async (cid: CID): Promise<boolean> => (await pinnedBytes?.(cid)) !== undefined
   const open = async (): Promise<BlockIndex> => {
     const index = new BlockIndex(path, init)
     try {
       await index.state()
       for await (const _ of index.packEntries());
-      await fill(index, damaged, async () => true)
-      await fill(index, stray, isPinned)
+      await fill(index, damaged)
       return index
     } catch (error) {
       await index.close()
@@ -65,14 +66,37 @@ export async function openIndex(
   }
 }
 
+/**
+ * Stores the blocks that pins need from the tables that `openIndex` has set aside. A table goes only when that is done.
+ *
+ * @param put - must read a copy that the store lists already, which may lie in a pack that is lost
+ */
+export async function takeStrayTables(
+  { path, pinnedBytes }: BlockStoreInit,
+  put: (cid: CID, bytes: Uint8Array) => Promise<void>,
+): Promise<void> {
+  const stray = join(path, INDEX_DIRECTORY + STRAY)
+  if (pinnedBytes === undefined || !existsSync(stray)) return
+  const take = async ([key, bytes]: readonly [Uint8Array, Uint8Array]): Promise<void> => {
+    if (!(await isBlock(key, bytes))) return
+    const cid = cidOf(key, undefined)
+    if ((await pinnedBytes(cid)) !== undefined) await put(cid, bytes)
+  }
+  for await (const { file, entries } of salvage(stray, 'packed')) {
+    for (const rest = [...entries]; rest.length > 0;) await Promise.all(rest.splice(-TAKEN_AT_ONCE).map(take))
+    await rm(file)
+  }
+  await rm(stray, { recursive: true })
+}
+
 /** Each old file goes once its blocks are in the new index: the disk needs no room for both, and a crash loses nothing. */
-async function fill(index: BlockIndex, aside: string, isWanted: (cid: CID) => Promise<boolean>): Promise<void> {
+async function fill(index: BlockIndex, aside: string): Promise<void> {
   if (!existsSync(aside)) return
-  await fill(index, join(aside, 'earlier'), isWanted)
+  await fill(index, join(aside, 'earlier'))
   for await (const { file, entries } of salvage(aside, 'packed')) {
     const changes = new Map<string, Change>()
     for (const [key, bytes] of entries) {
-      if (!(await isBlock(key, bytes)) || !(await isWanted(cidOf(key, undefined)))) continue
+      if (!(await isBlock(key, bytes))) continue
       const before = await index.row(key)
       if (before !== undefined && (!isInner(before) || bytes.equals((await index.packed(key)) ?? Buffer.of()))) continue
       const row = { bytes: bytes.length, packed: true, codecs: before?.codecs ?? [] }

@@ -127,6 +127,12 @@ export class StoreCheck {
     }
   }
 
+  /** Measures the file of one block ahead of the others, and reports the block if it is lost. */
+  async measureFile(cid: CID): Promise<void> {
+    const row = await this.#init.packs().row(cid.multihash.bytes)
+    if (row !== undefined && this.#lacksFile(cid.multihash.bytes, row)) await this.#init.examine(cid)
+  }
+
   #lacksFile(key: Uint8Array, row: Row): boolean {
     return !row.packed && this.#init.files.measure(cidOf(key, row).multihash) !== row.bytes
   }

@@ -61,6 +61,8 @@ class PinIndex implements LocalPins {
   readonly #sweeps: GcWhenFull
   readonly #lost: LostBlockScan
   readonly #parts: RecheckInit
+  /** The large pins that were compared ahead of the rest of the store, so that no question repeats that work. */
+  readonly #confirmed = new Set<string>()
   #losses = 0
   #onLost: (root: CID) => void = () => {}
   #onDamaged: (block: CID) => void = () => {}
@@ -100,6 +102,7 @@ class PinIndex implements LocalPins {
   async open(): Promise<void> {
     const closing = new AbortController()
     this.#closing = closing.signal
+    this.#confirmed.clear()
     this.#close = (reason) => closing.abort(reason)
     for await (const key of this.#sublevel.keys(rows.allLeaving())) {
       const root = rows.keyEnd(key).slice()
@@ -147,15 +150,17 @@ class PinIndex implements LocalPins {
   async get(cid: CID): Promise<LocalPin | undefined> {
     const isInDoubt = this.#isInDoubt(cid)
     const pin = await this.#recorded(cid)
-    if (isInDoubt && pin?.state === 'pinned' && !this.#closing.aborted)
-      for await (const [lacking] of findLacking(this.#parts, cid.bytes, undefined, this.#closing))
-        return { ...pin, state: 'failed', error: describeLoss(lacking!), wasWhole: true }
+    if (!isInDoubt || pin?.state !== 'pinned' || this.#closing.aborted) return pin
+    for await (const [lacking] of findLacking(this.#parts, cid.bytes, undefined, this.#closing))
+      return { ...pin, state: 'failed', error: describeLoss(lacking!), wasWhole: true }
+    if (this.#store.isComparing && pin.blocks > PAGE_ROWS) this.#confirmed.add(pin.cid)
     return pin
   }
 
   /** Whether the pin's record may not tell of a loss yet. */
   #isInDoubt(cid: CID): boolean {
-    return this.#store.isSearching === true || this.#lost.isInDoubt(cid)
+    const { isSearching, isComparing } = this.#store
+    return isSearching || this.#lost.isInDoubt(cid) || (isComparing === true && !this.#confirmed.has(cid.toString()))
   }
 
   async #recorded(cid: CID): Promise<LocalPin | undefined> {
@@ -228,6 +233,10 @@ class PinIndex implements LocalPins {
 
   get isTracing(): boolean {
     return this.#lost.isInDoubt()
+  }
+
+  get isChecking(): boolean {
+    return this.#store.isSearching === true || this.#store.isComparing === true || this.isTracing
   }
 
   async recheck(): Promise<number> {

@@ -9,7 +9,7 @@ import type { PinStore } from './types.ts'
 export interface RecheckInit {
   sublevel: Sublevel
   ledger: Ledger
-  store: Pick<PinStore, 'has' | 'isSearching'>
+  store: Pick<PinStore, 'has' | 'isSearching' | 'isComparing' | 'confirm'>
   now: () => number
 }
 
@@ -23,7 +23,8 @@ export async function* findLacking(
   const toCid = (key: Uint8Array): CID => rows.cidOf(rows.keyEnd(key, root).slice())
   for await (const page of among ? [undefined] : pagesOfKeys(sublevel, rows.membersOf(root), signal)) {
     const lacking: CID[] = []
-    for (const cid of among ?? page!.map(toCid)) if (!(await store.has(cid))) lacking.push(cid)
+    for (const cid of among ?? page!.map(toCid))
+      if (!(await (store.isComparing ? store.confirm!(cid) : store.has(cid)))) lacking.push(cid)
     if (lacking.length > 0) yield lacking
   }
 }

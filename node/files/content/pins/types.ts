@@ -9,6 +9,9 @@ export interface PinStore {
   isUnreadable?(cid: CID): boolean
   /** Whether blocks are known to be lost, but not yet which. */
   readonly isSearching?: boolean
+  /** Whether the comparison of the start goes on in the background. Until it ends, only `confirm` vouches for a block. */
+  readonly isComparing?: boolean
+  confirm?(cid: CID): Promise<boolean>
   /** Reads the packs that somebody else has changed. */
   reviewPacks?(signal: AbortSignal): Promise<void>
   /** The size of a block that was just made durable. */
@@ -148,6 +151,8 @@ export interface LocalPins {
   traced(): Promise<void>
   /** Whether some pin may not know of its loss. After `close`, this says whether the next start must find out. */
   readonly isTracing: boolean
+  /** Whether `list` and `stat` may still count a pin as whole that is not. `get` never does. */
+  readonly isChecking: boolean
   /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many did not know that */
   recheck(): Promise<number>
   /** Calls the listener of `onLost` for each failed pin that has been whole, because its blocks may be back. */

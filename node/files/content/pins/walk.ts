@@ -152,6 +152,8 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
   const leaves = new LeafBatches(init.ledger, root.bytes)
   const running = new Set<Wanted>()
   let latest = begun
+  // The record of a pin that was whole still counts its lost blocks, so its progress is what has come since.
+  const mended = begun?.wasWhole && { blocks: 0, bytes: 0, totalBytes: null }
   let ended = 0
   let changed = Promise.withResolvers<void>()
   const fail = (error: unknown): undefined => void failed.abort(error)
@@ -162,6 +164,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
         frontier.add(held.cids, wanted.depth + 1)
         if (held.record.blocks >= (latest?.blocks ?? 0)) latest = held.record
         ahead.saw(held.bytes)
+        if (mended) Object.assign(mended, { blocks: mended.blocks + 1, bytes: mended.bytes + held.bytes })
         if (init.isBackground === true) await delay(BACKGROUND_PIN_REST_MS)
       }
     } catch (error) {
@@ -185,7 +188,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
       continue
     }
     if (running.size === 0) break
-    init.report(latest ?? NOTHING_YET, firstOf(running)?.cid)
+    init.report(mended ?? latest ?? NOTHING_YET, firstOf(running)?.cid)
     await changed.promise
   }
   failed.unlink()

@@ -251,6 +251,62 @@ describe('a block store whose files change beneath it', () => {
     assert.equal(await countPinned(), 0)
   })
 
+  it('confirms no pin whose file the start has not measured yet', async () => {
+    const blocks = await pin(260, 128 * 1024)
+    const [sound, last] = blocks
+      .toSorted((a, b) => Buffer.compare(a.cid.multihash.bytes, b.cid.multihash.bytes))
+      .slice(-2)
+    await content.stop()
+    for (const file of await blockFiles(path)) if ((await readFile(file)).equals(last.bytes)) await truncate(file, 9)
+    await start()
+    assert.equal(content.local.isChecking, true)
+    const held = await Promise.all([sound, last].map(({ cid }) => content.local.get(cid)))
+    assert.deepEqual([held[0]!.state, held[1]!.state], ['pinned', 'failed'])
+    await until(() => !content.local.isChecking)
+    assert.equal(await countPinned(), 259)
+  })
+
+  it('takes back a pack under another number whose first record is damaged', async () => {
+    const blocks = await pin(5)
+    const [pack] = await listPacks()
+    const bytes = (await readFile(pack)).fill(7, 0, 64)
+    await restart(() => rm(pack).then(() => writeFile(join(path, 'packs', '0000000007.pack'), bytes)))
+    await gc()
+    await expectWhole(blocks.filter((block) => bytes.includes(block.bytes)))
+    assert.equal(await countPinned(), 4)
+  })
+
+  it('takes back at the next start an open pack that was mended in place', async () => {
+    const blocks = await pin(5)
+    const [pack] = await listPacks()
+    const bytes = await readFile(pack)
+    await writeFile(pack, Buffer.alloc(RECORD), { flag: 'r+' })
+    for (const { cid } of blocks) await content.stored(cid)
+    await writeFile(pack, bytes, { flag: 'r+' })
+    await restart()
+    await expectWhole(blocks)
+  })
+
+  it('takes a block from a table that has returned if its pack is lost', async () => {
+    await restart(() => rm(path, { recursive: true }))
+    const [block] = await pin(1)
+    await restart()
+    await copy(
+      join(
+        index(),
+        (await readdir(index())).sort().findLast((name) => name.endsWith('.ldb'))!,
+      ),
+      saved(),
+    )
+    await restart(() => rm(path, { recursive: true }).then(() => startPacks(path)))
+    await content.health.parts.store.put(block.cid, block.bytes)
+    await restart(async () => {
+      await rm((await listPacks())[0])
+      await copy(saved(), join(index(), '999999.ldb'))
+    })
+    await expectWhole([block])
+  })
+
   it('removes a pack that one start could not read, once nothing in it is pinned', async () => {
     const blocks = await pin(5)
     const [pack] = await listPacks()

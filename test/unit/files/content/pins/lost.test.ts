@@ -69,6 +69,18 @@ describe('a pinned block that was damaged and is gone', () => {
     await checkHeld(pins, store, CID.parse)
   })
 
+  it('does not count towards the progress of the pin that fetches it again', async () => {
+    const { pins, store } = await openIndex()
+    const options = { mode: 'recursive', get: new Mesh().add(a, b, shared).over(store), signal: NEVER } as const
+    await pins.pin(shared.cid, options)
+    store.blocks.clear()
+    await pins.recheck()
+    const seen: unknown[] = []
+    await pins.pin(shared.cid, { ...options, onProgress: (progress) => seen.push(progress) })
+    expect(seen[0]).to.include({ blocks: 0, bytes: 0, totalBytes: null })
+    expect(seen.at(-1)).to.include({ blocks: 3 })
+  })
+
   it('without anybody having been told is found by verify', async () => {
     const { pins, store } = await openIndex()
     await pins.pin(shared.cid, { mode: 'recursive', get: new Mesh().add(a, b, shared).over(store), signal: NEVER })
