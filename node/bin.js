@@ -60,8 +60,22 @@ function runUnder(bundled) {
   // Windows tells the child itself, and `kill` would end it at once.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'])
     process.on(signal, () => process.platform === 'win32' || child.kill(signal))
+  const guard = child.pid === undefined ? undefined : guardAgainstOrphan(spawn, child.pid)
   child.on('error', refuse)
-  child.on('exit', (code, signal) => process.exit(code ?? 128 + (constants.signals[signal] ?? 0)))
+  child.on('exit', (code, signal) => {
+    guard?.kill('SIGKILL')
+    process.exit(code ?? 128 + (constants.signals[signal] ?? 0))
+  })
+}
+
+/**
+ * SIGKILL cannot be passed on, so a shell stops the child when this process's end of a pipe closes. Windows does that
+ * itself. This repeats `base/host/orphan-guard.ts`, which an old Node cannot load.
+ */
+function guardAgainstOrphan(spawn, pid) {
+  if (process.platform === 'win32') return undefined
+  const options = { stdio: ['pipe', 'ignore', 'ignore'], detached: true }
+  return spawn('/bin/sh', ['-c', 'read _; kill -s TERM "$1"', 'sh', `${pid}`], options).on('error', () => undefined)
 }
 
 /** The standard streams, and the pipes of `<(command)` in arguments or for the passphrase. Node would close some of those. */

@@ -44,7 +44,7 @@ describe('tickets between hosts', () => {
       const router = await internet.router()
       const [desk, laptop, far] = [await router.host('desk'), await router.host('laptop'), await internet.home('far')]
       const made = await desk.kairos(['init', '--name', 'desk', '--profile', 'server'])
-      expect(made.stderr).to.include('Only nodes on this LAN')
+      expect(made.stderr).not.to.include('Only nodes')
       await desk.start()
       await join(laptop, desk)
       await untilVoters(desk, 2)

@@ -4,6 +4,8 @@ import { saveCode } from '../../base/host/code-cache.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { fitHeapToLoad, keepHeapSmall, keepTickShape, shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
+import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
+import { forgetStartFailure, recordStartFailure } from '../../base/host/start-failure.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
@@ -21,14 +23,13 @@ export const register: Register = (program, io) => {
     .option('--insecure-listen', 'let the API accept connections from other machines without TLS (api.insecure_listen)')
     .option('--log-level <level>', 'lowest level that is logged (logging.level)')
     .option('--wait', 'wait until the drives with the directories of the node are mounted')
-    .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
+    .action(async (flags: { insecureListen?: true; logLevel?: string; wait?: true }) => {
       forgetAllocatorSettings()
       keepTickShape()
       const stopAsked = stopRequest(io.env)
-      const { node, config } = await start(io, {
-        'api.insecure_listen': flags.insecureListen,
-        'logging.level': flags.logLevel,
-      })
+      const starting = start(io, { 'api.insecure_listen': flags.insecureListen, 'logging.level': flags.logLevel })
+      // Every service runs the node with --wait.
+      const { node, config } = await (flags.wait ? recorded(io, starting) : starting)
       await announce(io, node)
       endLoading(node, config)
       await Promise.race([stopAsked, node.stopped])
@@ -38,11 +39,22 @@ export const register: Register = (program, io) => {
   examples(command, 'kairos run', 'kairos run --log-level debug')
 }
 
+async function recorded<T>({ flags, env }: Io, starting: Promise<T>): Promise<T> {
+  const { root } = resolvePaths({ path: flags.path, env })
+  try {
+    const started = await starting
+    await forgetStartFailure(root)
+    return started
+  } catch (error) {
+    await recordStartFailure(root, error)
+    throw error
+  }
+}
+
 async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node: RunningNode; config: Config }> {
   const { flags, env } = io
-  const [{ loadConfig }, { applyConfiguredPaths, resolvePaths }, { createLog }, { startNode }] = await Promise.all([
+  const [{ loadConfig }, { createLog }, { startNode }] = await Promise.all([
     import('../../base/config/node-config.ts'),
-    import('../../base/config/paths.ts'),
     import('../../base/telemetry/log.ts'),
     import('../../node.ts'),
   ])

@@ -27,7 +27,7 @@ export async function runProgram(interrupt: AbortSignal, launch: Launch): Promis
     return runHere()
   }
   // A service must name the installed program, which outlives the releases in the node's directory.
-  if (verb === 'service') return runHere()
+  if (verb === 'service' || verb === 'up') return runHere()
   const isRun = verb === 'run' && !args.some((arg) => /^(-h|--help|--version)$/.test(arg))
   const io = (): Io => createIo(process, () => globalFlags(program), interrupt)
   try {
@@ -80,8 +80,17 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb), warnings)
     // A flag that cannot be read may stand before --json.
     if (args.includes('--json')) program.setOptionValue('json', true)
-    return report(io, calledElsewhere(words, error) ?? usageError(error, verb))
+    const elsewhere = calledElsewhere(words, error)
+    if (elsewhere === undefined && error.code === 'commander.help' && !io.flags.json) return showVerbs(io, verb)
+    return report(io, elsewhere ?? usageError(error, verb))
   }
+}
+
+/** A command without its verb is still wrong usage, so the help goes to stderr. @returns the exit code */
+function showVerbs(io: Io, group: Command): number {
+  group.configureOutput({ writeErr: (text) => io.stderr.write(text), getErrHelpWidth: () => io.stderr.columns || 80 })
+  group.outputHelp({ error: true })
+  return EXIT.usage
 }
 
 /** commander reads global flags first, and would take the start of the value in `--sort -quota` for `-q`. */

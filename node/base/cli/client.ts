@@ -196,7 +196,7 @@ function unreachable(sent: ClientRequest, cause: Error): CodedError {
     'E_NODE_UNREACHABLE',
     `the node does not answer at ${sent.protocol}//${String(sent.getHeader('host'))} (${codeOf(cause)})`,
     {
-      hint: 'check the node with `kairos doctor`, or start it with `kairos run`',
+      hint: 'check the node with `kairos doctor`, or start it with `kairos up`',
       cause,
     },
   )

@@ -5,15 +5,15 @@ import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
 const FIRST_TOPICS = ['Setup', 'Node', 'Diagnostics', 'Members', 'Content', 'Chain', 'Coherence', 'Journal', 'State']
 
 const COMMONEST: Readonly<Record<string, string>> = {
-  init: 'create a node, and a new mesh for it',
-  run: 'start the node',
+  up: 'create a mesh or join one, and keep the node running',
   invite: 'print a ticket with which another machine can join',
-  join: 'create a node in an existing mesh, with a ticket',
-  status: 'show how this node and its cell are doing',
-  peers: 'list the connected nodes',
+  status: 'show the nodes of the mesh, and how they are doing',
+  ui: 'open the node’s web page',
+  stop: 'stop the node',
   add: 'store a file or directory; --pin keeps copies in the cell',
   get: 'write stored content to disk',
   folder: 'sync a private folder between devices',
+  query: 'ask every node of the mesh the same question',
   doctor: 'find problems, and say what to do about them',
 }
 
@@ -81,9 +81,9 @@ function overview(program: Command, help: Help): string {
     ['All commands:', ...topics.map(([topic, verbs]) => row(topic, names(verbs)))],
     [help.boxWrap(`Options: ${flags.join(', ')}`, help.helpWidth ?? 80)],
     [
-      'kairos init && kairos run   starts a first node',
-      'kairos help COMMAND         explains one command, with examples',
-      'kairos help --all           describes all commands, options and exit codes',
+      'kairos up             starts a first node, which other machines can join',
+      'kairos help COMMAND   explains one command, with examples',
+      'kairos help --all     describes all commands, options and exit codes',
     ],
   ])
 }

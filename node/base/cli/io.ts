@@ -1,6 +1,7 @@
 import type { Readable, Writable } from 'node:stream'
 import { once } from 'node:events'
 import { printable, shellWord } from './text.ts'
+import { Waits } from './waits.ts'
 
 /** Flags that every verb takes; each also has a `KAIROS_` variable. */
 export interface GlobalFlags {
@@ -41,13 +42,23 @@ export interface Io extends Streams {
   write(data: string | Uint8Array): Promise<void>
   /** Tells a person something on stderr, unless `-q`. */
   note(text: string): void
+  /**
+   * Returns the result of `work`. If that keeps a terminal silent for two seconds, it says "Waiting for WHAT…" there.
+   * The client does this for every request, so a verb needs it only to say more.
+   */
+  waitFor<T>(what: string, work: Promise<T>): Promise<T>
+  /** Tells `waitFor` of output that has passed by `write` and `note`. */
+  noteOutput(): void
 }
 
 /** @param width - columns of the terminal; undefined where nothing is to be cut, as in a pipe */
 type Text = (width: number | undefined) => string
 
 export function createIo(streams: Streams, flags: () => GlobalFlags, signal: AbortSignal): Io {
+  // A progress line may stand where the notice begins.
+  const waits = new Waits((text) => streams.stderr.write(`\r\u001b[K${printable(text)}\n`))
   async function write(data: string | Uint8Array): Promise<void> {
+    waits.noteOutput()
     if (!streams.stdout.write(data)) await once(streams.stdout, 'drain', { signal })
   }
   const line = (text: string) => write(text.endsWith('\n') || text === '' ? text : `${text}\n`)
@@ -71,10 +82,18 @@ export function createIo(streams: Streams, flags: () => GlobalFlags, signal: Abo
     document: (value, text) => line(flags().json ? JSON.stringify(marked(value), null, 2) : text(widthOf(io))),
     row: (value, text) => line(flags().json ? JSON.stringify(marked(value)) : text(widthOf(io))),
     note(text) {
+      waits.noteOutput()
       if (!flags().quiet) streams.stderr.write(`${text}\n`)
     },
+    waitFor: (what, work) => (showsProgress(io) ? waits.during(what, work) : work),
+    noteOutput: () => waits.noteOutput(),
   }
   return io
+}
+
+/** Whether a person watches stderr, and has not asked for silence. */
+export function showsProgress({ stderr, flags }: Pick<Io, 'stderr' | 'flags'>): boolean {
+  return stderr.isTTY === true && flags.progress && flags.quiet === undefined && flags.json === undefined
 }
 
 /** @returns the columns of a terminal; undefined where nothing is to be cut: in a file, in a pipe, with `-l` */

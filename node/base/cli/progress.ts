@@ -1,4 +1,4 @@
-import type { Io } from './io.ts'
+import { showsProgress, type Io } from './io.ts'
 import { humanSize } from './text.ts'
 
 const REFRESH_MS = 100
@@ -17,14 +17,15 @@ export interface Progress extends Pick<StatusLine, 'clear'> {
   count(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
 
-export function createStatusLine({ flags, stderr }: Io): StatusLine {
-  const shown = stderr.isTTY === true && flags.progress && flags.quiet === undefined && flags.json === undefined
+export function createStatusLine(io: Io): StatusLine {
+  const [{ stderr }, shown] = [io, showsProgress(io)]
   let drawn = 0
   return {
     show(text) {
       const now = performance.now()
       if (!shown || now - drawn <= REFRESH_MS) return
       drawn = now
+      io.noteOutput()
       stderr.write(`\r\u001b[K${fitting(text(), stderr.columns)}`)
     },
     clear() {

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../config/paths.ts'
 import { readSecretFile, writeFileDurable } from './files.ts'
 import { isMissing, storageError } from './storage-error.ts'
 
-type ApiPaths = Pick<Paths, 'api' | 'apiToken' | 'lock'>
+type ApiPaths = Pick<Paths, 'api' | 'apiToken' | 'lock' | 'root' | 'key' | 'genesis'>
 
 /** How a client verb reaches the running node. */
 export interface ApiAccess {
@@ -39,8 +40,12 @@ export async function readApiFiles(paths: ApiPaths, token?: string): Promise<Api
       throw new CodedError('E_NODE_NOT_RUNNING', `the node on this path is starting or stopping (pid ${pid})`, {
         hint: 'try again in a moment; a node answers once it has printed "ready:"',
       })
-    throw new CodedError('E_NODE_NOT_RUNNING', `no node is running on this path (${paths.api} is missing)`, {
-      hint: 'start one with kairos run, or name one with --api and --token',
+    if (!existsSync(paths.key) && !existsSync(paths.genesis))
+      throw new CodedError('E_NODE_NOT_RUNNING', `there is no node in ${paths.root} yet`, {
+        hint: 'create a mesh with `kairos up`, or join one with `kairos up TICKET`; name a node that is elsewhere with --path or --api',
+      })
+    throw new CodedError('E_NODE_NOT_RUNNING', `the node in ${paths.root} is not running`, {
+      hint: 'start it with `kairos up`, or in this terminal with `kairos run`',
     })
   }
 }

@@ -1,6 +1,7 @@
 // What other features may import from this one.
 export { checkConfiguredAddresses } from './address-advice.ts'
 export type { CellRecord } from './cell-record.ts'
+export { setUp, setUpOptions, type SetUpFlags } from './cli/set-up.ts'
 export { genesisText, readMembership, readSleeps, requireMembership, writeSleeps } from './files.ts'
 export { folded } from './free-name.ts'
 export { foundResolution, givenFound } from './found-resolution.ts'
@@ -13,4 +14,4 @@ export { fullNodesOf, openFeatureStream, reachFeature, knownCells, requireOtherC
 export { askCell, askLast, unreachable, type AskRules } from './ask-cell.ts'
 export { renameMember } from './routes.ts'
 export { describeRefusal, listRefusals } from './roster/refusal-checks.ts'
-export { rankOf } from './ticket-routes.ts'
+export { rankOf, widestScope } from './ticket-routes.ts'

@@ -1,9 +1,9 @@
 import { InvalidArgumentError, Option } from 'commander'
-import { SERVER_LISTEN } from './listen-addresses.ts'
+import { localListen, MESH_PORT, SERVER_LISTEN } from './listen-addresses.ts'
 
 /** Settings for a purpose, as in kubo. */
 const PROFILES = {
-  local: {},
+  local: { 'network.listen': localListen(MESH_PORT) },
   server: { 'network.listen': SERVER_LISTEN },
   test: { 'network.listen': '/ip4/127.0.0.1/tcp/0', 'api.port': '0' },
   small: {

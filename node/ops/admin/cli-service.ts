@@ -1,7 +1,6 @@
-import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, rm } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
@@ -10,25 +9,17 @@ import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { list, printable } from '../../base/cli/text.ts'
-import { resolvePaths, type Paths } from '../../base/config/paths.ts'
 import { becomeOwner } from '../../base/system/owner.ts'
 import { lacksNode } from '../../base/host/drives.ts'
 import { showVersion } from '../../base/http/identity-routes.ts'
-import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
-import { managerOf } from '../../base/system/services/choose.ts'
-import type { Manager, Service } from '../../base/system/services/manager.ts'
+import type { Manager } from '../../base/system/services/manager.ts'
 import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
-import { keep, supervisorLock } from './supervisor.ts'
+import { define, isInstalled, placeOf, type Place } from './own-service.ts'
+import { keep, stopSupervisor } from './supervisor.ts'
 
 const LONGEST_WAIT_S = 180
 const POLL_MS = 200
-
-interface Place {
-  paths: Paths
-  service: Service
-  manager: Manager
-}
 
 export const register: Register = (program, io) => {
   const group = program.command('service').description('keep the node running in the background, from each login on')
@@ -57,37 +48,20 @@ function keepVerb(group: Command, io: Io): void {
     .command('keep', { hidden: true })
     .description('run the node and restart it after a failure; launchd and the Task Scheduler call this')
     .option('--background', 'do so in a new process without a window')
-    .action(async ({ background }: { background?: true }) => {
+    .option('--no-service', 'do so without an installed service, as `kairos up --no-service` does')
+    .action(async ({ background, service: isService }: { background?: true; service: boolean }) => {
       const { paths, service, manager } = placeOf(io)
-      if (background) return keepInBackground(service)
+      if (background) return void (await keepInBackground(service))
       // The lock and the log lie in the node's directory, and on Windows the definition of the service does too.
       const isRemoved = () =>
         existsSync(paths.root) && !existsSync(manager.file) && dirname(manager.file) !== paths.root
-      while (lacksNode(paths) && !isRemoved()) await sleep(5 * POLL_MS, io.signal)
+      while (isService && lacksNode(paths) && !isRemoved()) await sleep(5 * POLL_MS, io.signal)
       becomeOwner(paths, io)
-      await withOrderlyEnd(io, ({ signal }) => keep(service, { file: manager.file, signal }))
+      // Without a service, the node runs for as long as its directory is there.
+      const file = isService ? manager.file : paths.genesis
+      await withOrderlyEnd(io, ({ signal }) => keep(service, { file, signal }))
     })
   examples(command, 'kairos service keep')
-}
-
-function placeOf({ flags, env }: Io): Place {
-  if (flags.api !== undefined)
-    throw new CodedError('E_USAGE', 'a service belongs to a directory on this machine, not to an API address', {
-      hint: 'leave out --api and KAIROS_API, and name the node with --path',
-    })
-  const paths = resolvePaths({ path: flags.path, env })
-  const isDefault = (flags.path ?? env['KAIROS_PATH'] ?? '') === ''
-  const places = ['XDG_DATA_HOME', 'XDG_CONFIG_HOME'].filter((name) => isDefault && env[name] !== undefined)
-  const service: Service = {
-    suffix: isDefault ? '' : `-${hash('sha256', paths.root).slice(0, 8)}`,
-    command: [process.execPath, resolve(process.argv[1]!), ...(isDefault ? [] : ['--path', paths.root])],
-    variables: Object.fromEntries(places.map((name) => [name, env[name]!])),
-    root: paths.root,
-    log: paths.log,
-    // A node that takes itself for a child of npm stops when its parent ends.
-    env: { ...env, npm_command: undefined },
-  }
-  return { paths, service, manager: managerOf(service) }
 }
 
 async function install(io: Io, place: Place, shouldStart: boolean): Promise<void> {
@@ -96,7 +70,7 @@ async function install(io: Io, place: Place, shouldStart: boolean): Promise<void
   if (!existsSync(paths.key))
     advise(
       io,
-      'There is no node yet. Run `kairos init` or `kairos join`, or mount its drive, and then `kairos service install` again.',
+      'There is no node yet. Run `kairos up` or `kairos up TICKET`. If the node lies on a drive, mount it and run `kairos service install` again.',
     )
   else if ((await lockHolder(paths.lock)) !== undefined)
     advise(io, 'The node runs already. To restart it as this service, run `kairos stop` and `kairos service install`.')
@@ -110,35 +84,17 @@ async function install(io: Io, place: Place, shouldStart: boolean): Promise<void
     const { obstacleOf } = await import('../../base/host/drives.ts')
     const obstacle = await obstacleOf(paths, io.env).catch(() => undefined)
     if (obstacle !== undefined) advise(io, obstacle)
-    else await waitFor(io, manager, 'the service is installed, but its node has not started', isUp)
+    else await io.waitFor('the node to start', awaitStart(io, manager, isUp))
   }
   const advice = await manager.advice?.()
   if (advice !== undefined) io.note(advice)
   await show(io, place)
 }
 
-async function define({ paths, service, manager }: Place): Promise<void> {
-  const odd = [...service.command, ...Object.values(service.variables)].find((word) => /\p{Cc}/u.test(word))
-  if (odd !== undefined)
-    throw new CodedError('E_SERVICE', `the path ${JSON.stringify(odd)} has a control character`, {
-      hint: 'rename that directory',
-    })
-  const definition = manager.definition()
-  const isNew = !existsSync(manager.file)
-  if (dirname(manager.file) === paths.root) await ensureDirectory(paths.root)
-  await mkdir(dirname(manager.file), { recursive: true })
-  await writeFileDurable(manager.file, definition, { mode: 0o644 })
-  try {
-    await manager.register()
-  } catch (error) {
-    if (isNew) await rm(manager.file, { force: true })
-    throw error
-  }
-}
-
-async function show(io: Io, { paths, manager }: Place): Promise<void> {
+async function show(io: Io, place: Place): Promise<void> {
+  const { paths, manager } = place
   const { kind, name, file, log } = manager
-  const installed = existsSync(file) && (await manager.isRegistered())
+  const installed = await isInstalled(place)
   const pid = (await lockHolder(paths.lock)) ?? null
   await io.document({ installed, running: pid !== null, pid, manager: kind, name, file, log }, () =>
     list([
@@ -153,16 +109,17 @@ async function remove(io: Io, { paths, manager }: Place): Promise<void> {
   const removed = existsSync(manager.file)
   await manager.unregister()
   await rm(manager.file, { force: true })
-  const isDown = async () => (await lockHolder(supervisorLock(paths.root))) === undefined
-  await waitFor(io, manager, 'the service is removed, but its node has not stopped', isDown)
+  // A supervisor that `kairos up` has started in the background belongs to no service.
+  if (removed) await io.waitFor('the node to stop', stopSupervisor(paths.root, io.signal))
   if ((await lockHolder(paths.lock)) !== undefined)
     advise(io, 'A node that the service did not start still runs; `kairos stop` stops it.')
   await io.document({ removed }, () => (removed ? 'the service is removed' : 'no service is installed'))
 }
 
-async function waitFor(io: Io, { log }: Manager, failure: string, isDone: () => Promise<boolean>): Promise<void> {
+async function awaitStart(io: Io, { log }: Manager, isUp: () => Promise<boolean>): Promise<void> {
+  const failure = 'the service is installed, but its node has not started'
   const late = AbortSignal.timeout(LONGEST_WAIT_S * 1000)
-  while (!(await isDone())) {
+  while (!(await isUp())) {
     if (late.aborted)
       throw new CodedError('E_SERVICE', `${failure} within ${LONGEST_WAIT_S} s`, { hint: `read its log: ${log}` })
     await sleep(POLL_MS, io.signal)

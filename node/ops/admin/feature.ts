@@ -5,6 +5,7 @@ export const admin = defineFeature({
   name: 'admin',
   helpTopic: 'Node',
   verbs: {
+    up: () => import('./cli-up.ts'),
     stop: () => import('./cli-stop.ts'),
     service: () => import('./cli-service.ts'),
     config: () => import('./cli-config.ts'),
@@ -15,6 +16,7 @@ export const admin = defineFeature({
   otherNames: {
     daemon: 'run',
     start: 'run',
+    down: 'stop',
     shutdown: 'stop',
     'key list': 'key show',
     'key ls': 'key show',

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, existsSync, renameSync, statSync } from 'node:fs'
+import { appendFileSync, existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { rest } from '../../../protocols/shared/pause.ts'
-import { acquireLock } from '../../base/storage/lock.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { rest, sleep } from '../../../protocols/shared/pause.ts'
+import { acquireLock, lockHolder } from '../../base/storage/lock.ts'
 import { FINAL_EXIT_CODES, type Service } from '../../base/system/services/manager.ts'
 
 export interface SupervisorOptions {
@@ -21,8 +22,27 @@ const LONGEST_STOP_MS = 25_000
 
 export const supervisorLock = (root: string): string => join(root, 'service.lock')
 
+/** A signal would not do: Windows has none that asks, and launchd restarts a program that has died of one. */
+const stopRequest = (root: string): string => join(root, 'service.stop')
+
+/** Asks the supervisor of a node to stop it and to end, and waits for that. @throws {CodedError} E_TIMEOUT */
+export async function stopSupervisor(root: string, signal: AbortSignal): Promise<void> {
+  const late = AbortSignal.timeout(LONGEST_STOP_MS + 10_000)
+  try {
+    for (let pid; (pid = await lockHolder(supervisorLock(root))) !== undefined; await sleep(50, signal)) {
+      if (late.aborted)
+        throw new CodedError('E_TIMEOUT', `the process that keeps the node running (pid ${pid}) has not ended`, {
+          hint: 'end that process, and the node stops with it',
+        })
+      if (!existsSync(stopRequest(root))) writeFileSync(stopRequest(root), '', { mode: 0o600 })
+    }
+  } finally {
+    rmSync(stopRequest(root), { force: true })
+  }
+}
+
 /**
- * Does for launchd and the Task Scheduler what systemd does itself: it runs the node, keeps a bounded log, and starts
+ * Does for launchd, the Task Scheduler and `kairos up --no-service` what systemd does itself: it runs the node, keeps a bounded log, and starts
  * the node again after a failure that a restart can help.
  *
  * @throws {CodedError} E_LOCKED if another process keeps this node
@@ -30,9 +50,14 @@ export const supervisorLock = (root: string): string => join(root, 'service.lock
 export async function keep(service: Service, keeping: SupervisorOptions): Promise<void> {
   const { file, restartMs = 5000, lookMs = 1000, maxLogBytes = 8 * 1024 * 1024 } = keeping
   const lock = await acquireLock(supervisorLock(service.root))
+  // A request that is still meant is made again.
+  rmSync(stopRequest(service.root), { force: true })
   const removed = new AbortController()
   const signal = anySignal([keeping.signal, removed.signal])
-  const timer = setInterval(() => existsSync(file) || removed.abort(), lookMs)
+  const timer = setInterval(
+    () => (existsSync(file) && !existsSync(stopRequest(service.root))) || removed.abort(),
+    lookMs,
+  )
   const log = (text: string | Buffer): void => append(service.log, text, maxLogBytes)
   try {
     while (!signal.aborted) {

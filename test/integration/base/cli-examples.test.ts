@@ -25,8 +25,9 @@ const ELSEWHERE = [
   'kairos coherence history --from 7d --svg',
   'kairos glyph',
   'kairos run',
-  // It must never reach the service manager of this machine.
+  // These must never reach the service manager of this machine.
   'kairos service',
+  'kairos up',
   // It must never reach a router or an authority.
   'kairos https setup',
   'kairos invite --require-tpm',

@@ -136,7 +136,7 @@ describe('command line', () => {
       const { code, stdout, stderr } = await kairosHere(['id', '--path', path])
       expect([code, stdout]).to.deep.equal([2, ''])
       expect(stderr).to.match(/^error E_NODE_NOT_RUNNING: .*\n {2}.*\n$/)
-      expect(stderr).to.include(`start one with kairos --path ${path} run`)
+      expect(stderr).to.include(`create a mesh with \`kairos --path ${path} up\``)
     })
 
     it('show the stack with --debug', async () => {

@@ -9,6 +9,11 @@ async function withStandIns(scene: Scene): Promise<string[]> {
 
 export const CASES: Cases = {
   run: { args: async (s) => ((s.node = await s.founder()), []), says: /ready: /, has: 'api', isEndless: true },
+  up: {
+    args: async (s) => ((s.node = await s.lone()), withStandIns(s)),
+    says: /is already in the mesh/,
+    has: 'ready',
+  },
   stop: {
     args: async (s) => ((s.node = await s.founder()), await s.stage.runApart(s.node), []),
     says: /stop/,

@@ -30,7 +30,7 @@ async function dialLocal(paths: Paths, events: WireEvents): Promise<Wire> {
     return await dialSocket(path, events)
   } catch (cause) {
     throw new CodedError('E_NODE_UNREACHABLE', `the node does not answer at ${path} (${codeOf(cause)})`, {
-      hint: 'check the node with `kairos doctor`, or start it with `kairos run`',
+      hint: 'check the node with `kairos doctor`, or start it with `kairos up`',
       cause,
     })
   }

@@ -34,6 +34,10 @@ export function launchd(service: Service): Manager {
       await launchctl('bootstrap', domain, file)
     },
     unregister: unload,
+    async findObstacle() {
+      const { isOk } = await runTool('launchctl', ['print', domain], env)
+      return isOk ? undefined : 'this user is not logged in at the screen of this Mac'
+    },
     advice: async () => LOCAL_NETWORK,
   }
 }

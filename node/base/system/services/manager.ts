@@ -32,6 +32,13 @@ export interface Manager {
   start(): Promise<void>
   /** Undoes `register` and `start`. The caller removes the file afterwards. */
   unregister(): Promise<void>
+  /** @returns why this session can have no service, as in a container; it completes "because …" */
+  findObstacle?(): Promise<string | undefined>
+  /** Only a manager that runs the node without `service keep` has these two. Undefined means that it does not say. */
+  isActive?(): Promise<boolean | undefined>
+  stop?(): Promise<void>
+  /** Asks the system to run the service while its user is not logged in. A refusal shows in `advice`. */
+  outliveLogin?(): Promise<void>
   /** @returns what else the user must do to keep the node running */
   advice?(): Promise<string | undefined>
 }

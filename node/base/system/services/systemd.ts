@@ -36,6 +36,16 @@ export function systemd(service: Service): Manager {
       refuseForeign(file)
       if (existsSync(file)) await systemctl('disable', '--now', name)
     },
+    async findObstacle() {
+      const { isOk } = await runTool('systemctl', ['--user', 'show-environment'], env)
+      return isOk ? undefined : 'no service manager runs for this user'
+    },
+    async isActive() {
+      const state = (await runTool('systemctl', ['--user', 'is-active', name], env)).stdout.trim()
+      return state === '' ? undefined : !['inactive', 'failed', 'unknown'].includes(state)
+    },
+    stop: () => systemctl('stop', name),
+    outliveLogin: async () => void (await runTool('loginctl', ['--no-ask-password', 'enable-linger'], env)),
     async advice() {
       const { stdout } = await runTool('loginctl', ['show-user', `${process.getuid?.()}`, '--property=Linger'], env)
       if (stdout.includes('Linger=yes')) return undefined

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
@@ -32,7 +32,7 @@ export function taskScheduler(service: Service): Manager {
     definition: () => Buffer.from(`\uFEFF${taskOf(service, domain ? `${domain}\\${user}` : user)}`, 'utf16le'),
     register: () => order(schtasks, ['/Create', '/TN', name, '/XML', file, '/F'], env, HINT),
     isRegistered,
-    start: () => keepInBackground(service),
+    start: async () => void (await keepInBackground(service)),
     async unregister() {
       if (await isRegistered()) await order(schtasks, ['/Delete', '/TN', name, '/F'], env, HINT)
     },
@@ -40,12 +40,16 @@ export function taskScheduler(service: Service): Manager {
 }
 
 /** Starts `service keep` without a window, so that it outlives this process and its terminal. */
-export async function keepInBackground({ command: [node, ...args], env }: Service): Promise<void> {
+export async function keepInBackground(
+  { command: [node, ...args], env }: Service,
+  ...flags: string[]
+): Promise<ChildProcess> {
   // Windows cannot remove the working directory of a process, and the node's drive may not be there yet.
   const options = { cwd: tmpdir(), env, detached: true, stdio: 'ignore', windowsHide: true } as const
-  const child = spawn(node!, [...args, 'service', 'keep'], options)
+  const child = spawn(node!, [...args, 'service', 'keep', ...flags], options)
   await once(child, 'spawn')
   child.unref()
+  return child
 }
 
 /** Quotes an argument so that `CommandLineToArgvW` gives it back. */

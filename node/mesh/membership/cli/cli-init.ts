@@ -29,7 +29,7 @@ import { writeConfig } from '../../../base/config/node-config.ts'
 import { list } from '../../../base/cli/text.ts'
 import { readText } from '../../../base/storage/text-file.ts'
 
-interface Flags extends ProfileFlags, ArithmeticFlags {
+export interface InitFlags extends ProfileFlags, ArithmeticFlags {
   name?: string
   role?: Role
   cell?: string
@@ -52,15 +52,32 @@ export const register: Register = (program, io) => {
     .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
     .addOption(referenceOption().conflicts(['founder', 'genesis']))
     .addOption(summariesOption().conflicts(['founder', 'genesis']))
-    .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
+    .action((flags: InitFlags) => atWorkplace(io, (place) => init(io, place, flags)))
   examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')
 }
 
-async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
+export async function init(io: Io, place: Workplace, flags: InitFlags): Promise<void> {
+  const { entry, mesh, config } = await createNode(place, flags)
+  if (flags.founder !== undefined) return io.document(entry, () => JSON.stringify(entry))
+  await announce(io, place, { ...entry, mesh })
+  const scope = configuredScope(config.network)
+  // Most meshes stay on one LAN, so that is no cause for advice.
+  const advice = mesh && scope !== 'lan' ? addressAdvice(scope, config.network, false) : undefined
+  if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
+  advise(io, `next: kairos up${mesh === undefined ? ' TICKET' : ''}`)
+}
+
+/** @param settings - by dotted key; they override those of the flags */
+export async function createNode(
+  place: Workplace,
+  flags: InitFlags,
+  settings: Record<string, string> = {},
+): Promise<{ entry: Founder; mesh: Genesis | undefined; config: Config }> {
   if (flags.founder === undefined && flags.genesis === undefined) await requireNone(place)
   const adopted = flags.genesis === undefined ? undefined : await adopt(place, flags.genesis)
   const { config, changes } = await planConfig(place, {
     ...profileSettings(flags),
+    ...settings,
     name: adopted?.founder.name ?? flags.name,
     'node.role': adopted?.founder.role ?? flags.role,
     'node.cell': adopted?.founder.cell ?? flags.cell,
@@ -69,16 +86,12 @@ async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
   const entry: Founder = { peerId, name: config.name, role: config.node.role, cell: config.node.cell }
   const mesh = flags.founder === undefined ? (adopted?.genesis ?? meshOfOne(entry, config, flags)) : undefined
   await writeConfig(place, changes)
-  if (flags.founder !== undefined) return io.document(entry, () => JSON.stringify(entry))
   if (mesh !== undefined) await writeMembership(place.paths, { genesis: mesh, chain: [] })
-  await announce(io, place, { ...entry, mesh })
-  const advice = mesh && addressAdvice(configuredScope(config.network), config.network, false)
-  if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
-  advise(io, `next: kairos ${mesh === undefined ? 'join TICKET' : 'run'}`)
+  return { entry, mesh, config }
 }
 
 /** Only a full node can be a mesh by itself; others wait for a ticket. */
-function meshOfOne(entry: Founder, config: Config, flags: Flags): Genesis | undefined {
+function meshOfOne(entry: Founder, config: Config, flags: InitFlags): Genesis | undefined {
   if (entry.role !== 'full') return undefined
   const { omega, coherence_threshold: collapseThreshold } = config.kairos
   return createGenesis([entry], { ...genesisSettings(flags), name: entry.name, omega, collapseThreshold })

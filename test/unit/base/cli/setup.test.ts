@@ -58,7 +58,7 @@ describe('command line: making a node', () => {
     it('names the next command with its path, as a shell takes it', async () => {
       path = join(directory.path, "Ann's node")
       await init()
-      expect(stderr).to.include(`next: kairos --path '${directory.path}/Ann'\\''s node' run\n`)
+      expect(stderr).to.include(`next: kairos --path '${directory.path}/Ann'\\''s node' up\n`)
     })
 
     for (const [what, code, ...flags] of [

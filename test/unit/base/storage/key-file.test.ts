@@ -61,7 +61,7 @@ describe('node key', () => {
   it('missing: says to init', async () => {
     const { code, hint } = await refused(loadNodeKey(file))
     expect(code).to.equal('E_KEY_MISSING')
-    expect(hint).to.match(/mount it.*kairos init/)
+    expect(hint).to.match(/kairos up.*mount it/)
   })
 
   it('readable by others: refused', async function () {

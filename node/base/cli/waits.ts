@@ -1,0 +1,60 @@
+// Tells a person at a terminal what a silent command is waiting for. The notice is a whole line that is never wiped, so
+// it cannot damage the output of the verb, or that of a program which the verb has started.
+
+/** A wait is named once the command has been silent for this long. */
+const PATIENCE_MS = 2000
+/** A verb that polls waits for one thing, although it pauses between its requests. */
+const LONGEST_PAUSE_MS = 1500
+
+interface Wait {
+  what: string
+  since: number
+}
+
+export class Waits {
+  readonly #say: (line: string) => void
+  readonly #patienceMs: number
+  /** The oldest comes first. It is the verb's own, which says more than the requests that it is made of. */
+  readonly #open = new Set<Wait>()
+  readonly #said = new Set<string>()
+  #last: (Wait & { ended: number }) | undefined
+  #outputAt = 0
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(say: (line: string) => void, patienceMs = PATIENCE_MS) {
+    this.#say = say
+    this.#patienceMs = patienceMs
+  }
+
+  /** @param what - completes the sentence "Waiting for …" */
+  async during<T>(what: string, work: Promise<T>): Promise<T> {
+    const now = performance.now()
+    const last = this.#last
+    const wait = { what, since: last?.what === what && now - last.ended < LONGEST_PAUSE_MS ? last.since : now }
+    this.#open.add(wait)
+    if (this.#timer === undefined) this.#look()
+    try {
+      return await work
+    } finally {
+      this.#open.delete(wait)
+      this.#last = { ...wait, ended: performance.now() }
+    }
+  }
+
+  /** The command has shown that it is alive. */
+  noteOutput(): void {
+    this.#outputAt = performance.now()
+  }
+
+  #look(): void {
+    this.#timer = undefined
+    const [wait] = this.#open
+    if (wait === undefined || this.#said.has(wait.what)) return
+    const leftMs = Math.max(wait.since, this.#outputAt) + this.#patienceMs - performance.now()
+    if (leftMs > 0) this.#timer = setTimeout(() => this.#look(), leftMs).unref()
+    else {
+      this.#said.add(wait.what)
+      this.#say(`Waiting for ${wait.what}…`)
+    }
+  }
+}

@@ -1,0 +1,143 @@
+// The second half of `kairos up`: it starts the node of a directory, unless that runs, and waits for it.
+import { resolve } from 'node:path'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { loadConfig } from '../../base/config/node-config.ts'
+import { ALLOCATOR_ENV } from '../../base/host/allocator.ts'
+import { requireDrives } from '../../base/host/drives.ts'
+import { forgetStartFailure, readStartFailure } from '../../base/host/start-failure.ts'
+import { showVersion } from '../../base/http/identity-routes.ts'
+import { lockHolder } from '../../base/storage/lock.ts'
+import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
+import { showStatus } from '../status/index.ts'
+import { define, isInstalled, stopKept, type Place } from './own-service.ts'
+import { supervisorLock } from './supervisor.ts'
+
+const LONGEST_START_S = 180
+/** A node that is not ready by then lacks something that waiting will not bring, such as the other voters of its cell. */
+const LONGEST_READYING_S = 60
+const POLL_MS = 200
+
+export interface Running {
+  /** `elsewhere` is a terminal, or a service of the whole machine. */
+  runs: 'service' | 'background' | 'elsewhere'
+  wasRunning: boolean
+  /** A file, or the command that prints the log. */
+  log: string | null
+}
+
+type Started = Running & { advice: string[] }
+
+/** Resolves when the node's API answers. @throws {CodedError} the error with which the node has refused to start */
+export async function bringUp(io: Io, place: Place, wantsService: boolean): Promise<Started> {
+  const { paths } = place
+  if ((await lockHolder(paths.lock)) !== undefined) {
+    const running = await findRunning(place)
+    if (await awaitApi(io, place, running, async () => (await lockHolder(paths.lock)) === undefined)) return running
+  }
+  // A supervisor may be waiting to restart a node that has failed.
+  await stopKept(io, place)
+  // A service would wait for a missing drive without end. The node itself reports any other fault.
+  await requireDrives(paths, io.env).catch((error: unknown) => {
+    if (!codeOf(error).startsWith('E_CONFIG')) throw error
+  })
+  await forgetStartFailure(paths.root)
+  const obstacle = wantsService ? await place.manager.findObstacle?.() : undefined
+  const { hasEnded, ...started } =
+    wantsService && obstacle === undefined ? await startService(io, place) : await startInBackground(place, obstacle)
+  if (await awaitApi(io, place, started, hasEnded)) return started
+  throw new CodedError('E_SERVICE', 'the node has ended before it was ready', { hint: `read its log: ${started.log}` })
+}
+
+async function findRunning(place: Place): Promise<Started> {
+  const { paths, manager } = place
+  const isKept = (await lockHolder(supervisorLock(paths.root))) !== undefined
+  const isService = (await isInstalled(place)) && ((await manager.isActive?.()) ?? isKept)
+  const found = { wasRunning: true, advice: [] }
+  if (isService) return { ...found, runs: 'service', log: manager.log, advice: await adviseOn(place) }
+  if (isKept) return { ...found, runs: 'background', log: paths.log }
+  const advice = ['To run it as a service of your user, run `kairos stop` and then `kairos up`.']
+  return { ...found, runs: 'elsewhere', log: null, advice }
+}
+
+type Launch = Started & { hasEnded: () => Promise<boolean> }
+
+async function startService(io: Io, place: Place): Promise<Launch> {
+  const { paths, manager } = place
+  await define(place)
+  const advice = await adviseOn(place)
+  await manager.start()
+  const { sources = {} } = await loadConfig({ path: paths.config, env: io.env }).catch(() => ({ sources: undefined }))
+  const unseen = Object.keys(sources).filter((key) => sources[key] === 'variable')
+  if (unseen.length > 0)
+    advice.push(`A service does not see your variables, so set this with \`kairos config set\`: ${unseen.join(', ')}.`)
+  const hasEnded = async () => (await manager.isActive?.()) === false
+  return { runs: 'service', wasRunning: false, log: manager.log, advice, hasEnded }
+}
+
+async function adviseOn({ manager }: Place): Promise<string[]> {
+  await manager.outliveLogin?.()
+  return [(await manager.advice?.()) ?? []].flat()
+}
+
+async function startInBackground({ paths, service }: Place, obstacle: string | undefined): Promise<Launch> {
+  const { KAIROS_PASSPHRASE_FILE: passphrase } = service.env
+  const env = {
+    ...ALLOCATOR_ENV,
+    ...service.env,
+    // These are meant for this command, and the node has another working directory.
+    KAIROS_TIMEOUT: undefined,
+    KAIROS_JSON: undefined,
+    KAIROS_QUIET: undefined,
+    KAIROS_PASSPHRASE_FILE: passphrase && resolve(passphrase),
+  }
+  const child = await keepInBackground({ ...service, env }, '--no-service')
+  // The supervisor of another `kairos up` may have been quicker.
+  const hasEnded = async () =>
+    (child.exitCode ?? child.signalCode) !== null && (await lockHolder(supervisorLock(paths.root))) === undefined
+  const advice = obstacle === undefined ? [] : [`It is not a service, because ${obstacle}.`]
+  return { runs: 'background', wasRunning: false, log: paths.log, advice, hasEnded }
+}
+
+/** @returns false if the node has ended without a recorded cause */
+async function awaitApi(io: Io, place: Place, running: Running, hasEnded: () => Promise<boolean>): Promise<boolean> {
+  const late = AbortSignal.timeout(LONGEST_START_S * 1000)
+  const look = async (): Promise<boolean> => {
+    // A client reads the node's address and token only once, and the node may not have written them yet.
+    while (
+      !(await createClient(io)
+        .ask(showVersion)
+        .then(Boolean, () => false))
+    ) {
+      const isOver = await hasEnded()
+      const failure = running.wasRunning ? undefined : await readStartFailure(place.paths.root)
+      if (failure !== undefined) {
+        // Otherwise the node would be restarted every few seconds, and fail again.
+        await stopKept(io, place)
+        throw failure
+      }
+      if (isOver) return false
+      if (late.aborted)
+        throw new CodedError('E_SERVICE', `the node has not started within ${LONGEST_START_S} s, and keeps trying`, {
+          hint: `read its log${running.log === null ? '' : ` (${running.log})`}, or end it with \`kairos stop\``,
+        })
+      await sleep(POLL_MS, io.signal)
+    }
+    return true
+  }
+  return io.waitFor('the node to start', look())
+}
+
+/** @returns the reasons why the node is still not ready, if any */
+export async function awaitReady(io: Io): Promise<string[]> {
+  const late = AbortSignal.timeout(LONGEST_READYING_S * 1000)
+  const look = async (): Promise<string[]> => {
+    for (const client = createClient(io); ; await sleep(POLL_MS, io.signal)) {
+      const { reasons } = await client.ask(showStatus)
+      if (reasons.length === 0 || late.aborted) return reasons
+    }
+  }
+  return io.waitFor('the node to reach its mesh and catch up', look())
+}

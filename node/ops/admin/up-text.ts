@@ -1,0 +1,52 @@
+import type { Role } from '../../../protocols/admission/index.ts'
+import type { Scope } from '../../mesh/network/index.ts'
+import type { Running } from './bring-up.ts'
+
+/** What `kairos up --json` prints. */
+export interface UpDocument extends Running {
+  outcome: 'created' | 'joined' | 'existing'
+  meshName: string
+  meshId: string
+  peerId: string
+  name: string
+  role: Role
+  cell: string
+  ready: boolean
+  reasons: string[]
+  /** From where the node's own addresses can be dialled. */
+  scope: Scope | null
+  api: string
+  path: string
+}
+
+const RUNS: Readonly<Record<Running['runs'], string>> = {
+  service: 'as a service',
+  background: 'in the background, until `kairos stop` or the next boot',
+  elsewhere: 'in a process that `kairos up` did not start',
+}
+
+const REACH: Readonly<Record<Scope, string>> = {
+  internet: 'Other machines can join it at its public address.',
+  lan: 'Machines on this LAN or VPN can join it.',
+  machine: 'Only nodes on this machine can join it.',
+}
+
+/** @param advice - sentences about the service, which stand before the next step */
+export function describeUp(document: UpDocument, advice: readonly string[]): string[] {
+  const { outcome, meshName, name, role, runs, wasRunning, ready, reasons, scope } = document
+  const node = role === 'full' || role === 'light' ? `a ${role} node` : `a ${role}`
+  const done = {
+    created: `Created the mesh "${meshName}", with this machine as its node ${name}.`,
+    joined: `Joined the mesh "${meshName}" as ${name}, ${node}.`,
+    existing: `This machine is already in the mesh "${meshName}" as ${name}, ${node}.`,
+  }[outcome]
+  const isReachNews = outcome === 'created' || (outcome === 'existing' && role === 'full')
+  return [
+    done,
+    `The node ${wasRunning ? 'already runs' : 'runs'} ${RUNS[runs]}.`,
+    ...(isReachNews && scope !== null ? [REACH[scope]] : []),
+    ...advice,
+    ...(ready ? [] : [`It is not ready yet: ${reasons.join('; ')}.`]),
+    `Next: kairos ${ready ? (outcome === 'created' ? 'invite' : 'status') : 'doctor'}`,
+  ]
+}
