@@ -6,7 +6,7 @@ const INTRODUCTION = `# Benchmarks
 
 Each heading names a group. \`npm run bench -- GROUP\` prints all its figures and their targets, and \`--write\` also updates
 this page. The method stands in or after each table. Times and ratios depend strongly on the CPU, and a ratio can differ by a quarter between two runs on shared cores. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
-measured on this day and machine:`
+measured on these days and on this machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']
 const SPEED = { more: 'faster', less: 'slower', same: 'as fast' }
@@ -18,17 +18,19 @@ export type Measured = Record<string, Report | { error: string }>
 /**
  * Returns RESULTS.md with the groups that were measured again. A group that failed keeps its earlier figures.
  *
- * @param machine - one line with the day and the machine of this run
+ * @param run - one line with the day of this run, a comma, and its machine
  */
-export function updatedPage(old: string, measured: Measured, machine: string): string {
+export function updatedPage(old: string, measured: Measured, run: string): string {
   const [head = '', ...parts] = old.split(/^(?=## )/m).map((part) => part.trimEnd())
   const groups = ['asked', ...Object.keys(SECTIONS)].map((name) => {
     const report = measured[name]
     if (report !== undefined && !('error' in report)) return { name, report }
     return { name, kept: parts.find((part) => part.startsWith(`## ${name}\n`)) }
   })
-  const usual = groups.some(({ kept }) => kept !== undefined) ? head.split('\n').at(-1) : machine
-  const note = usual === machine ? [] : [`This group: ${machine}`]
+  const before = groups.some(({ kept }) => kept !== undefined) ? head.split('\n').at(-1)! : run
+  const isUsual = machineOf(before) === machineOf(run)
+  const usual = isUsual && groups.some(({ report }) => report !== undefined) ? extendDays(before, run) : before
+  const note = isUsual ? [] : [`This group: ${run}`]
   const sections = groups.flatMap(({ name, report, kept }) =>
     report === undefined
       ? (kept ?? [])
@@ -37,9 +39,20 @@ export function updatedPage(old: string, measured: Measured, machine: string): s
   return `${[INTRODUCTION, usual, ...sections].join('\n\n')}\n`
 }
 
+const machineOf = (run: string): string => run.slice(run.indexOf(', '))
+
+/** Groups that ran on the same machine share one line, which gives the first and the last of their days. */
+function extendDays(before: string, run: string): string {
+  const [first = ''] = before.split(/ to |, /)
+  return run.startsWith(`${first}, `) ? run : `${first} to ${run}`
+}
+
 function section(name: string, report: Report): string[] {
   const { rows, method = [], remarks = /./ } = SECTIONS[name]!
-  const cells = rows.map((one) => cellsOf(one, report.figures))
+  // An optional peer that did not run is left out, unless the task would vanish with it.
+  const isIdle = (one: Row, at: number): boolean =>
+    one.length === 4 && rows[at - 1]?.[0] === one[0] && find(report.figures, one[3]) === undefined
+  const cells = rows.filter((one, at) => !isIdle(one, at)).map((one) => cellsOf(one, report.figures))
   const head = COLUMNS.slice(0, Math.max(...cells.map(({ length }) => length)))
   const table = [head, head.map(() => '---'), ...cells].map((line) => row(head.map((_, at) => line[at] ?? '')))
   return [

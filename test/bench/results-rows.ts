@@ -32,7 +32,7 @@ const FETCH = '64 MiB fetched and pinned'
 const PINS = '100 of 1 KiB by 16 clients'
 const FOUR = 'four validators: '
 
-/** RESULTS.md shows these groups, in this order. Do not remove a row because it is unfavourable. */
+/** RESULTS.md shows these groups, in this order. Each figure stands once. Do not remove a row because it is unfavourable. */
 export const SECTIONS: Record<string, Section> = {
   node: {
     rows: [
@@ -90,7 +90,6 @@ export const SECTIONS: Record<string, Section> = {
       ['write with one client', `cell, ${ONE}`, 'etcd over HTTP', `etcd, ${ONE}`],
       ['write with 64 clients', `cell, ${MANY}`, 'etcd over HTTP', `etcd, ${MANY}`],
       ['write with 64 clients', `cell, ${MANY}`, 'etcd over gRPC', `etcd over gRPC, ${MANY}`],
-      ['write again after the leader is killed, median', ['leader killed *, p50 *']],
     ],
     method: 'Three nodes commit values of 256 bytes.',
   },
@@ -99,25 +98,24 @@ export const SECTIONS: Record<string, Section> = {
       beside('an idle day in a cell of three: CPU time of a member', 'etcd', 'CPU time of a member in a day'),
       beside('an idle day in a cell of three: all packets', 'etcd', 'bytes of packets in a day'),
       [
-        'write again after the leader of a quiet cell is killed; frozen, median',
-        ['leader killed *, p50 *', 'leader frozen *, p50 *'],
+        'write again after the leader of a quiet cell is frozen: median; worst',
+        ['leader frozen *, p50 *', 'leader frozen *, worst *'],
       ],
-      ['the same, at worst', ['leader killed *, worst *', 'leader frozen *, worst *']],
     ],
     method:
       'Both have their default settings and one key, and run at the same time in separate network namespaces. Packets count with their IP and TCP headers.',
   },
   kv: {
     rows: [
-      beside('put keys with 64 clients', 'etcd', 'puts, 64 clients'),
       beside('read keys linearizably with 64 clients', 'etcd', 'linearizable reads, 64 clients'),
       beside('deliver a watch event', 'etcd', 'delay of a watch event'),
     ],
+    method: 'The rate of writes is in [cell](#cell).',
   },
   disk: {
     rows: [
       [
-        'two million keys: restart; a new follower catches up; its memory',
+        'two million keys: restart until the first read; a new follower catches up; its memory',
         ['restart until a read', 'a fresh follower catches up', 'memory of the follower'].map(
           (what) => `2000000 keys, *: ${what}`,
         ),
@@ -154,10 +152,6 @@ export const SECTIONS: Record<string, Section> = {
   bigtree: {
     rows: listTreeRows(50_000),
     method: 'The method is that of `tree`. Some files are used again, with another last line.',
-  },
-  smallpins: {
-    rows: [beside('hold three copies of 100 pins', 'release', `${PINS}, three copies seen pinned`, 'pins: ')],
-    method: 'A cell of each release gets the load of `pins`. A round begins when the other cell is calm again.',
   },
   pins: {
     rows: [
