@@ -8,6 +8,7 @@ function run(...args) {
   if (status !== 0) process.exit(status ?? 1)
 }
 
+console.error('Building the package into dist, which takes about a minute.\nCompiling the sources.')
 rmSync('dist', { recursive: true, force: true })
 run('node_modules/typescript-native/bin/tsc', '-p', 'test/tools/tsconfig.build.json')
 // The modules with `.tokens.` in their names check no signatures, and serve only simulations.
@@ -15,4 +16,14 @@ for (const file of globSync('wasm/modules/*.{wasm,js,d.ts}'))
   if (!file.includes('.tokens.')) cpSync(file, `dist/${file}`)
 // These run inside QuickJS, and are read as text.
 for (const file of globSync('node/compute/*/guest/*.js')) cpSync(file, `dist/${file}`)
-for (const step of ['client-types', 'prune-types', 'page', 'bundle']) run(`bootstrap/build/${step}.js`)
+const STEPS = {
+  'client-types': 'Writing the types of the client.',
+  'prune-types': 'Removing the types that no library exports.',
+  page: 'Building the page.',
+  bundle: 'Bundling the program.',
+}
+// Notes go to stderr, because scripts read the name of the file from the output of `npm pack`.
+for (const [step, note] of Object.entries(STEPS)) {
+  console.error(note)
+  run(`bootstrap/build/${step}.js`)
+}

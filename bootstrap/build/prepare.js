@@ -6,6 +6,7 @@ import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { deleteUnread, writeIgnoreFiles } from './slim.js'
+import { linkLibraryToSources } from './source-library.js'
 
 const root = realpathSync(fileURLToPath(new URL('../..', import.meta.url)))
 const { npm_config_local_prefix: installing = root, npm_command: command, _PACOTE_NO_PREPARE_: isClone } = process.env
@@ -20,6 +21,7 @@ else if (command === 'pack' || command === 'publish') writeIgnoreFiles(root)
 // The clone first gets its own install, by an npm that says so: nobody will start a node there.
 else if (isClone === undefined) {
   await import('./link-bin.js')
+  linkLibraryToSources(root)
   console.error('Bundling the program, so that nodes start faster.')
   await import('./bundle.js').then(({ bundle }) => bundle())
   console.error('Building the page.')
