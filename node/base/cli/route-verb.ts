@@ -10,7 +10,11 @@ import { noteCut, type Io } from './io.ts'
 import { countArgument, defaultVerb, examples, listArgument, longFlag, pairArgument } from './program.ts'
 import { staleFlag } from './stale.ts'
 
-/** How parameters are typed; those that are not named here are flags by their own name. */
+/** How parameters are typed; those that are not named here are flags by their own name. */ import {
+  noteOwnView,
+  type OwnView,
+} from './own-view.ts'
+
 interface Typed<R extends Route> {
   /** The positional arguments, in their order. The default is the parameters in the route's path. */
   arguments?: readonly (keyof R['params']['shape'] & string)[]
@@ -35,7 +39,9 @@ interface RouteVerb<R extends Route> extends Typed<R> {
   /** Prints a table, so that it takes `-l`. */
   isTable?: true
   /** One document, or one row of many, for people; the width is that of a terminal, undefined where nothing is cut. */
-  text(answer: DocumentOf<R> | RowOf<R>, width: number | undefined): string
+  text(answer: DocumentOf<R> | RowOf<R>, width: number | undefined, limitedRole?: string): string
+  /** The roles that answer only for themselves. `text` gets the role of such a node. */
+  ownView?: OwnView
   /** Says how to get the rest of a list that is cut. It is given the document, or the last row and the number of rows. */
   cut?(answer: DocumentOf<R> | RowOf<R>, given: GivenParams<R>, rowCount: number): string | undefined
   /** The note for a list without rows. */
@@ -71,7 +77,8 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
     }
     const document = await client.ask(route, params)
     io.exitCode = verb.exitCode?.(document) ?? EXIT.ok
-    await io.document(document, (width) => text(document, width))
+    const role = verb.ownView && (await noteOwnView(io, client, verb.ownView))
+    await io.document(document, (width) => text(document, width, role))
     noteCut(io, verb.cut?.(document, params, 1))
   })
   return examples(command, ...verb.examples)

@@ -10,6 +10,9 @@ export const finding = z
     message: z.string(),
     remedy: z.string().exactOptional().describe('The remedy if `ok` is false; otherwise a suggested improvement'),
     isRisk: z.literal(true).exactOptional().describe('It says what would be lost if this machine died now'),
+    isAdvice: z.literal(true).exactOptional().describe('It is no problem, but says what would make the node safer'),
+    tip: z.string().exactOptional().describe('The advice in a few words, if it is worth telling unasked'),
+    isUnknown: z.literal(true).exactOptional().describe('This node cannot know the answer, so `ok` proves nothing'),
     about: z
       .object({
         kind: z.enum(['signal', 'channel']),
@@ -29,6 +32,13 @@ export const warning = (check: string, message: string, remedy: string): Finding
   message,
   remedy,
 })
+/** A healthy node has these. @param tip - follows the words "To be safer:" */
+export const advice = (check: string, message: string, remedy: string, tip?: string): Finding => ({
+  ...warning(check, message, remedy),
+  isAdvice: true,
+  ...(tip !== undefined && { tip }),
+})
+export const asUnknown = (one: Finding): Finding => ({ ...one, isUnknown: true })
 export const bad = (check: string, message: string, remedy: string): Finding => ({ check, ok: false, message, remedy })
 /** Names the signal or the channel that a finding is about. */
 export const withSubject = (one: Finding, about: NonNullable<Finding['about']>): Finding => ({ ...one, about })

@@ -42,6 +42,8 @@ export interface QueryDeclaration {
   need?: Need
   /** Further fields, which the table shows only on request. */
   moreColumns?: readonly QueryColumn[]
+  /** Clearer titles for some columns. Conditions still name a column by its own title, which is released. */
+  titles?: Readonly<Record<string, string>>
   /**
    * For a topic with pages: the key whose value, given as `after`, continues the answer. Every row has that key, unless
    * it is `next`, which a page that is not the last has in a last row of its own.

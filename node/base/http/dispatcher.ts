@@ -60,12 +60,19 @@ export abstract class Exchange<Response> {
   abstract onOutcome(response: Response, record: (outcome: string) => void): void
 }
 
+/** The node's role, and where to ask for what that role does not serve. */
+export interface RoleExplanation {
+  role: string
+  hint: string
+}
+
 /** Every call passes through `dispatch`, whatever its transport and its listener. */
 export class Dispatcher {
   readonly authenticators: Admit[] = []
   readonly authorizers: Authorizer[] = []
   readonly callListeners: ((call: ApiCall) => void)[] = []
   readonly ownerships: Ownership[] = []
+  explainRole = (): RoleExplanation => ({ role: 'different', hint: 'ask a full node of the mesh' })
   readonly #uploads = new Uploads()
   readonly #token: string
 
@@ -99,7 +106,7 @@ export class Dispatcher {
     try {
       checkResources(call.caller, route, call.params)
       for (const authorize of this.authorizers) await authorize(route, call)
-      if (handler === undefined) throw notInRole(route)
+      if (handler === undefined) throw notInRole(route, this.explainRole())
       this.#watchUpload(call)
       const answer = route.method === 'GET' ? handler.answer(call) : trackingChanges(() => handler.answer(call))
       const response = await call.respond(await answer)
@@ -137,8 +144,9 @@ export class Dispatcher {
   }
 }
 
-function notInRole({ path }: Route): CodedError {
-  return new CodedError('E_NOT_IN_ROLE', `the role of this node has nothing at ${path}`, {
-    hint: 'ask a full node of the mesh: kairos --path DIR, or --api URL',
+function notInRole({ policy, path }: Route, { role, hint }: RoleExplanation): CodedError {
+  const what = policy === 'admin' ? 'do' : 'know'
+  return new CodedError('E_NOT_IN_ROLE', `a ${role} node cannot ${what} this, because only other roles serve ${path}`, {
+    hint,
   })
 }

@@ -40,6 +40,8 @@ export interface FeatureApi {
   authorize(authorizer: Authorizer): void
   /** Lets tokens use resources that they have made themselves, although their rights do not cover these. */
   recognizeOwners(ownership: Ownership): void
+  /** Words the refusal of a route that this node's role does not serve. */
+  explainRole(explain: Dispatcher['explainRole']): void
   /**
    * Creates a server on another port. The feature must start and stop it. Its routes that need a token are served only
    * while the API is, because the journal and other features' authorisers may not be running before and after.
@@ -97,6 +99,7 @@ export class ApiHost {
         url: () => this.#listener?.url ?? '',
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
         recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
+        explainRole: (explain) => void (dispatcher.explainRole = explain),
         accept: (socket) => (this.#listener === undefined ? void socket.destroy() : this.#listener.accept(socket)),
         stopping: this.#stopping.signal,
         socketProblem: () => this.#socket?.problem,

@@ -39,6 +39,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.showRepo, async () => ({
         ...(await repo.stat()),
         ...(await health?.stat()),
+        roomBytes: (await node.content.space()).freeBytes,
         beside: await beside(),
       })),
       serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
@@ -71,12 +72,19 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 }
 
 function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
-  const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
+  const { name, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
   const { cidVersion, rawLeaves, chunker, ...given } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker })
   const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()
   const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
-  const added = { wrapWithDirectory: wrap, ...(layout && { layout }), ...(isOf(call, CAR_TYPE) && archive) }
+  // The one file of a request has one of these names if it has none.
+  const notesNames = pin && (isOf(call, TAR_TYPE) || isOf(call, MULTIPART_TYPE) || !['file', 'stdin'].includes(name))
+  const added = {
+    ...(notesNames && { notesNames }),
+    wrapWithDirectory: wrap,
+    ...(layout && { layout }),
+    ...(isOf(call, CAR_TYPE) && archive),
+  }
   if (!pin) return added
   const options: PinOptions = {
     ...(pinName !== undefined && { name: pinName }),

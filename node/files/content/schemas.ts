@@ -68,6 +68,7 @@ export const repoStatDocument = z
     quotaBytes: bytes,
     pins: z.object({ pinned: count, pinning: count, failed: count }),
     freeBytes: bytes.describe('Space available for pins, including what garbage collection would free'),
+    roomBytes: bytes.exactOptional().describe('As `freeBytes`, but also limited by the free space of the disk'),
     path: z.string(),
     uses: z
       .object({

@@ -2,6 +2,7 @@ import type { CID } from 'multiformats/cid'
 import type { AgreedPin, Claim } from '../../../consensus/cell-state/index.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { claimantOf, isImplied, OWNER, termsOf, type ClaimedPin, type PinRequest } from './claims/claims.ts'
+import { splitFileName } from './marks/file-name.ts'
 import { givenMetadata } from './marks/marks.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
@@ -15,7 +16,7 @@ export function documentOf(pin: AgreedPin, claims: readonly Claim[], nameOf: (pe
     replicationMax: pin.max,
     allocations: [...pin.allocations],
     expires: pin.expires === undefined ? null : timeOf(pin.expires),
-    metadata: { ...givenMetadata(pin) },
+    ...splitFileName(givenMetadata(pin)),
     origins: [...pin.origins],
     owner: pin.owner,
     priority: pin.priority,

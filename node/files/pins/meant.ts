@@ -2,6 +2,7 @@ import type { Client } from '../../base/cli/client.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import type { GivenParams } from '../../base/http/route.ts'
+import { FILE_NAME } from './marks/file-name.ts'
 import { listPins } from './routes.ts'
 import type { PinDocument } from './schemas.ts'
 
@@ -29,6 +30,10 @@ export async function contentMeant(client: Client, text: string): Promise<string
   const mayBegin = start.length >= LEAST_OF_CID && start.length <= MAX_OF_NAME
   const begun = mayBegin ? await beginning(client, start) : []
   if (begun.length > 0) return [onlyOne(begun, `begin with ${start}`), ...path].join('/')
+  // The name of a file comes last, so that it changes nothing that a name or a prefix has meant.
+  const files = mayName ? await pinsOf(client, { metadata: { [FILE_NAME]: text }, limit: 1000 }) : []
+  const ofFile = files.filter(({ name, fileName }) => name === '' && fileName === text).map(({ cid }) => cid)
+  if (ofFile.length > 0) return onlyOne(ofFile, `were added as ${text}`)
   throw new CodedError('E_CID_INVALID', `"${text.slice(0, MAX_OF_NAME)}" is not a CID, and no pin is called so`, {
     hint: 'give CID, CID/path, @NAME or the name of a pin; `kairos pin ls` and `kairos name ls` list them',
   })

@@ -6,6 +6,7 @@ import type { PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 import type { PinFilter } from './routes.ts'
 import { impliedClaim, isImplied, type ClaimedPin } from './claims/claims.ts'
 import { exportedClaims, shownClaims, timeOf } from './documents.ts'
+import { splitFileName } from './marks/file-name.ts'
 
 export const ownPinCodec = defineCodec(
   'own pin',
@@ -67,6 +68,7 @@ export function ownDocumentOf(
   return {
     cid,
     ...pin,
+    ...splitFileName(pin.metadata),
     replicationMin: 1,
     replicationMax: 1,
     allocations: [],

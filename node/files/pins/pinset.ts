@@ -27,6 +27,7 @@ import type { PinsetIndex, Index } from './pinset-index.ts'
 import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
 import type { PinCell, PinContent, PinMesh } from './ports.ts'
 import { beginPeriod } from './claims/timed-claims.ts'
+import { askedMetadata } from './marks/file-name.ts'
 import { matcherOf } from './own-pin.ts'
 
 /** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
@@ -59,12 +60,20 @@ export class AgreedPins {
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
     const period = beginPeriod(this.#clock)
-    const request = pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
+    const asked = { ...options, ...askedMetadata(options, await this.#metadataOf(cid, options)) }
+    const request = pinRequestOf(asked, period.start, (member) => mesh.peerIdOf(member))
     const { follows, publishes = false, marksPublic, keepRecursive = false } = options
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
     await addClaim({ ...this.#proposer(signal), mayWiden: publishes, markKey, keepRecursive }, cid, request, follows)
     await period.note(cid, request.expires)
     return this.#document(this.#known(cid))
+  }
+
+  /** A file's name must not replace metadata that another member has just been given, so a follower catches up first. */
+  async #metadataOf(cid: string, { fileName, metadata }: PinOptions): Promise<AgreedPin['metadata'] | undefined> {
+    const { cell } = this.#init
+    if (fileName !== undefined && metadata === undefined && !cell.isLeader) await cell.read()
+    return pinOf(cell.tree, cid)?.metadata
   }
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {

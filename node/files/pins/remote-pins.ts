@@ -21,6 +21,7 @@ import type {
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinOperations, PinReads } from './types.ts'
+import { askedMetadata } from './marks/file-name.ts'
 import { untilPinned } from './wait.ts'
 
 /** The limit on rows in one page that is requested from a full node. */
@@ -64,8 +65,13 @@ export class LightClientPins implements PinOperations {
     this.#init = init
   }
 
-  async add(path: string, { local, ...options }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
-    if (local === true) return this.#init.own.add(path, options, signal)
+  async add(path: string, { local, ...given }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+    if (local === true) return this.#init.own.add(path, given, signal)
+    const { fileName, ...released } = given
+    const options =
+      fileName !== undefined && (await this.#isNew(path, signal))
+        ? { ...released, ...askedMetadata(given, undefined) }
+        : released
     const { now = machineTime } = this.#init
     const request = pinRequestOf(options, now())
     await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
@@ -83,6 +89,14 @@ export class LightClientPins implements PinOperations {
         hint: 'the full node that was asked is too old to lift an expiry: upgrade it, and try again',
       })
     }
+  }
+
+  /** Only a new pin gets a file's name, which would replace the metadata of another. */
+  #isNew(path: string, signal: AbortSignal): Promise<boolean> {
+    return this.#init.ask('get', [path], signal).then(
+      () => false,
+      (error: unknown) => codeOf(error) === 'E_PIN_UNKNOWN',
+    )
   }
 
   /** A full node of an earlier release does not know `keepRecursive`, so this node then checks the pin itself. */

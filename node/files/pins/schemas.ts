@@ -90,12 +90,15 @@ export interface MarkOptions {
   maxBytes?: number | undefined
 }
 const publicMark = z.literal(true).exactOptional().describe('Present if anybody may read it from a gateway')
+const fileName = z.string().exactOptional().describe('The name of the file or directory that was added')
 
 const pinOptionsSchema = z.strictObject(ownPinOptions)
 export type PinOptions = z.output<typeof pinOptionsSchema> & {
   /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
   follows?: string
   keepRecursive?: boolean
+  /** The name of what `add` has stored. A light node turns it into metadata before it asks a full node. */
+  fileName?: string
   /** The command has checked that all of the content may be public, so it may widen a public claim. */
   publishes?: boolean
   /** The command sets the claim's public mark next. */
@@ -161,6 +164,7 @@ export const pinDocument = z
   .object({
     cid: z.string(),
     name: z.string(),
+    fileName,
     mode,
     replicationMin: z.number(),
     replicationMax: z.number(),
@@ -271,6 +275,8 @@ export const pinStatusDocument = z
   .object({
     cid: z.string(),
     name: z.string(),
+    fileName,
+    isOwn: z.literal(true).exactOptional().describe('This node keeps the pin by itself, and its cell does not know it'),
     replicationMin: z.number(),
     replicationMax: z.number(),
     pinned: count.describe('Copies that are pinned, counting a failure domain once'),

@@ -48,6 +48,7 @@ import {
   refuseCopies,
   type OwnPin,
 } from './own-pin.ts'
+import { askedMetadata, fileNameIn } from './marks/file-name.ts'
 import type { PinContent, PinMesh } from './ports.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
@@ -135,13 +136,14 @@ export class OwnPins implements PinOperations, Service {
     refuseCopies(options)
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
     const period = beginPeriod(this.#clock)
-    const request = pinRequestOf(options, period.start)
+    const asked = pinRequestOf(options, period.start)
     const change = (before: ClaimedPin | undefined): ClaimedPin => {
+      const request = { ...asked, ...askedMetadata(options, before?.metadata) }
       if (options.keepRecursive) refuseWeakening(cid, before, request)
       return withClaim(before, claimantFor(cid, request), request)
     }
     const pin = await this.#change(cid, change, signal)
-    await period.note(cid, request.expires)
+    await period.note(cid, asked.expires)
     return this.#document(cid, pin!)
   }
 
@@ -303,7 +305,9 @@ export class OwnPins implements PinOperations, Service {
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
     const pin = await this.#find(cid)
     if (pin !== undefined) return { cid, pin }
-    throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: '`kairos pin ls` lists the pins' })
+    throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, {
+      hint: '`kairos pin ls` lists the pins of this node; a full node knows those of the cell',
+    })
   }
 
   async *#all(after?: string): AsyncGenerator<[cid: string, pin: OwnPin]> {
@@ -327,7 +331,7 @@ export class OwnPins implements PinOperations, Service {
     return ownDocumentOf(cid, pin, { peerId: self, name: nameOf(self) })
   }
 
-  async #status(cid: string, { name }: OwnPin): Promise<PinStatusDocument> {
+  async #status(cid: string, { name, metadata }: OwnPin): Promise<PinStatusDocument> {
     const { self } = this.#init.mesh
     const who = { peerId: self, name: this.#init.mesh.nameOf(self), proven: null }
     const tracked = this.#tracker.statusOf(cid)
@@ -336,7 +340,16 @@ export class OwnPins implements PinOperations, Service {
         ? { ...who, ...(await this.#held(cid)), reason: null, attempts: 0, progress: null }
         : { ...who, ...tracked, since: timeOf(tracked.since) }
     const pinned = copy.status === 'pinned' ? 1 : 0
-    return { cid, name, replicationMin: 1, replicationMax: 1, pinned, copies: [copy] }
+    return {
+      cid,
+      name,
+      ...fileNameIn(metadata),
+      isOwn: true,
+      replicationMin: 1,
+      replicationMax: 1,
+      pinned,
+      copies: [copy],
+    }
   }
 
   async #held(cid: string): Promise<Pick<PinCopy, 'status' | 'since'>> {

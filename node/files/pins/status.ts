@@ -10,6 +10,7 @@ import type { LocalPins } from '../content/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
 import { ASK_MS, askHolder, MAX_ASKED_CIDS, type HolderAnswer, type ObservedCopy } from './holders.ts'
+import { fileNameIn } from './marks/file-name.ts'
 import type { Observing } from './types.ts'
 import { copiesOf } from './copies/hosted.ts'
 
@@ -189,6 +190,7 @@ export class Observer {
     return {
       cid: pin.cid,
       name: pin.name,
+      ...fileNameIn(pin.metadata),
       replicationMin: pin.min,
       replicationMax: pin.max,
       pinned: new Set(pinned).size,

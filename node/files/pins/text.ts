@@ -12,6 +12,7 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { shownNameOf } from './marks/file-name.ts'
 import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
@@ -33,7 +34,7 @@ export function pinsText(pins: PinDocument[], header = true, width?: number): st
 function listColumns(pin: PinDocument): string[] {
   return [
     pin.cid,
-    pin.name === '' ? '-' : pin.name,
+    shownNameOf(pin) || '-',
     pin.mode,
     wantedText(pin),
     holdersText(pin),
@@ -49,6 +50,7 @@ export function pinText(pin: PinDocument, width?: number): string {
     [
       ['cid', pin.cid],
       ['name', pin.name === '' ? '-' : pin.name],
+      ...(pin.fileName === undefined ? [] : [['file', pin.fileName] satisfies [string, string]]),
       ['mode', pin.mode],
       ...(pin.public ? [['public', 'yes'] satisfies [string, string]] : []),
       ['copies', wantedText(pin)],
@@ -117,8 +119,9 @@ const COPY_HEADER = ['NODE', 'STATUS', 'SINCE', 'TRIES', 'PROGRESS', 'PROVEN']
  * @param now - Unix milliseconds
  */
 export function statusText(status: PinStatusDocument, now: number, width?: number): string {
-  const name = status.name === '' ? '' : ` ${status.name}`
-  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}${status.public ? ', public' : ''}`
+  const name = ` ${shownNameOf(status)}`.trimEnd()
+  const where = status.isOwn ? ', on this node only and not in its cell' : ''
+  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}${status.public ? ', public' : ''}${where}`
   const isNarrow = width !== undefined && status.cid.length + how.length > width
   const title = printable(`${isNarrow ? status.cid.slice(0, LEAST_OF_ID) : status.cid}${how}`)
   const copies = status.copies.map((copy) => copyColumns(copy, now))
@@ -158,7 +161,7 @@ function copyColumns(copy: PinCopy, now: number): string[] {
     agoText(copy.since, now),
     String(copy.attempts),
     copy.progress === null ? '-' : progressText(copy.progress),
-    copy.proven === null ? 'never' : agoText(copy.proven, now),
+    copy.proven === null ? 'not yet' : agoText(copy.proven, now),
   ]
 }
 

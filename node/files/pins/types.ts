@@ -114,6 +114,8 @@ export interface PinningContentOperations extends Omit<ContentOperations, 'add'>
 
 export interface PinningAddOptions extends AddOptions {
   pin?: PinOptions
+  /** Whether a pin without a name notes the name of its file. */
+  notesNames?: boolean
   /** With `pin`: goes on until copies are held. */
   wait?: PinWait
 }

@@ -4,7 +4,7 @@ import { RETURN_HINT } from './members/departed.ts'
 import { cellReasons, namesOf } from './operations.ts'
 import type { CellMemberRow } from './schemas.ts'
 import type { CellService } from './types.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
 /** A joiner fetches a snapshot and its log well within this. */
@@ -127,7 +127,7 @@ function tolerance({ status: { voters, learners } }: CellService, members: CellM
   const next = isComing
     ? 'a third one is catching up: wait for it'
     : 'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on'
-  return warning('cell voters', '2 voters: when either fails the cell stops', next)
+  return advice('cell voters', '2 voters: when either fails the cell stops', next)
 }
 
 function learners(members: CellMemberRow[], now: number): Finding {

@@ -3,6 +3,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
+import type { DocumentOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
@@ -45,6 +46,7 @@ export function create(node: NodeContext): RunningFeature {
         members: (await cell.members(params)).map((row) =>
           isAway(node, row.peerId) ? { ...row, isAway: true as const } : row,
         ),
+        ...listOthers(node),
       })),
       serve(route.removeMember, ({ params }) => remove(node, params)),
       serve(route.removePeer, ({ params }) => remove(node, params)),
@@ -92,4 +94,12 @@ async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<type
   if (stolen === true)
     for (const feature of allFeatures()) advice.push(...((await feature.adviseOnStolen?.(node, removal.peerId)) ?? []))
   return advice.length === 0 ? removal : { ...removal, advice }
+}
+
+/** The nodes of the other roles have no seat, but `member rm` and `member rename` concern them too. */
+function listOthers({ membership }: NodeContext): Pick<DocumentOf<typeof route.listMembers>, 'others' | 'moreOthers'> {
+  const all = membership.members().filter(({ role, cell }) => role !== 'full' && cell === membership.self.cell)
+  const others = all.slice(0, route.MAX_OTHERS).map(({ peerId, name, role }) => ({ peerId, name, role }))
+  const moreOthers = all.length - others.length
+  return { ...(others.length > 0 && { others }), ...(moreOthers > 0 && { moreOthers }) }
 }

@@ -199,12 +199,19 @@ function itself(): CodedError {
   )
 }
 
+const MAX_NODES_TO_ASK = 3
+
 /** The error for a node whose role has no cell. Its hint names the nodes to ask instead. */
 export function notInCell({ membership }: Pick<Parts, 'membership'>): CodedError {
   const { role, cell } = membership.self
-  const full = membership.members().filter((member) => member.role === 'full' && member.cell === cell)
-  const whom = full.length === 0 ? 'a full node' : full.map(({ name }) => name).join(' or ')
   return new CodedError('E_NOT_IN_ROLE', `a ${role} node takes no part in the agreement of cell ${cell}`, {
-    hint: `ask ${whom}: run the command there`,
+    hint: askFullNodes({ membership }),
   })
+}
+
+/** The hint of a refusal that a full node of this node's cell would not give. */
+export function askFullNodes({ membership }: Pick<Parts, 'membership'>): string {
+  const full = membership.members().filter(({ role, cell }) => role === 'full' && cell === membership.self.cell)
+  const names = full.slice(0, MAX_NODES_TO_ASK).map(({ name }) => name)
+  return `ask ${names.join(' or ') || 'a full node'}: run the command there`
 }

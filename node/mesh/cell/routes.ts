@@ -26,6 +26,8 @@ const removal = z.strictObject({
     .describe('Also end the capability tokens that the node issued, and remove it even if the chain needs it'),
 })
 
+export const MAX_OTHERS = 100
+
 export const listMembers = defineRoute({
   method: 'GET',
   path: '/api/v1/members',
@@ -35,7 +37,17 @@ export const listMembers = defineRoute({
   params: z.strictObject({
     stale: z.boolean().default(false).describe('Read this node’s own copy, which works without a quorum'),
   }),
-  answers: { document: z.object({ members: z.array(cellMemberRow), stale: staleMark }) },
+  answers: {
+    document: z.object({
+      members: z.array(cellMemberRow),
+      others: z
+        .array(z.object({ peerId: z.string(), name: z.string(), role: z.string() }))
+        .exactOptional()
+        .describe(`The first ${MAX_OTHERS} light nodes, witnesses and relays of the cell that this node knows`),
+      moreOthers: z.int().exactOptional().describe('How many `others` leaves out'),
+      stale: staleMark,
+    }),
+  },
 })
 
 export const removeMember = defineRoute({

@@ -6,7 +6,7 @@ import { heldBack, listReleased } from './newcomers.ts'
 import { explainMissingVote } from './participation-text.ts'
 import { entryOf, isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
 import type { ChainService } from './types.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, asUnknown, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -26,7 +26,11 @@ const FIRST_REFUSED = 100
  *
  * @param now - the time that the node trusts; the finding `clock` reports a jump of the machine's clock
  */
-export async function checkChain(parts: Pick<Parts, 'chain' | 'membership'>, now: number): Promise<Finding[]> {
+export async function checkChain(
+  parts: Pick<Parts, 'chain' | 'membership'>,
+  now: number,
+  isLarge = false,
+): Promise<Finding[]> {
   const { chain, membership } = parts
   const summary = chain.summary()
   const who = await chain.validators().catch(() => undefined)
@@ -34,7 +38,7 @@ export async function checkChain(parts: Pick<Parts, 'chain' | 'membership'>, now
   return [
     growth(summary),
     // The first finding names the validators for which a follower waits.
-    ...(who === undefined || isWaiting ? [] : [quorum(summary, who)]),
+    ...(who === undefined || isWaiting ? [] : [quorum(summary, who, isLarge)]),
     ...(who === undefined ? [] : [own(membership.self.peerId, who)]),
     operators(summary),
     clock(summary, chain, now),
@@ -59,12 +63,18 @@ function growth(summary: ChainSummary): Finding {
 }
 
 /** Only a validator can judge the quorum, because a follower need not be connected to the validators. */
-function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument): Finding {
+function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument, isLarge: boolean): Finding {
   const members = operators.flatMap((operator) => operator.members).filter(({ isValidator }) => isValidator)
   const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
   const absent = silent.reduce((sum, { power }) => sum + power, 0)
   const names = someOf(silent.map(({ name, peerId }) => name || peerId))
-  if (role === 'follower' || silent.length === 0) return good('record quorum', 'no validator is known to be offline')
+  if (silent.length === 0) return good('record quorum', 'no validator is known to be offline')
+  if (role === 'follower') {
+    const message = `this node cannot know whether the chain goes on, because it is not connected to ${names}`
+    // A member of a small mesh takes its time from the validators, so it is connected to one if it can be.
+    if (isLarge || silent.length < members.length) return asUnknown(good('record quorum', message))
+    return asUnknown(warning('record quorum', message, 'check that the validators run, and see `kairos doctor` there'))
+  }
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total)
     return warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected')
@@ -86,7 +96,7 @@ function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   if (operators >= OPERATORS_FOR_ONE_FAULT)
     return good('record operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
   const remedy = 'four operators of equal weight tolerate one; add operators with kairos validator move operator'
-  return warning('record operators', `${count}: none of them may be Byzantine`, remedy)
+  return advice('record operators', `${count}: none of them may be Byzantine`, remedy)
 }
 
 /** The time of an epoch is the median of its validators' clocks. */

@@ -52,7 +52,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
     ],
     checks: async () => [
-      ...(await checkChain(node, node.clock.earliest())),
+      ...(await checkChain(node, node.clock.earliest(), node.network.isLarge)),
       ...checkSigners(node),
       ...checkSites(node),
       ...checkRecovery(await recovery.status()),

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../../base/config/schema.ts'
 import type { Scope } from '../network/index.ts'
-import { good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice as adviceOf, good, type Finding } from '../../base/host/findings.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
 import { rankOf, widestScope } from './ticket-routes.ts'
 
@@ -61,7 +61,7 @@ export function checkConfiguredAddresses(network: Config['network']): Finding {
 export function findingOf(advice: AddressAdvice | undefined): Finding {
   return advice === undefined
     ? good('addresses', 'this node or a member that it knows has a public address')
-    : warning('addresses', advice.message, advice.remedy)
+    : adviceOf('addresses', advice.message, advice.remedy)
 }
 
 /** @returns who could dial a node with these settings if it ran on this machine now */

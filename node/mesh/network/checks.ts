@@ -1,5 +1,5 @@
 import { someOf } from '../../base/cli/text.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { connectionLimit, MOST_CONNECTIONS } from './connections/capacity.ts'
 import type { ReachSummary } from './schemas.ts'
@@ -31,19 +31,19 @@ function crowding(connected: number, most: number): Finding[] {
   return [warning('connections', `${connected} of at most ${most} connections are in use`, remedy)]
 }
 
-/** A missing relay is only a warning: a hidden node still works through the connections that it opens itself. */
+/** A missing relay is no problem: a hidden node still works through the connections that it opens itself. */
 function reach(summary: ReachSummary, wantsRelay: boolean): Finding {
   const message = reachText(summary)
   if (summary.reachability !== 'hidden' || summary.relays.length > 0 || !wantsRelay)
     return good('reachability', message)
   const remedy = `let a full node of this cell or a node of the relay role join on a public host; or ${OPEN_A_PORT}`
-  return warning('reachability', message, remedy)
+  return advice('reachability', message, remedy, 'add a relay')
 }
 
 function links(summary: ReachSummary, relayed: string[]): Finding {
   if (relayed.length === 0) return good('links', linksText(summary))
   const message = `${linksText(summary)}; the link to ${someOf(relayed)} ends when its relay stops`
-  return warning('links', message, `at either end, ${OPEN_A_PORT}`)
+  return advice('links', message, `at either end, ${OPEN_A_PORT}`)
 }
 
 function upnp(mapping: PortMappingState): Finding {

@@ -2,12 +2,12 @@ import type { Command } from 'commander'
 import { removePeer, removalText } from '../cell/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
+import { formatAddress, formatSeen } from './peers/peer-text.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeFlags, routeVerb } from '../../base/cli/route-verb.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
 import { MAX_LISTED_PEERS, peerSumsText } from './peers/peer-pages.ts'
 import { connectPeer, listPeers, pingPeer } from './routes.ts'
 import type { PeerRow, PingRow } from './schemas.ts'
@@ -85,9 +85,10 @@ const HEADER = [
   'IN',
   'OUT',
   'SEEN',
+  'ADDRESS',
 ]
 
-const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'REACH', 'RTT ms', 'KIND'] }
+const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'REACH', 'RTT ms', 'KIND', 'IN', 'OUT'] }
 
 function peersText(peers: PeerRow[], width: number | undefined): string {
   const limits = peers.flatMap(({ name, allow }) =>
@@ -112,13 +113,9 @@ function columns(peer: PeerRow): string[] {
     peer.link ?? '-',
     peer.connected ? (peer.reachability ?? 'unknown') : '-',
     ...[peer.receivedBytes, peer.sentBytes].map((bytes) => (bytes === undefined ? '-' : humanSize(bytes))),
-    seenText(peer),
+    formatSeen(peer),
+    formatAddress(peer),
   ]
-}
-
-function seenText({ connected, lastSeen }: PeerRow): string {
-  if (connected) return 'now'
-  return lastSeen ? `${humanDuration((machineTime() - Date.parse(lastSeen)) / 1000)} ago` : '-'
 }
 
 function pingText({ peerId, sequence, roundTripMs, error }: PingRow): string {

@@ -32,6 +32,7 @@ export const peerRow = z
     link: linkKind.nullable().describe('null while the peer is not connected'),
     reachability,
     addresses: z.array(z.string()),
+    host: z.string().exactOptional().describe('The IP address at the other end of its direct connection'),
     roundTripMs: z.number().nullable(),
     score: z.number(),
     receivedBytes: count.exactOptional().describe('From this peer, since the node started'),

@@ -26,6 +26,7 @@ export const register: Register = (program, io) => {
     isDefault: true,
     description: 'list the current alerts of this node and its cell',
     examples: ['kairos alert ls --json'],
+    ownView: { what: 'alerts', roles: ['light', 'witness', 'relay'] },
     text: listText,
   })
   routeVerb(alerts, io, listChanges, {
@@ -98,7 +99,9 @@ function registerSilence(parent: Command, io: Io): void {
 function listText(
   { time, alerts, silences, to, browsers = [], watched, learning }: DocumentOf<typeof listAlerts>,
   width?: number,
+  role?: string,
 ): string {
+  const none = role === undefined ? 'No alerts.' : 'No alerts of this node.'
   const rows = alerts
     .filter(({ cause }) => cause === null)
     .map(({ id, sinceMs, state, isSilenced, text, action }) => {
@@ -109,10 +112,10 @@ function listText(
   const whole = table(['SINCE', 'ALERT', 'STATE', 'WHAT', 'DO'], rows)
   const fits = width === undefined || whole.split('\n').every((line) => line.length <= width)
   return [
-    rows.length === 0 ? 'No alerts.' : fits ? whole : rows.map((row) => paragraphOf(row, width)).join('\n'),
+    rows.length === 0 ? none : fits ? whole : rows.map((row) => paragraphOf(row, width)).join('\n'),
     ...silences.map(({ id, until, reason }) => printable(`${id} is silenced until ${until}. ${reason}`).trimEnd()),
     watchedText(watched, learning),
-    toText([...to, ...browsers]),
+    role === 'witness' || role === 'relay' ? `A ${role} sends no alerts.` : toText([...to, ...browsers]),
   ].join('\n')
 }
 

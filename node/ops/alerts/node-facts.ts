@@ -10,18 +10,13 @@ export const NO_QUORUM = 'no-quorum'
 /** The causes of whatever a missing node brings about. */
 const ABSENCE = [NO_QUORUM, 'member-down/', 'peers']
 
-/** The warnings of these checks are advice on how the mesh is set up, and no incident. Their failures are facts. */
-const ADVICE = new Set([
-  'addresses',
-  'backup',
+/** The warnings of these checks concern how the mesh is set up, and are no incident. Their failures are facts. */
+const OF_SETUP = new Set([
   'cell disk',
   'cell stores',
-  'cell voters',
   'drained member',
   'hosting',
-  'links',
   'pin repair',
-  'record operators',
   'record upgrade',
   'reference',
   'reports',
@@ -79,8 +74,8 @@ const CAUSES: Readonly<Record<string, readonly string[]>> = {
 
 /** The findings of `doctor` that are incidents. */
 export function findingFacts(findings: readonly Finding[], seenMs: number): Condition[] {
-  return findings.flatMap(({ check, ok, message, remedy, isRisk, about }): Condition[] => {
-    if (remedy === undefined || (ok && (isRisk === true || ADVICE.has(check)))) return []
+  return findings.flatMap(({ check, ok, message, remedy, isRisk, isAdvice, about }): Condition[] => {
+    if (remedy === undefined || (ok && (isRisk === true || isAdvice === true || OF_SETUP.has(check)))) return []
     // Every site finds these. The facts of the signals tell them once for the cell.
     if (about?.isOfCell) return []
     return [

@@ -24,6 +24,8 @@ export interface SeriesHistory {
 
 /** What other features get from `await node.load(alerts)`. */
 export interface Alerts {
+  /** Those that are pending or firing, as of the last look. */
+  alerts(): Alert[]
   /** Looks now, and returns the facts that are pending or firing. Surprises and notices are no facts. */
   facts(): Promise<Alert[]>
   /** The last time at which a critical fact was firing without a silence. It is undefined if none has fired. */

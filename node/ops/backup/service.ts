@@ -1,6 +1,6 @@
 import { humanDuration } from '../../base/cli/text.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { asRisk, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, asRisk, good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import type { Backups } from './feature.ts'
@@ -32,11 +32,11 @@ export function create(node: NodeContext): RunningFeature<Backups> {
   }
 }
 
-/** A missing backup is a risk and not a fault, so the finding is at most a warning. */
+/** A missing backup is a risk and not a fault, so the finding is at most advice. */
 export function backupFinding(last: LastBackup | undefined, now: number): Finding {
-  if (last === undefined) return warning('backup', 'no backup has been made on this node', COMMAND)
+  if (last === undefined) return advice('backup', 'no backup has been made on this node', COMMAND, 'make a backup')
   const ageMs = Math.max(0, now - Date.parse(last.created))
   const lacks = [...(last.secrets ? [] : ['secrets']), ...(last.content ? [] : ['content'])].join(' and ')
   const message = `the last backup was made ${humanDuration(Math.round(ageMs / 1000))} ago${lacks && `, without ${lacks}`}`
-  return ageMs > OLD_MS ? warning('backup', message, COMMAND) : good('backup', message)
+  return ageMs > OLD_MS ? advice('backup', message, COMMAND, 'make a new backup') : good('backup', message)
 }

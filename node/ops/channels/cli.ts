@@ -20,9 +20,10 @@ export const register: Register = (program, io) => {
     isDefault: true,
     description: 'list the channels, and what waits on this node',
     examples: ['kairos channel ls'],
-    text: ({ channels }) =>
+    ownView: { what: 'channels', roles: ['light'] },
+    text: ({ channels }, _, role) =>
       channels.length === 0
-        ? 'There are no channels. Add one with `kairos channel add`.'
+        ? `${role ? 'This node has' : 'There are'} no channels. Add one with \`kairos channel add\`.`
         : table(['NAME', 'KIND', 'HOST', 'QUEUED', 'STATE'], channels.map(rowOf)),
   })
   routeVerb(channel, io, testChannel, {

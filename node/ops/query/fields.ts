@@ -86,14 +86,17 @@ const NODE: Field = {
 
 /** The first field is always `node`. */
 export function fieldsOf(topic: string): Field[] {
-  const { columns = [], moreColumns = [] } = declaredTable('queries')[topic] ?? {}
-  return [NODE, ...columns.map((one) => fieldOf(one, true)), ...moreColumns.map((one) => fieldOf(one, false))]
+  const { columns = [], moreColumns = [], titles = {} } = declaredTable('queries')[topic] ?? {}
+  const fields = [...columns.map((one) => fieldOf(one, true)), ...moreColumns.map((one) => fieldOf(one, false))]
+  return [NODE, ...fields.map((field) => ({ ...field, title: titles[field.title] ?? field.title }))]
 }
 
 /** @throws {CodedError} E_INVALID_INPUT, with the list of the topic's fields */
 export function fieldNamed(topic: string, given: string): Field {
   const fields = fieldsOf(topic)
-  const field = fields.find(({ name }) => name === nameOf(given)) ?? fields.find(({ path }) => path === given.trim())
+  const field =
+    fields.find(({ name, title }) => [name, nameOf(title)].includes(nameOf(given))) ??
+    fields.find(({ path }) => path === given.trim())
   if (field !== undefined) return field
   throw new CodedError('E_INVALID_INPUT', `the topic ${topic} has no field "${printable(given.trim())}"`, {
     hint: `its fields are ${fields.map(({ name }) => name).join(', ')}`,

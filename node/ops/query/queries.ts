@@ -3,9 +3,10 @@ import { YES_OR_NO, ROLE_WORDS, type QueryDeclaration } from '../../base/host/qu
 export const QUERIES: Record<string, QueryDeclaration> = {
   host: {
     need: ['status.read'],
+    titles: { DISK: 'DISK USED', FREE: 'DISK FREE' },
     columns: [
-      ['DISK', 5, 'disk.usedPercent'],
-      ['FREE', 9, 'disk.freeBytes'],
+      ['DISK', 11, 'disk.usedPercent'],
+      ['FREE', 11, 'disk.freeBytes'],
       ['STORE', 9, 'store.usedBytes'],
       ['QUOTA', 9, 'store.quotaBytes'],
       ['MEMORY', 7, 'memory.usedPercent'],

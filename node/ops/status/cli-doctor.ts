@@ -3,7 +3,9 @@ import type { Finding } from '../../base/host/findings.ts'
 import { forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
+import { HEALTH_WORDS, judgeHealth, titleOfCheck } from './health.ts'
 
+const MAX_TIPS = 3
 /** The indentation of the lines below a verdict. */
 const INDENT = 6
 
@@ -11,31 +13,43 @@ export const register: Register = (program, io) => {
   const command = program
     .command('doctor')
     .description('check this node, running or not, and suggest remedies; exit code 5 if something is wrong')
-    .option('--all', 'on a terminal, also list the checks that passed')
+    .option('--all', 'on a terminal, also list the advice and the checks that passed')
     .option('--bundle <file>', 'also write a support bundle, which contains no secrets')
     .action(async ({ all, bundle }: { all?: true; bundle?: string }) => {
       const [{ examine }, { writeBundle }] = await Promise.all([
         import('./doctor/examine.ts'),
         import('./doctor/bundle.ts'),
       ])
-      const findings = await examine(io)
+      const incidents: Finding[] = []
+      const findings = await examine(io, (some) => incidents.push(...some))
       const healthy = findings.every(({ ok }) => ok)
       io.exitCode = healthy ? EXIT.ok : EXIT.unhealthy
       if (bundle !== undefined) {
         if (!(await writeBundle(io, bundle, findings))) return
         io.note(`wrote ${bundle}`)
       }
-      await io.document({ healthy, findings }, (width) =>
-        (all || width === undefined ? report : summary)(io, findings, width),
+      const shown = [...findings, ...incidents]
+      await io.document({ healthy, findings, ...(incidents.length > 0 && { incidents }) }, (width) =>
+        all || width === undefined ? report(io, shown, width) : summary(io, shown, width),
       )
     })
   examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')
 }
 
-function summary(io: Io, findings: readonly Finding[], width: number | undefined): string {
-  const problems = findings.filter(({ ok, remedy }) => !ok || remedy !== undefined)
-  const passed = `${counted(findings.length - problems.length, 'check')} passed; --all lists them`
-  return `${report(io, problems, width)}\n${passed}`.trimStart()
+/** The problems, the verdict, and what would make the node safer in one sentence. */
+function summary(io: Io, findings: readonly Finding[], width: number): string {
+  const { state, problems, tips } = judgeHealth(findings)
+  const [faults, warnings] = [false, true].map((ok) => problems.filter((one) => one.ok === ok).length)
+  const counts = [...(faults ? [counted(faults, 'fault')] : []), ...(warnings ? [counted(warnings, 'warning')] : [])]
+  const isStopped = findings.some(({ check, isUnknown }) => check === 'node' && isUnknown)
+  const found = state === 'good' ? 'No problems found' : `Found ${counts.join(' and ')}`
+  const verdict = isStopped
+    ? `${found} in the files. The node is not running, so nothing else can be checked; \`kairos up\` starts it.`
+    : `${found}: ${HEALTH_WORDS[state]}.`
+  const few = new Intl.ListFormat('en').format(tips.slice(-MAX_TIPS).reverse())
+  const safer = tips.length === 0 ? [] : [`To be safer: ${few}. \`kairos doctor --all\` says how.`]
+  const closing = [verdict, ...safer].flatMap((text) => folded(printable(forThisNode(io, text)), width))
+  return `${report(io, problems, width)}\n${closing.join('\n')}`.trimStart()
 }
 
 function report(io: Io, findings: readonly Finding[], width: number | undefined): string {
@@ -48,10 +62,17 @@ function report(io: Io, findings: readonly Finding[], width: number | undefined)
   return `${lines(undefined)}${risks === '' ? '' : `\nIf this machine died now:\n${risks}`}`
 }
 
-function describe(io: Io, { check, ok, message, remedy }: Finding, width = Infinity): string {
-  const verdict = ok ? (remedy === undefined ? 'ok  ' : 'WARN') : 'BAD '
-  const lines = [`${check}: ${message}`, ...(remedy === undefined ? [] : [forThisNode(io, remedy)])].flatMap((text) =>
-    folded(printable(text), width - INDENT),
+function markOf({ ok, remedy, isAdvice, isUnknown }: Finding): string {
+  if (!ok) return 'BAD'
+  if (remedy !== undefined) return isAdvice ? 'note' : 'WARN'
+  return isUnknown ? '?' : 'ok'
+}
+
+function describe(io: Io, finding: Finding, width: number | undefined): string {
+  const { check, message, remedy } = finding
+  const title = width === undefined ? check : titleOfCheck(check)
+  const lines = [`${title}: ${message}`, ...(remedy === undefined ? [] : [forThisNode(io, remedy)])].flatMap((text) =>
+    folded(printable(text), (width ?? Infinity) - INDENT),
   )
-  return lines.map((line, index) => `${(index === 0 ? verdict : '').padEnd(INDENT)}${line}\n`).join('')
+  return lines.map((line, index) => `${(index === 0 ? markOf(finding) : '').padEnd(INDENT)}${line}\n`).join('')
 }

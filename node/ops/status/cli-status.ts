@@ -10,23 +10,30 @@ import { linksText, reachText } from '../../mesh/network/index.ts'
 import { pinSummaryText } from '../../files/pins/index.ts'
 import { examples, limitArgument, type Register } from '../../base/cli/program.ts'
 import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { forThisNode, widthOf } from '../../base/cli/io.ts'
 import { watch } from '../../base/cli/watch.ts'
 
 export const register: Register = (program, io) => {
   const command = program
     .command('status')
     .description('show the status of this node and the mesh; exit code 5 if the node is not ready')
+    .option('-l, --long', 'on a terminal, show the details of this node instead of the table of nodes')
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
-    .action(async (flags: { watch?: true; every: number }) => {
+    .action(async (flags: { long?: true; watch?: true; every: number }) => {
       const client = createClient(io)
       await watch(io, flags, async () => {
         const status = await client.ask<typeof showStatus>(STATUS)
         io.exitCode = status.ready ? EXIT.ok : EXIT.unhealthy
-        return { document: status, text: (width) => describe(status, width) }
+        const width = widthOf(io)
+        if (width === undefined || flags.long || io.flags.json || io.flags.quiet)
+          return { document: status, text: () => describe(status, width) }
+        const { formatShortStatus, loadMeshView } = await import('./short-status.ts')
+        const view = await loadMeshView(client)
+        return { document: status, text: () => forThisNode(io, formatShortStatus(status, view, width)) }
       })
     })
-  examples(command, 'kairos status', 'kairos status --json')
+  examples(command, 'kairos status', 'kairos status -l', 'kairos status --json')
 }
 
 function describe(status: StatusDocument, width: number | undefined): string {
@@ -41,11 +48,11 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ...status.cells.map((cell): [string, string] => ['cell', summaryText(cell)]),
       ...(status.pins === null ? [] : [['pins', pinSummaryText(status.pins)] as [string, string]]),
       ['chain', chainText(status.chain)],
-      ['operators', `${operators.total}, of which ${operators.toleratedFaults} may be Byzantine`],
+      ['operators', `${operators.total}, of which ${operators.toleratedFaults} may fail or lie`],
       ['coherence', coherence === null ? 'none: no signal, or not in this role' : coherenceText(coherence)],
       ['mesh coherence', globalText(status.global)],
       ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
-      ['memory', humanSize(status.memory.rssBytes)],
+      ['memory', `${humanSize(status.memory.rssBytes)} of RAM`],
       ...status.warnings.map((warning): [string, string] => ['warning', warning]),
     ],
     width,

@@ -4,7 +4,10 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { eventStream, json, text } from '../../base/http/answer.ts'
 import { formatEvents } from '../../base/http/events.ts'
 import { serve } from '../../base/http/serve.ts'
+import { askFullNodes } from '../../mesh/cell/index.ts'
 import { checkNode } from './checks.ts'
+import { judgeHealth } from './health.ts'
+import { listIncidents } from './incidents.ts'
 import { observeNode } from './metrics.ts'
 import * as route from './routes.ts'
 
@@ -12,6 +15,7 @@ import * as route from './routes.ts'
 export function create(node: NodeContext): RunningFeature {
   const { operations, metrics } = node
   observeNode(metrics, operations)
+  node.api.explainRole(() => ({ role: node.membership.self.role, hint: askFullNodes(node) }))
   return {
     answers: {
       async *status() {
@@ -30,7 +34,16 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.showId, () => operations.id()),
       serve(route.showVersion, () => operations.version()),
       serve(route.showStatus, () => operations.status()),
-      serve(route.runDoctor, async () => ({ findings: await operations.doctor() })),
+      serve(route.runDoctor, async () => {
+        const findings = await operations.doctor()
+        const incidents = listIncidents(node, findings)
+        return { findings, ...(incidents.length > 0 && { incidents }) }
+      }),
+      serve(route.showHealth, async () => {
+        const { examineOwnFiles } = await import('./doctor/examine.ts')
+        const findings = (await Promise.all([examineOwnFiles(node.paths), operations.doctor()])).flat()
+        return judgeHealth([...findings, ...listIncidents(node, findings)])
+      }),
       serve(route.watchEvents, (call) => {
         const cursor = call.params.cursor ?? lastEventId(call.header)
         async function* watch(cursor: number | undefined, signal: AbortSignal) {

@@ -3,6 +3,7 @@ import { finding } from '../../base/host/findings.ts'
 import { defineRoute, EVENTS_TYPE } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
 import { readinessDocument, statusDocument } from './schemas.ts'
+import { HEALTH_STATES } from './health.ts'
 import { STATUS } from './endpoint.ts'
 
 export const showAlive = defineRoute({
@@ -51,7 +52,30 @@ export const runDoctor = defineRoute({
   policy: 'read',
   summary: 'Checks of the running node, each with its remedy.',
   params: nothing,
-  answers: { document: z.object({ findings: z.array(finding) }) },
+  answers: {
+    document: z.object({
+      findings: z.array(finding),
+      incidents: z
+        .array(finding)
+        .exactOptional()
+        .describe('Why the node is not ready, and the firing alerts, where no finding says the same'),
+    }),
+  },
+})
+
+export const showHealth = defineRoute({
+  method: 'GET',
+  path: '/api/v1/health',
+  policy: 'read',
+  summary: 'The verdict of all checks, as `kairos doctor`, `kairos status` and the page give it.',
+  params: nothing,
+  answers: {
+    document: z.object({
+      state: z.enum(HEALTH_STATES).describe('`watch` with warnings, and `bad` if a check has failed'),
+      problems: z.array(finding),
+      tips: z.array(z.string()).describe('What would make the node safer'),
+    }),
+  },
 })
 
 export const watchEvents = defineRoute({

@@ -5,6 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../base/cli/program.ts'
+import { noteOwnView } from '../../base/cli/own-view.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { printable } from '../../base/cli/text.ts'
 import { createWhole, writeNew } from '../../base/cli/output.ts'
@@ -106,14 +107,16 @@ function registerLs(glyph: Command, io: Io): void {
     .action(async (words: string[], { name, harmony }: { name?: string; harmony?: string }) => {
       const rows: GlyphRow[] = []
       let unread = 0
-      for await (const row of createClient(io).rows(listGlyphs, { text: words.join(' '), name, harmony })) {
+      const client = createClient(io)
+      const role = await noteOwnView(io, client, { what: 'glyphs', roles: ['witness'] })
+      for await (const row of client.rows(listGlyphs, { text: words.join(' '), name, harmony })) {
         if (io.flags.json) await io.row(row, () => '')
         else if (row.unread === undefined) rows.push(row)
         else unread += 1
       }
       if (unread > 0) io.note(`${unread} could not be read now, so their guidance was not searched`)
       if (rows.length > 0) await io.write(listText(io, rows))
-      else if (!io.flags.json) io.note('no such glyph')
+      else if (!io.flags.json && role === undefined) io.note('no such glyph')
     })
   examples(command, 'kairos glyph ls', 'kairos glyph ls nose mouth', 'kairos glyph ls --harmony calm')
 }

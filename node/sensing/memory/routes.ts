@@ -47,6 +47,8 @@ const memoryContent = state
 export type MemoryContent = z.output<typeof memoryContent>
 
 const span = { from: isoTime.nullable(), to: isoTime.nullable(), stretches: count, bytes: count }
+export const MAX_LISTED_SNAPSHOTS = 20
+
 const keptMemory = z
   .object({
     isOn: z.boolean().describe('Whether the full nodes seal their journals'),
@@ -60,6 +62,11 @@ const keptMemory = z
       .array(z.string())
       .exactOptional()
       .describe('After a sealing, the light nodes whose older entries wait for the next one'),
+    snapshots: z
+      .array(z.object({ cid: z.string(), created: isoTime }))
+      .exactOptional()
+      .describe(`The newest ${MAX_LISTED_SNAPSHOTS} pinned snapshots, in the list of the memory`),
+    moreSnapshots: count.exactOptional().describe('How many older ones `snapshots` leaves out'),
     ...span,
     roots: z.array(
       z.object({

@@ -15,7 +15,7 @@ import type { Listed } from './format.ts'
 import { listDistinct } from './plan.ts'
 import { readContent } from './read.ts'
 import { createHostedSearch, recover } from './recover.ts'
-import { isOpen, listParts, listRoots, readFurtherKeys, readSettings } from './roots.ts'
+import { isOpen, listParts, listPins, listRoots, readFurtherKeys, readSettings } from './roots.ts'
 import * as route from './routes.ts'
 import { Sealer } from './sealer.ts'
 import { pinSnapshot } from './snapshot.ts'
@@ -64,7 +64,10 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
       },
     },
     handlers: [
-      serve(route.listMemory, ({ signal }) => survey(signal)),
+      serve(route.listMemory, async ({ signal }) => ({
+        ...(await survey(signal)),
+        ...(await listSnapshots(node, signal)),
+      })),
       serve(route.readMemory, ({ params, signal }) => readContent(node, params, signal)),
       serve(route.keepMemory, ({ params, signal }) =>
         keep(requireFull(node), sealer, params, signal).then(() => seal(signal)),
@@ -145,6 +148,16 @@ async function describe(node: NodeContext, signal: AbortSignal): Promise<route.K
     ...measure(listDistinct(all.filter(isOpen))),
     roots,
   }
+}
+
+async function listSnapshots(
+  node: NodeContext,
+  signal: AbortSignal,
+): Promise<Pick<route.KeptMemory, 'snapshots' | 'moreSnapshots'>> {
+  const all: { cid: string; created: string }[] = []
+  for await (const { cid, created } of listPins(node, 'snapshot', signal)) all.push({ cid, created })
+  const snapshots = all.sort((a, b) => a.created.localeCompare(b.created)).slice(-route.MAX_LISTED_SNAPSHOTS)
+  return { snapshots, moreSnapshots: all.length - snapshots.length }
 }
 
 function check({ isOn, from, to, bytes, roots }: route.KeptMemory, problem: string | undefined): Finding {

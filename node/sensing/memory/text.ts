@@ -84,7 +84,7 @@ export function formatKept(kept: KeptMemory): string {
     ['space', `${humanSize(bytes)}${spaceBytes === null ? '' : ` of ${humanSize(spaceBytes)}`}`],
     ['hosts', hosts.join(', ') || 'none'],
     ['recovery key', recoveryKeys > 1 ? `yes, ${recoveryKeys} keys` : hasRecoveryKey ? 'yes' : 'none'],
-    ['snapshots', '`kairos pin ls --metadata kind=memory` lists them'],
+    ['snapshots', formatSnapshots(kept)],
     [
       'waiting',
       waiting &&
@@ -99,7 +99,17 @@ export function formatKept(kept: KeptMemory): string {
     root.state,
     root.heldAt.join(', ') || '-',
   ])
-  return rows.length === 0
-    ? head
-    : `${head.trimEnd()}\n\n${table(['ROOT', 'FROM', 'TO', 'SIZE', 'STATE', 'HELD AT'], rows)}`
+  const snapshots = (kept.snapshots ?? []).map(({ cid, created }) => [cid, created])
+  return [
+    `${head.trimEnd()}\n`,
+    ...(rows.length === 0 ? [] : [table(['ROOT', 'FROM', 'TO', 'SIZE', 'STATE', 'HELD AT'], rows)]),
+    ...(snapshots.length === 0 ? [] : [table(['SNAPSHOT', 'PINNED'], snapshots)]),
+  ].join('\n')
+}
+
+function formatSnapshots({ snapshots, moreSnapshots = 0 }: KeptMemory): string {
+  if (snapshots === undefined) return '`kairos memory ls` lists them'
+  const count = snapshots.length + moreSnapshots
+  if (count === 0) return 'none; `kairos memory snapshot` takes one'
+  return moreSnapshots === 0 ? String(count) : `${count}; \`kairos pin ls --metadata kind=memory\` lists all`
 }

@@ -25,7 +25,7 @@ export const register: Register = (program, io) => {
       for await (const row of createClient(io).rows(listRollups, { ...flags, from }))
         await io.row(row, () => (count++ === 0 ? HEADER : '') + rowText(row))
       if (count === 0 && io.flags.json !== true)
-        advise(io, 'there is no roll-up for that time; a node with a signal adds them every five minutes')
+        advise(io, 'this node has no roll-up for that time; a node with a signal adds them every five minutes')
     })
   examples(command, 'kairos rollup --from 30d', 'kairos rollup --of mesh --step minute --from 2h --json')
 }

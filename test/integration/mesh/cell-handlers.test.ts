@@ -173,7 +173,7 @@ describe('the cell on the command line, with real nodes', () => {
     expect((await running.get('three')!.end).code).to.equal(0)
     await voting('one', 'two')
     const doctor = await stage.did('one', ['doctor'])
-    expect(doctor).to.match(/^WARN {2}cell voters: 2 voters: .*\n +invite a third full node, or .*member sleeps/m)
+    expect(doctor).to.match(/^note {2}cell voters: 2 voters: .*\n +invite a third full node, or .*member sleeps/m)
   })
 
   it('removes a member by its name, which stops being one; the last cannot go', async () => {

@@ -61,8 +61,8 @@ describe('backup and restore', () => {
       .and.not.contain(one.later)
   }
 
-  it('doctor warns until a backup is made, with exit code 0', () => {
-    expect(findings[0]).to.match(/^WARN.*no backup/)
+  it('doctor advises a backup until a backup is made, with exit code 0', () => {
+    expect(findings[0]).to.match(/^note.*no backup/)
     expect(findings[1]).to.match(/^ok.*the last backup was made .* ago$/)
     const last = { created: new Date(0).toISOString(), secrets: false, content: true }
     const old = backupFinding(last, 8 * 86_400_000)

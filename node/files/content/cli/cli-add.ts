@@ -130,6 +130,8 @@ async function* showRows(
     progress.clear()
     if ('cid' in row) last = row
     else await showLast()
+    if ('pin' in row && row.pin.allocations.length === 0 && !io.flags.json)
+      io.note('this node keeps the pin by itself, and its cell does not know it')
     if ('status' in row) yield row.status
     else if (quieter === undefined) await io.row(row, () => describe(row, io))
   }
@@ -173,8 +175,8 @@ async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress):
     if (hasRows || flags.byPath !== undefined || !STREAM_INSTEAD.has(codeOf(error))) throw error
   }
   if (hasRows) return
-  const { type, query, chunks } = await bodyOf(io, paths, flags)
-  yield* createClient(io).upload(addContent, { ...query, ...paramsOf(flags) }, { type, chunks: progress.count(chunks) })
+  const { type, query, chunks } = await bodyOf(io, paths, flags, progress)
+  yield* createClient(io).upload(addContent, { ...query, ...paramsOf(flags) }, { type, chunks })
 }
 
 /** Lets the node read a single large file itself. Yields nothing for any other input. */
@@ -242,12 +244,17 @@ interface Body {
   chunks: AsyncIterable<Uint8Array>
 }
 
-async function bodyOf(io: Io, paths: string[], flags: Flags): Promise<Body> {
+/** The progress counts the bytes of the files, and not those of the archive around them. */
+async function bodyOf(io: Io, paths: string[], flags: Flags, { count }: Progress): Promise<Body> {
   const stream = await streamOf(io, paths, flags)
   if (flags.car !== undefined)
-    return { type: CAR_TYPE, query: {}, chunks: stream?.content ?? readInput(paths[0]!, io.signal) }
-  if (stream !== undefined) return { type: BYTES_TYPE, query: { name: stream.path }, chunks: stream.content }
-  return { type: TAR_TYPE, query: {}, chunks: writeTar(filesOf(io, paths, flags)) }
+    return { type: CAR_TYPE, query: {}, chunks: count(stream?.content ?? readInput(paths[0]!, io.signal)) }
+  if (stream !== undefined) return { type: BYTES_TYPE, query: { name: stream.path }, chunks: count(stream.content) }
+  async function* counted(): ReturnType<typeof filesOf> {
+    for await (const entry of filesOf(io, paths, flags))
+      yield entry.content === undefined ? entry : { ...entry, content: count(entry.content) }
+  }
+  return { type: TAR_TYPE, query: {}, chunks: writeTar(counted()) }
 }
 
 /** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */

@@ -43,12 +43,14 @@ function registerVerify(repo: Command, io: Io): void {
 }
 
 function statText(stat: RepoStatDocument): string {
-  const { blocks, usedBytes, quotaBytes, freeBytes, pins, path, uses, beside } = stat
+  const { blocks, usedBytes, quotaBytes, freeBytes, roomBytes = freeBytes, pins, path, uses, beside } = stat
+  const free = roomBytes < freeBytes ? `${humanSize(roomBytes)} of the disk` : `${humanSize(freeBytes)} of the quota`
+  const quota = roomBytes < freeBytes ? ', but the disk has less room' : ''
   return list([
     ['blocks', String(blocks)],
-    ['used', [`${humanSize(usedBytes)} of ${humanSize(quotaBytes)}`, percent(usedBytes, quotaBytes)].join(', ')],
+    ['used', `${humanSize(usedBytes)} of ${humanSize(quotaBytes)}, ${percent(usedBytes, quotaBytes)}${quota}`],
     ...usesRows(uses),
-    ['free for pins', `${humanSize(freeBytes)} of the quota, with what gc would free`],
+    ['free for pins', `${free}, with what gc would free`],
     ['pins', `${pins.pinned} pinned, ${pins.pinning} on the way, ${pins.failed} failed`],
     ...scrubRows(stat),
     ['path', path],

@@ -44,7 +44,7 @@ export function pinningContent(
 async function* addPinned(
   parts: PinningParts,
   entries: AsyncIterable<AddEntry>,
-  { pin, wait, ...options }: PinningAddOptions & { pin: PinOptions },
+  { pin, wait, notesNames, ...options }: PinningAddOptions & { pin: PinOptions },
   signal: AbortSignal,
 ): AsyncGenerator<AddRow | AddPinRow> {
   const { content, pins } = parts
@@ -56,9 +56,10 @@ async function* addPinned(
   try {
     await pushes.open(others, signal)
     const onBlock = (cid: CID, bytes: Uint8Array): Promise<void> => pushes.push(cid, bytes)
-    const roots = new Set<string>()
+    const roots = new Map<string, Pick<PinOptions, 'fileName'>>()
     for await (const row of content.add(entries, options, signal, { lease, ...(others.length > 0 && { onBlock }) })) {
-      if (isRoot(row, options)) roots.add(row.cid)
+      const isNamed = notesNames && pin.name === undefined && !options.car && row.path !== ''
+      if (isRoot(row, options) && !roots.has(row.cid)) roots.set(row.cid, isNamed ? { fileName: row.path } : {})
       yield row
     }
     await pushes.finish()
@@ -80,17 +81,18 @@ function isRoot({ path }: AddRow, { wrapWithDirectory }: AddOptions): boolean {
 /** Adds all pins before it waits for any of them. */
 async function* pinAll(
   { operations, beforePin }: PinService,
-  roots: ReadonlySet<string>,
+  roots: ReadonlyMap<string, Pick<PinOptions, 'fileName'>>,
   { pin, wait }: { pin: PinOptions; wait: PinWait | undefined },
   signal: AbortSignal,
 ): AsyncGenerator<AddPinRow> {
-  for (const root of roots) {
+  for (const [root, named] of roots) {
     await beforePin?.(root, pin, signal)
-    if (wait === undefined) yield { pin: await operations.add(root, pin, signal) }
-    else if (roots.size > 1) await operations.add(root, pin, signal)
+    if (wait === undefined) yield { pin: await operations.add(root, { ...pin, ...named }, signal) }
+    else if (roots.size > 1) await operations.add(root, { ...pin, ...named }, signal)
   }
   if (wait === undefined) return
-  for (const root of roots) for await (const status of operations.addAndWait(root, pin, wait, signal)) yield { status }
+  for (const [root, named] of roots)
+    for await (const status of operations.addAndWait(root, { ...pin, ...named }, wait, signal)) yield { status }
 }
 
 /** Copies of one `add` on their way to several members. */

@@ -41,6 +41,7 @@ import { isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../../names/index.ts'
 import { contentMeant } from '../meant.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
+import { noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
 import { printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
@@ -62,6 +63,7 @@ export const register: Register = (program, io) => {
     registerOne(pin, io)
 }
 
+const OWN_PINS: OwnView = { what: 'pins', roles: ['witness'] }
 const CID = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
 const OTHER = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
 
@@ -229,7 +231,10 @@ async function each(io: Io, texts: string[], act: (text: string, show: Show) => 
 
 async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
   if (io.flags.quiet === undefined && io.flags.json === undefined)
-    advise(io, 'agreed; `kairos pin status` tells when it is held')
+    advise(
+      io,
+      `${pin.allocations.length > 0 ? 'agreed' : 'kept on this node only'}; \`kairos pin status\` tells when it is held`,
+    )
   await show(pin, (width) => (io.flags.quiet === undefined ? pinText(pin, width) : pin.cid))
 }
 
@@ -283,6 +288,7 @@ function registerLs(pin: Command, io: Io): void {
       const document = await client.ask(getPin, { path: await contentMeant(client, text) })
       return io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
     }
+    await noteOwnView(io, client, OWN_PINS)
     return pages(io, flags, {
       load: (page) =>
         client.ask(listPins, io.flags.quiet ? page : { ...page, sizes: true }).catch((error: unknown) => {
@@ -333,6 +339,7 @@ function registerStatus(pin: Command, io: Io): void {
         const document = await client.ask(showPinStatus, { path, local: flags.local })
         return io.document(document, () => show([document]))
       }
+      await noteOwnView(io, client, OWN_PINS)
       return pages(io, flags, {
         load: (page) => client.ask(listPinStatuses, page),
         rowsOf: ({ statuses }: PinStatusListDocument) => statuses,
@@ -439,8 +446,10 @@ function registerPlan(pin: Command, io: Io): void {
     .description('show which copies repair and rebalancing would move, and why; nothing is changed')
     .option('--limit <n>', 'how many moves and short pins to list; 1000 of each by default', countArgument(1))
     .action(async ({ limit }: { limit?: number }) => {
-      const document = await createClient(io).ask(planRepairs, { limit })
-      await io.document(document, (width) => planText(document, width))
+      const client = createClient(io)
+      const document = await client.ask(planRepairs, { limit })
+      const role = await noteOwnView(io, client, OWN_PINS)
+      await io.document(document, (width) => (role === undefined ? planText(document, width) : ''))
       const { moves, short, lacking = [], more, moreShort = 0 } = document
       if (more + moreShort === 0 || io.flags.json) return
       const all = Math.max(moves.length + more, (lacking.length || short.length) + moreShort)

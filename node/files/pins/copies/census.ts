@@ -12,6 +12,7 @@ import type { PinCell, PinMesh, Proofs } from '../ports.ts'
 import type { PinCopy } from '../schemas.ts'
 import type { Observer } from '../status.ts'
 import { countCopies, holdsAll, type HeldCounts } from './count.ts'
+import { fileNameIn, shownNameOf } from '../marks/file-name.ts'
 
 const MAX_PINS = 20_000
 const PAGE = 500
@@ -156,5 +157,6 @@ function tally(
       state === 'whole' || (sleeps && state === 'silent' && proofs.provenAt(cid, peerId) !== undefined),
   )
   const isOnlyHere = having.length === 0 ? leaving.has(cid) : having.every(({ peerId }) => peerId === mesh.self)
-  if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin)) census.onlyHere.push(name || cid)
+  if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin))
+    census.onlyHere.push(shownNameOf({ name, ...fileNameIn(metadata) }) || cid)
 }

@@ -15,7 +15,7 @@ import {
   removeMember,
   undrainMember,
 } from '../routes.ts'
-import { drainText, grantText, membersText, removalText, sleepsText } from '../text.ts'
+import { drainText, grantText, membersText, othersNote, othersText, removalText, sleepsText } from '../text.ts'
 import { renameMember } from '../../membership/index.ts'
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
@@ -32,7 +32,9 @@ export const register: Register = (program, io) => {
     description: 'list the members; exit code 5 if there is no quorum',
     examples: ['kairos member ls', 'kairos member ls --stale'],
     isTable: true,
-    text: ({ members }, width) => membersText(members, width),
+    // Programs read the table from a pipe, so the other nodes go to stderr there.
+    text: (listed, width) => `${membersText(listed.members, width)}${io.stdout.isTTY ? othersText(listed, width) : ''}`,
+    cut: (listed) => (io.stdout.isTTY || io.flags.json || io.flags.quiet ? undefined : othersNote(listed)),
   })
   routeVerb(members, io, removeMember, {
     name: 'rm',

@@ -2,7 +2,7 @@ import type { Connection, Libp2p, Peer } from '@libp2p/interface'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { PeerStatus } from '../../../../protocols/status/index.ts'
 import { unlessNotFound } from '../patches/address-book.ts'
-import { isRelayed } from '../addresses/address-range.ts'
+import { hostOf, isRelayed } from '../addresses/address-range.ts'
 import type { PeerMemory } from './peer-memory.ts'
 import type { PeerTraffic, Traffic } from './peer-traffic.ts'
 import type { Link, ListedMember, NetworkPeer, PeerCounts } from '../types.ts'
@@ -68,6 +68,7 @@ function row({ peerId, name, role, cell, allow }: ListedMember, known: KnownPeer
   const seenAt = traffic?.heardAt ?? known.rememberedAt
   // A direct connection says more than a relayed one.
   const best = connections.find(({ direct }) => direct) ?? connections[0]
+  const host = best && hostOf(best.remoteAddr)
   return {
     peerId,
     name,
@@ -81,6 +82,7 @@ function row({ peerId, name, role, cell, allow }: ListedMember, known: KnownPeer
     link: link?.kind ?? null,
     reachability: link?.reachability ?? 'unknown',
     addresses: stored?.addresses.map(({ multiaddr }) => multiaddr.toString()) ?? [],
+    ...(host !== undefined && { host }),
     roundTripMs: best?.rtt ?? null,
     score,
     receivedBytes: traffic?.receivedBytes ?? 0,

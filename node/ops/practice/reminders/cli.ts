@@ -32,7 +32,7 @@ export const register: Register = (program, io) => {
     description: 'list the reminders of this node',
     examples: ['kairos practice ls'],
     isTable: true,
-    text: ({ reminders }, width) => (reminders.length === 0 ? 'no reminders' : tableOf(reminders, width)),
+    text: ({ reminders }, width) => (reminders.length === 0 ? 'this node has no reminders' : tableOf(reminders, width)),
   })
   routeVerb(practice, io, removeReminder, {
     name: 'rm',

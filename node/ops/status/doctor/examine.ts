@@ -23,7 +23,7 @@ import { IS_WINDOWS } from '../../../base/system/system.ts'
 const UNKNOWN_ACCESS = 'Windows does not tell who else can read it'
 
 /** What can be seen from outside, then what the node says of itself when it runs. Never throws for what it finds. */
-export async function examine(io: Io): Promise<Finding[]> {
+export async function examine(io: Io, onIncidents: (incidents: Finding[]) => void): Promise<Finding[]> {
   const paths = resolvePaths({ path: io.flags.path, env: io.env })
   // Every other check would fail for the same reason, and advise a new node.
   if (io.flags.api === undefined && (await readdir(paths.root).then(({ length }) => length === 0, isMissing)))
@@ -43,10 +43,10 @@ export async function examine(io: Io): Promise<Finding[]> {
       ...(await Promise.all(local)),
       ...(config === undefined ? [] : [checkConfiguredAddresses(config.network)]),
       ...(config === undefined ? [] : await checkStores(applyConfiguredPaths(paths, config))),
-      { check: 'node', ok: true, message: 'not running; start it with kairos run' },
+      { check: 'node', ok: true, isUnknown: true, message: 'not running; start it with kairos run' },
     ]
   }
-  return [...(await Promise.all(local)), ...(await askNode(io, paths, running))]
+  return [...(await Promise.all(local)), ...(await askNode(io, paths, running, onIncidents))]
 }
 
 /** The checks that `examine` makes from outside, for a running node that is asked by another. */
@@ -164,10 +164,16 @@ async function checkPort({ api }: Config): Promise<string> {
   return `${api.host}:${api.port} is free`
 }
 
-async function askNode(io: Io, paths: Paths, pid: number | undefined): Promise<Finding[]> {
+async function askNode(
+  io: Io,
+  paths: Paths,
+  pid: number | undefined,
+  onIncidents: (incidents: Finding[]) => void,
+): Promise<Finding[]> {
   const token = await checkToken(paths, io.flags.token === undefined)
   try {
-    const { findings } = await createClient(io).ask(runDoctor)
+    const { findings, incidents = [] } = await createClient(io).ask(runDoctor)
+    onIncidents(incidents)
     return [
       token,
       { check: 'node', ok: true, message: `running${pid === undefined ? '' : `, pid ${pid}`}` },

@@ -1,7 +1,8 @@
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
 import { shellWord, someOf } from '../../../base/cli/text.ts'
-import { good, warning, type Finding } from '../../../base/host/findings.ts'
+import { advice, good, warning, type Finding } from '../../../base/host/findings.ts'
 
+const [LET_INVITE, ADD_NODES] = ['let a second node invite', 'run three full nodes']
 const BRING_BACK = 'Start the members that are away, or replace them.'
 
 /** @param others - the other members that may invite */
@@ -20,7 +21,8 @@ export function invitations(
     : `Invite the next full node with that right: \`kairos invite --role full --rights issue${mayFound ? ' found' : ''}\`.`
   if (others.length > 0) return warning(check, `the other members that may invite are away: ${names(others)}`, remedy)
   const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
-  return warning(check, `${who}, so nobody could join until the cell grants the right`, remedy)
+  const message = `${who}, so nobody could join until the cell grants the right`
+  return advice(check, message, remedy, hasOtherMembers ? LET_INVITE : undefined)
 }
 
 /**
@@ -35,7 +37,7 @@ export function founding(holders: readonly string[], next: string | undefined): 
     next === undefined
       ? 'Invite the next full node with that right: `kairos invite --role full --rights issue found`.'
       : `Have the operators give it to a member: run \`kairos validator move found ${shellWord(next)}\` on a validator.`
-  return warning(check, `${who} the right found, which is needed to invite a new operator`, remedy)
+  return advice(check, `${who} the right found, which is needed to invite a new operator`, remedy)
 }
 
 /**
@@ -57,14 +59,24 @@ export function quorum(voters: number, isVoter: boolean, hasSleeper = false, awa
     )
   const remedy = 'Run three full nodes: `kairos invite --role full`.'
   if (voters === 2)
-    return warning(check, 'the cell has two voters, so it would stop until `kairos recover` runs on the other', remedy)
+    return advice(
+      check,
+      'the cell has two voters, so it would stop until `kairos recover` runs on the other',
+      remedy,
+      'add a third full node',
+    )
   if (hasSleeper)
-    return warning(
+    return advice(
       check,
       'this is the only voter, so the cell would stop until `kairos recover` runs on a member that sleeps',
       remedy,
     )
-  return warning(check, 'this is the only voter, so pins and names could only come back from a backup', remedy)
+  return advice(
+    check,
+    'this is the only voter, so pins and names could only come back from a backup',
+    remedy,
+    ADD_NODES,
+  )
 }
 
 /** @param cell - this node's cell. A follower need not be connected to the validators of other cells. */
@@ -89,7 +101,7 @@ export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators'
           'A cell of four full nodes has four validators and survives the loss of one.',
         ]
       : ['the others run `kairos recover`', 'Run more full nodes in this cell, or add operators to the mesh.']
-  return warning(check, `this node ${share}, so the chain would halt until ${until}`, remedy)
+  return advice(check, `this node ${share}, so the chain would halt until ${until}`, remedy)
 }
 
 export interface SingleCopies {
@@ -106,5 +118,6 @@ export function content({ count, example, isPartial, remedy }: SingleCopies): Fi
   if (count === 0) return good(check, `no pin${isPartial ? ' among those looked at' : ''} has its only copy here`)
   const pins = count === 1 ? '1 pin has its' : `${count} pins have their`
   const such = example === undefined ? '' : `, such as ${example}`
-  return warning(check, `${isPartial ? 'at least ' : ''}${pins} only copy on this machine${such}`, remedy)
+  const message = `${isPartial ? 'at least ' : ''}${pins} only copy on this machine${such}`
+  return advice(check, message, remedy, 'keep a second copy of every pin')
 }

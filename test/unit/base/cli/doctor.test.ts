@@ -4,7 +4,7 @@ import { temporaryDirectory } from '../../../helpers/node-directory.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 
 describe('kairos doctor', () => {
-  it('counts the passed checks on a terminal, and lists them with --all or in a pipe', async () => {
+  it('gives only the verdict on a terminal, and lists the advice and the passed checks with --all or in a pipe', async () => {
     const { path, remove } = await temporaryDirectory()
     try {
       await kairosHere(['init', '--profile', 'test', '--path', path])
@@ -16,7 +16,8 @@ describe('kairos doctor', () => {
       expect(passed).to.be.above(1)
       expect([count(short, /^ok /), count(all, /^ok /)]).to.deep.equal([0, passed])
       expect(count(short, /^(WARN|BAD) /)).to.equal(count(piped, /^(WARN|BAD) /))
-      expect(short).to.contain(`${passed} checks passed`)
+      expect([count(short, /^note /), count(all, /^note /), count(piped, /^note /)]).to.deep.equal([0, 1, 1])
+      expect(short).to.match(/^No problems found in the files. The node is not running/)
     } finally {
       await remove()
     }

@@ -7,6 +7,8 @@ import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
 
 const json = { flags: { json: true as const } }
 const quiet = { flags: { quiet: true as const } }
+/** Some verbs also ask for the node's role. */
+const ofPins = (calls: string[]) => calls.filter((call) => call !== 'id')
 
 describe('verbs of pins', () => {
   const start = verbStarter()
@@ -139,7 +141,7 @@ describe('verbs of pins', () => {
       )
       expect(stdout.split('\n')).to.have.length(3)
       expect(stderr).to.equal('there may be more: --after two, or --all\n')
-      expect(calls).to.deep.equal([
+      expect(ofPins(calls)).to.deep.equal([
         'pins.list {"name":"p","metadata":{"k":"v"},"mode":"direct","allocatedTo":"a"} {"limit":1,"order":"name"}',
       ])
       expect((await run('pin ls --after two')).stderr).to.equal('')
@@ -158,7 +160,7 @@ describe('verbs of pins', () => {
         'photos',
         'second',
       ])
-      expect(calls.slice(0, 2)).to.deep.equal([
+      expect(ofPins(calls).slice(0, 2)).to.deep.equal([
         'pins.list {} {"limit":1000}',
         'pins.list {} {"limit":1000,"after":"two"}',
       ])
@@ -171,7 +173,7 @@ describe('verbs of pins', () => {
       await run(`pin status ${FAKE_CID} --local`)
       await run('pin ls --local --limit 1')
       await run('pin status --filter pinning,pin_error --local --limit 1')
-      expect(calls).to.deep.equal([
+      expect(ofPins(calls)).to.deep.equal([
         `pins.get "${FAKE_CID}"`,
         `pins.status "${FAKE_CID}" {"local":true}`,
         'pins.list {"local":true} {"limit":1}',
@@ -210,7 +212,7 @@ describe('verbs of pins', () => {
     expect((await run(`pin update ${FAKE_CID} ${FAKE_CID} --keep`, quiet)).stdout).to.equal(`${FAKE_CID}\n`)
     expect((await run('pin recover --local')).stdout).to.equal('2 are tried again\n')
     expect((await run('pin plan')).stdout).to.contain('lost')
-    expect(calls).to.deep.equal([
+    expect(ofPins(calls)).to.deep.equal([
       `pins.remove "${FAKE_CID}"`,
       `pins.get "${FAKE_CID}"`,
       `pins.update "${FAKE_CID}" "${FAKE_CID}" {"keep":true}`,

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { AlertTracker } from '../../../../node/ops/alerts/tracker.ts'
 import { findingFacts } from '../../../../node/ops/alerts/node-facts.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
-import { asRisk, bad, good, warning } from '../../../../node/base/host/findings.ts'
+import { advice, asRisk, bad, good, warning } from '../../../../node/base/host/findings.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { virtualSites } from '../../../helpers/time/virtual-alerts.ts'
 
@@ -41,8 +41,13 @@ describe('the alert tracker', () => {
   })
 
   it('takes the findings of doctor for facts, but not its advice', () => {
-    const advice = [good('a', ''), warning('record operators', '', 'add'), asRisk(warning('b', '', 'copy'))]
-    const facts = findingFacts([...advice, bad('pin copies', '', 'start'), warning('new check', '', 'look')], 0)
+    const notes = [
+      good('a', ''),
+      advice('record operators', '', 'add'),
+      warning('pin repair', '', 'on'),
+      asRisk(warning('b', '', 'copy')),
+    ]
+    const facts = findingFacts([...notes, bad('pin copies', '', 'start'), warning('new check', '', 'look')], 0)
     expect(facts.map(({ id, scope, severity }) => [id, scope, severity])).to.eql([
       ['pin-copies', 'cell', 'critical'],
       ['new-check', 'node', 'warning'],

@@ -97,7 +97,9 @@ function isManaged({ metadata, claims }: PinDocument): boolean {
   return claims?.every(({ kind }) => kind === 'glyph' || kind === 'folder' || kind === 'host') === true
 }
 
-function entryOfPin({ cid, name, created, metadata }: PinDocument, status: PinStatusDocument | undefined): Entry {
+function entryOfPin(pin: PinDocument, status: PinStatusDocument | undefined): Entry {
+  const { cid, created, metadata } = pin
+  const name = pin.name || (pin.fileName ?? '')
   const guess = kindOfFile(name)
   const kind = metadata['type'] === 'glyph' ? 'glyph' : guess === 'file' ? 'data' : guess
   const place: Place = { source: 'pin', root: cid, path: [] }
@@ -150,7 +152,7 @@ async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
     throw error
   })
   const [stat, pin] = await Promise.all([ifFile, pinAt(place, signal)])
-  const [name, time] = [place.path.at(-1) ?? (pin?.name || place.root), pin?.created ?? null]
+  const [name, time] = [place.path.at(-1) ?? (pin?.name || pin?.fileName || place.root), pin?.created ?? null]
   if (stat === undefined) {
     const kind = pin?.metadata['type'] === 'glyph' ? 'glyph' : 'data'
     return {

@@ -27,7 +27,7 @@ export class PinDialog extends Dialog {
     this.#canChange = canChange
   }
 
-  heading = (): string => this.#status.value?.name || shortCid(this.#cid)
+  heading = (): string => this.#status.value?.name || this.#status.value?.fileName || shortCid(this.#cid)
 
   content(): TemplateResult {
     const { value: pin, error } = this.#status

@@ -48,7 +48,10 @@ class ContentPlace extends Room {
   override render(): TemplateResult {
     const { source, root, path } = this.place
     const { value: opened, error } = this.#opened
-    const rootName = source === 'folder' || root.startsWith('@') ? root : this.#pin.value?.name || shortCid(root)
+    const rootName =
+      source === 'folder' || root.startsWith('@')
+        ? root
+        : this.#pin.value?.name || this.#pin.value?.fileName || shortCid(root)
     const names = [rootName, ...path]
     return html`<nav class="crumbs" aria-label=${t('Path')}>
         <a href=${TOP}>${t('Content')}</a>
@@ -85,7 +88,7 @@ class ContentPlace extends Room {
         this.place.source === 'pin' && (opened === undefined || !isDirectory(opened.self))
           ? html`<light-fetch
               .path=${cidPathOf(this.place)}
-              .name=${this.place.path.at(-1) ?? pin?.name}
+              .name=${this.place.path.at(-1) ?? (pin?.name || pin?.fileName)}
             ></light-fetch>`
           : nothing
       }

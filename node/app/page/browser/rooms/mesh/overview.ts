@@ -4,6 +4,7 @@ import type { CoherenceDocument, LockStatus } from '../../../../../sensing/coher
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
+import { titleOfCheck, type Health } from '../../../../../ops/status/health.ts'
 import { count, date, list, plural } from '../../format.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
@@ -23,6 +24,8 @@ export interface OverviewData {
   /** Whether further pins may lack a copy. */
   isLackingCut?: boolean
   firing: readonly Alert[]
+  /** The verdict that `doctor` gives too. Without it, as under a narrow token, the notes decide. */
+  health?: Health | undefined
   /** The epoch from which this page has verified the chain, unless that is the genesis. */
   believed: VerifiedEpoch['since']
   recovery?: VerifiedEpoch['recovery']
@@ -112,11 +115,12 @@ export interface Overview {
 /** Whether all is well, in words. */
 export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Overview {
   const { status, validators } = known
+  const { health } = known
+  const seen = [...absencesOf(known, nodes), ...reachNotes(known), ...pinNotes(known)]
   const notes = [
-    ...problemsOf(known),
-    ...absencesOf(known, nodes),
-    ...reachNotes(known),
-    ...pinNotes(known),
+    ...(health === undefined ? problemsOf(known) : findingsOf(known, health)),
+    // No note may sound worse than the verdict.
+    ...seen.map((note): Note => (health?.state === 'good' ? { ...note, tone: 'quiet' } : note)),
     ...outOfPhase(nodes),
     ...beliefOf(known),
   ]
@@ -127,10 +131,22 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
   const who = isUncounted ? operators : t('{0} of {1}', plural(sumOf(sizesOf(known)), t('node'), t('nodes')), operators)
   // The alerts stand above this overview, so they need no note.
   const alerts = known.firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
-  const tones = new Set([...notes.map(({ tone }) => tone), ...alerts])
+  const tones = new Set(health === undefined ? [...notes.map(({ tone }) => tone), ...alerts] : [health.state])
   if (tones.has('bad')) return { tone: 'bad', notes, title: t('{0}: something is wrong', who) }
   if (tones.has('watch')) return { tone: 'watch', notes, title: t('{0}, nearly all is well', who) }
   return { tone: 'good', notes, title: t('{0}, all is well', who) }
+}
+
+/** The alerts stand above the overview, so what one of them says is not repeated. */
+function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData, { problems }: Health): Note[] {
+  const untold = problems.filter(({ message }) => !firing.some(({ text }) => text.endsWith(message)))
+  return [
+    ...untold.map(({ check, ok, message }): Note => ({
+      tone: ok ? 'watch' : 'bad',
+      text: `${titleOfCheck(check)}: ${message}`,
+    })),
+    ...warnings.filter((text) => !caveats.includes(text)).map((text): Note => ({ tone: 'quiet', text })),
+  ]
 }
 
 function problemsOf({ status: { ready, reasons, chain, cells, warnings, caveats = [] } }: OverviewData): Note[] {

@@ -6,7 +6,7 @@ import type { showCoherence } from '../../../../../sensing/coherence/routes.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
 import type { PinStatus } from '../../../../../files/pins/schemas.ts'
-import type { showStatus } from '../../../../../ops/status/routes.ts'
+import type { showHealth, showStatus } from '../../../../../ops/status/routes.ts'
 import { get, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
 import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
@@ -82,6 +82,12 @@ export default class MeshRoom extends Room {
     restMs: 2000,
     everyMs: 60_000,
   })
+  readonly #health = new Live(this, (signal) => get<typeof showHealth>('/api/v1/health', {}, signal), {
+    on: [...PEERS, 'cell', 'pin', 'signal', 'alert'],
+    restMs: 2000,
+    isCostly: true,
+    everyMs: 15_000,
+  })
   readonly #inviting = new Action(this)
   #chosen: string | undefined
   #search = ''
@@ -103,6 +109,7 @@ export default class MeshRoom extends Room {
       lacking: this.#lacking.value?.statuses,
       isLackingCut: typeof this.#lacking.value?.next === 'string',
       firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
+      health: this.#health.error === undefined ? this.#health.value : undefined,
       believed: this.#epoch.value?.since ?? null,
       recovery: this.#epoch.value?.recovery,
     }

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { explainConfig, setLogLevel, showLog } from '../../../../../ops/admin/routes.ts'
+import { titleOfCheck } from '../../../../../ops/status/health.ts'
 import type { Finding } from '../../../../../base/host/findings.ts'
 import type { RowOf } from '../../../../../base/http/route.ts'
 import type { runDoctor, showStatus } from '../../../../../ops/status/routes.ts'
@@ -97,7 +98,8 @@ export default class NodeRoom extends Room {
     return html`<h2>${t('Health')}</h2>
       ${problem(error)}
       <ul class="findings">
-        ${wrong.map((one) => finding(one, 'bad'))} ${better.map((one) => finding(one, 'watch'))}
+        ${wrong.map((one) => finding(one, 'bad'))}
+        ${better.map((one) => finding(one, one.isAdvice ? 'quiet' : 'watch'))}
       </ul>
       <details>
         <summary>${t('{0} found nothing wrong', plural(fine.length, t('check'), t('checks')))}</summary>
@@ -113,7 +115,7 @@ export default class NodeRoom extends Room {
     return html`<section>
       <h2>${t('If this machine died now')}</h2>
       <ul class="findings">
-        ${risks.map((one) => finding(one, one.remedy === undefined ? 'good' : 'watch'))}
+        ${risks.map((one) => finding(one, one.remedy === undefined ? 'good' : one.isAdvice ? 'quiet' : 'watch'))}
       </ul>
     </section>`
   }
@@ -186,7 +188,7 @@ export default class NodeRoom extends Room {
 
 function finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
   return html`<li>
-    <span class=${tone}>${check}</span> ${withCommands(sentence(message))}
+    <span class=${tone}>${titleOfCheck(check)}</span> ${withCommands(sentence(message))}
     ${remedy === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(remedy))}</p>`}
   </li>`
 }

@@ -1,0 +1,22 @@
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import type { Role } from '../../../protocols/admission/index.ts'
+import { showId } from '../http/identity-routes.ts'
+import type { Client } from './client.ts'
+import { noteCut, type Io } from './io.ts'
+
+/** Some roles answer a verb only from what they keep themselves, where a full node answers for its cell. */
+export interface OwnView {
+  /** A plural, such as `pins`. */
+  what: string
+  roles: readonly Role[]
+}
+
+/** Says that the node cannot know the rest, so that nobody takes its answer for the cell's. @returns its role if so */
+export async function noteOwnView(io: Io, client: Client, { what, roles }: OwnView): Promise<Role | undefined> {
+  const node = await client.ask(showId).catch((error: unknown) => {
+    if (codeOf(error) !== 'E_FORBIDDEN') throw error
+  })
+  if (!node || !roles.includes(node.role)) return undefined
+  noteCut(io, `This ${node.role} node has only its own ${what}, and cannot know those of its cell. Ask a full node.`)
+  return node.role
+}

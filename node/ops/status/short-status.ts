@@ -1,0 +1,117 @@
+// What `kairos status` shows on a terminal: a verdict, and one table of the nodes.
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import type { Client } from '../../base/cli/client.ts'
+import { clipped, narrowTable } from '../../base/cli/narrow.ts'
+import { counted, folded, printable } from '../../base/cli/text.ts'
+import type { DocumentOf } from '../../base/http/route.ts'
+import { listMembers } from '../../mesh/cell/index.ts'
+import { formatAddress, formatSeen, showPeerOverview } from '../../mesh/network/index.ts'
+import { describeGlobal, describeRow, formatT, type SyncOverview } from '../../sensing/coherence/index.ts'
+import { HEALTH_WORDS, titleOfCheck, type Health } from './health.ts'
+import { showHealth } from './routes.ts'
+import type { StatusDocument } from './schemas.ts'
+
+const OVERVIEW = { method: 'GET', path: '/api/v1/coherence/overview', accepts: [] } as const
+const MAX_PEERS = 15
+const MAX_PROBLEMS = 3
+const ROLES = { full: 'a full node', light: 'a light node', witness: 'a witness', relay: 'a relay' } as const
+const ROLE_ORDER = Object.keys(ROLES)
+
+/** A part is undefined if the role, the release or the token of the node does not give it. */
+export interface MeshView {
+  health: Health | undefined
+  peers: DocumentOf<typeof showPeerOverview> | undefined
+  sync: SyncOverview | undefined
+  members: DocumentOf<typeof listMembers>['members'] | undefined
+}
+
+export async function loadMeshView(client: Client): Promise<MeshView> {
+  const ifKnown = <T>(answer: Promise<T>): Promise<T | undefined> =>
+    answer.catch((error: unknown) => {
+      if (!/^E_(FORBIDDEN|NO_ROUTE|NOT_IN_ROLE|NO_QUORUM|CELL_\w+)$/.test(codeOf(error))) throw error
+      return undefined
+    })
+  const [health, peers, sync, listed] = await Promise.all([
+    ifKnown(client.ask(showHealth)),
+    ifKnown(client.ask(showPeerOverview, { limit: MAX_PEERS })),
+    ifKnown(client.ask(OVERVIEW) as Promise<SyncOverview>),
+    ifKnown(client.ask(listMembers, { stale: true })),
+  ])
+  return { health, peers, sync, members: listed?.members }
+}
+
+export function formatShortStatus(status: StatusDocument, view: MeshView, width: number): string {
+  const labelled = (label: string, text: string): string[] =>
+    folded(printable(text), Math.max(20, width - 10)).map((line, at) => `${(at === 0 ? label : '').padEnd(10)}${line}`)
+  const below = [
+    ...(view.sync === undefined ? [] : labelled('T_global', describeSync(view.sync))),
+    ...(status.pins === null || status.role === 'witness' ? [] : labelled('Pins', describePins(status.pins))),
+    ...status.warnings.filter((text) => !status.caveats?.includes(text)).flatMap((text) => labelled('Note', text)),
+  ]
+  return [...formatVerdict(status, view.health, width), '', formatNodes(status, view, width), ...below].join('\n')
+}
+
+function formatVerdict(status: StatusDocument, health: Health | undefined, width: number): string[] {
+  const who = printable(`${status.name}, ${ROLES[status.role]} of the cell ${status.cell}`)
+  const indented = (text: string): string => clipped(`  ${printable(text)}`, width)
+  if (health === undefined)
+    return status.ready
+      ? [`${who}: ready; its health cannot be checked from here`]
+      : [`${who}: not ready`, ...status.reasons.slice(0, MAX_PROBLEMS).map(indented)]
+  const { state, problems } = health
+  const shown = problems.slice(0, MAX_PROBLEMS).map(({ check, message }) => `${titleOfCheck(check)}: ${message}`)
+  const more = problems.length > shown.length ? `lists ${problems.length - shown.length} more, and ` : ''
+  const next = state === 'good' ? [] : [`\`kairos doctor\` ${more}says what to do.`]
+  return [`${who}: ${HEALTH_WORDS[state]}`, ...[...shown, ...next].map(indented)]
+}
+
+function formatNodes(status: StatusDocument, { peers, sync, members }: MeshView, width: number): string {
+  const others = (peers?.peers ?? []).filter(({ role, peerId }) => role !== null && peerId !== status.peerId)
+  others.sort((a, b) => ROLE_ORDER.indexOf(a.role!) - ROLE_ORDER.indexOf(b.role!) || a.name.localeCompare(b.name))
+  const nodes = [
+    { ...status, address: 'this machine', seen: '' },
+    ...others.map((peer) => ({ ...peer, address: formatAddress(peer), seen: formatSeen(peer) })),
+  ]
+  const columns: [title: string, isShown: boolean, text: (node: (typeof nodes)[number]) => string][] = [
+    ['NODE', true, ({ name }) => name],
+    ['ROLE', true, ({ role }) => role!],
+    ['CELL', others.some(({ cell }) => cell !== status.cell), ({ cell }) => cell ?? '-'],
+    ['ADDRESS', true, ({ address }) => address],
+    ['T_SYNC', sync !== undefined, ({ peerId }) => formatT(sync!.nodes.find((row) => row.peerId === peerId)?.tSync)],
+    ['PINS', members !== undefined, ({ peerId }) => `${members!.find((one) => one.peerId === peerId)?.copies ?? '-'}`],
+    ['SEEN', others.length > 0, ({ seen }) => seen],
+  ]
+  const shown = columns.filter(([, isShown]) => isShown)
+  const rows = nodes.map((node) => shown.map(([, , text]) => text(node)))
+  const titles = shown.map(([title]) => title)
+  const text = narrowTable(titles, rows, width, { ids: ['NODE'], drop: ['PINS', 'CELL', 'SEEN'], isContinued: false })
+  // `-l` gives the long status, and not a wider table.
+  const table = text.split('\n').slice(0, rows.length + 1)
+  return `${[...table, ...describeRest(peers)].join('\n')}\n`
+}
+
+function describeRest(peers: MeshView['peers']): string[] {
+  if (peers === undefined) return ['The other nodes cannot be listed from here.']
+  const more = peers.total - peers.peers.length
+  if (peers.isLarge) return [`and at least ${counted(more, 'more node')}; \`kairos peers\` sums up those known here`]
+  return more > 0 ? [`and ${counted(more, 'more node')}; \`kairos peers\` lists them`] : []
+}
+
+function describeSync(sync: SyncOverview): string {
+  const source = sync.source === 'clocks' ? 'the machines’ clocks' : `the signal${sync.signal ? ` ${sync.signal}` : ''}`
+  const [first, ...others] = sync.nodes.filter(({ state }) => state === 'out-of-step' || state === 'silent')
+  const more = others.length === 0 ? '' : ` (\`kairos coherence\` names ${others.length} more)`
+  const named = first === undefined ? '' : `; ${first.name} is ${describeRow(first)}${more}`
+  const value = sync.signed === null ? '' : `${formatT(sync.signed.tGlobal)}, `
+  return `${value}from ${source}: ${describeGlobal(sync)}${named}`
+}
+
+function describePins({ agreed, pinned, underWay, failed, isChecking }: NonNullable<StatusDocument['pins']>): string {
+  const open = [
+    ...(underWay > 0 ? [`${underWay} on the way`] : []),
+    ...(failed > 0 ? [`${failed} failed`] : []),
+    ...(isChecking ? ['still being checked'] : []),
+  ]
+  const here = [`${pinned} on this node`, ...open].join(', ')
+  return agreed === null ? `${here}; \`kairos pin ls\` lists those of the cell` : `${agreed} in the cell, ${here}`
+}
