@@ -95,7 +95,7 @@ function usesOf(draft: Draft, ticket: Ticket) {
 }
 
 /** Time never goes back, so a ticket that is forgotten stays void. */
-function forgetTickets(draft: Draft): void {
+export function forgetTickets(draft: Draft): void {
   let left = MAX_FORGOTTEN_AT_ONCE
   for (const [end, bytes] of draft.entries('ticket-end/')) {
     if (Number(end.split('/')[1]) + REDEMPTION_GRACE_MS > draft.time) return

@@ -88,6 +88,7 @@ export {
   successorUpdate,
   type Replacement,
 } from './successors.ts'
+export { findTicket, isOfSeries, listRedeemers, listTickets, ticketMark, ticketVoid } from './tickets.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'
 export { exchangeKey, takeOver, takeOverPins } from './take-over.ts'
 export { decodeNode } from './tree-block.ts'

@@ -62,7 +62,7 @@ export const REFUSALS = {
   E_TICKET_USED: refusal('the ticket has been used up', NEW_TICKET, THEIR_TICKET),
   E_TICKET_EXPIRED: refusal('the ticket has expired', NEW_TICKET, THEIR_TICKET),
   E_TICKET_VOID: refusal(
-    'the ticket is void, because the cell was recovered or restored after it was made',
+    'the ticket is void, because its cell has withdrawn it, or was recovered or restored after it was made',
     NEW_TICKET,
     THEIR_TICKET,
   ),

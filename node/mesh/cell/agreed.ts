@@ -15,6 +15,7 @@ import {
   rosterDerive,
   rosterGrant,
   rosterRename,
+  ticketVoid,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { BOX_BYTES } from './secret-box.ts'
@@ -128,6 +129,7 @@ export const COMMANDS = [
   rosterGrant,
   rosterRename,
   operatorLeave,
+  ticketVoid,
 ]
 
 /** The cell makes a first secret only if it has none. */

@@ -15,7 +15,8 @@ import { OlderRevocations } from './roster/older-revocations.ts'
 import { checkRefusals, describeRefusal, listRefusals } from './roster/refusal-checks.ts'
 import { followNames, rename } from './roster/renaming.ts'
 import { answerRoster, rosterNetwork } from './roster/roster-queries.ts'
-import { inviteMember, renameMember, type InviteDocument } from './routes.ts'
+import { inviteMember, listOpenTickets, renameMember, voidTicket, type InviteDocument } from './routes.ts'
+import * as tickets from './tickets/open-tickets.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
@@ -42,12 +43,15 @@ export function create(node: NodeContext): RunningFeature {
     answers: {
       issuers: (params) => answerIssuers(node, params),
       roster: (params, asker) => answerRoster(node, params, asker),
+      tickets: (_, asker) => tickets.answerTickets(node, asker),
       async *revocations(params) {
         yield* older?.answer(params) ?? []
       },
     },
     handlers: [
       serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal)),
+      serve(listOpenTickets, ({ params, signal }) => tickets.listOpenTickets(node, params.stale === true, signal)),
+      serve(voidTicket, ({ params, signal }) => tickets.voidTicket(node, params, signal)),
       serve(renameMember, ({ params }) => rename(node, params.peer, params.name)),
     ],
     checks: async () => [

@@ -16,7 +16,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
-import { isRelayed, withoutPeer } from '../network/index.ts'
+import { componentsOf, divideByNetwork, hostOf, isRelayed, readInterfaces, scopeOf, withoutPeer } from '../network/index.ts'
 import { addressAdvice, findingOf } from './address-advice.ts'
 import { requireProofOfFound } from './found-proof.ts'
 import { parseLimit } from './limits.ts'
@@ -24,10 +24,11 @@ import { isFellow } from './of-cell.ts'
 import { lineageAbove } from './lineage.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import { chooseRoutes, MAX_HELPERS, mixFamilies, takeTurns, type Helper, type RouteChoice } from './ticket-routes.ts'
+import { countUsesLeft, ticketId } from './tickets/open-tickets.ts'
 
 const MAX_NAMED = 8
 
-type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'chain'>
+type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'chain' | 'clock'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
 export async function invite(node: Inviter, { through, ...request }: InviteRequest): Promise<InviteDocument> {
@@ -45,16 +46,31 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
     checkpoint: await checkpointFor(node),
   })
   if (cell !== self.cell && !node.membership.hasChainFor({ role, cell, rights })) requireFound(node, document.ticket)
-  const advice =
-    (limit && outdatedAdvice(node)) ??
-    foundAdvice(node, { role, cell, rights }) ??
-    addressAdvice(scope, node.config.network, true)
+  const refusals = (limit && outdatedAdvice(node)) ?? foundAdvice(node, { role, cell, rights })
+  const advice = refusals ?? addressAdvice(scope, node.config.network, true)
+  const [ticket, now] = [parseTicket(document.ticket), node.clock.now()]
+  await node.membership.issued.add(ticket, now, (one) => countUsesLeft(node.cellState!.tree, one, now) > 0)
+  const leftOut = through === undefined ? findLeftOut(node, ticket.addresses) : []
   return {
     ...document,
-    addresses: routesOf(parseTicket(document.ticket)),
+    id: ticketId(ticket.nonce),
+    addresses: routesOf(ticket),
+    ...(refusals === undefined && scope === 'lan' && { lanOnly: true }),
+    ...(leftOut.length > 0 && { leftOut }),
     ...(request.sleeps ? { sleeps: true } : isOwnFull && twoVotersAdvice(node, document.uses)),
     ...(advice === undefined ? {} : { warning: advice }),
   }
+}
+
+/** Lists the addresses at which other machines could dial this node, and whose hosts the ticket does not name. */
+function findLeftOut({ network, config }: Inviter, entries: readonly string[]): NonNullable<InviteDocument['leftOut']> {
+  const { announce } = config.network
+  const own = announce.length > 0 ? announce.map((address) => multiaddr(address)) : componentsOf(network.libp2p).transportManager.getAddrs()
+  const hostIn = (address: Multiaddr): string => hostOf(address) ?? address.getComponents()[0]?.value ?? ''
+  const [named, interfaces] = [new Set(entries.map((entry) => hostIn(multiaddr(entry)))), readInterfaces()]
+  return own
+    .filter((address) => !isRelayed(address) && scopeOf(address) !== 'machine' && !named.has(hostIn(address)))
+    .map((address) => ({ address: address.toString(), interface: interfaces.get(hostIn(address))?.name ?? null }))
 }
 
 function requireFound({ membership: { genesis, self, verifier }, chain: { state } }: Inviter, ticket: string): void {
@@ -171,7 +187,9 @@ async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> 
     if (kind === undefined || (kind === 'relay' && link?.kind === 'relayed')) continue
     helpers.push({ peerId, kind, addresses: await addressesOf(node, peerId) })
   }
-  return chooseRoutes(directOnes(announced), network.reachability, helpers)
+  // An operator who announces addresses has chosen their order.
+  const { first, spare } = divideByNetwork(announced, node.config.network.announce.length > 0 ? new Map() : readInterfaces())
+  return chooseRoutes(directOnes(first), network.reachability, helpers, directOnes(spare))
 }
 
 export async function hintsFor(node: Inviter, joiner: string): Promise<NonNullable<Admission['hints']>> {
@@ -206,7 +224,10 @@ async function addressesOf({ network }: Inviter, peerId: string): Promise<string
   const outbound = network.libp2p.getConnections(peer).filter(({ direction }) => direction === 'outbound')
   const dialled = link?.kind === 'direct' ? outbound.map(({ remoteAddr }) => remoteAddr) : []
   const stored = await network.libp2p.peerStore.get(peer).catch(() => undefined)
-  return directOnes([...dialled, ...(stored?.addresses ?? []).map((address) => address.multiaddr)])
+  const announced = (stored?.addresses ?? []).map((address) => address.multiaddr)
+  // Only the member knows its interfaces, but Docker and Podman give their bridges these addresses.
+  const isBridge = (address: Multiaddr) => Number(/^(172\.(1[7-9]|2\d|3[01])|10\.8[89])\.0\.1$/.test(hostOf(address) ?? ''))
+  return directOnes([...dialled, ...announced.toSorted((a, b) => isBridge(a) - isBridge(b))])
 }
 
 function directOnes(addresses: Multiaddr[]): string[] {

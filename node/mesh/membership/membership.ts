@@ -56,6 +56,7 @@ import { KnownMembers } from './known-members.ts'
 import { lineageAbove } from './lineage.ts'
 import { MemberNames } from './roster/member-names.ts'
 import type { MeshRevocations, Revoked, Taken } from './roster/revocations.ts'
+import { IssuedTickets } from './tickets/issued-tickets.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
 import { isWithdrawn, orUndefined, requireGoodStatus } from './verdict.ts'
 import { Verifier, type ChainView, type Credentials, type PeerNetwork } from './verifier.ts'
@@ -121,6 +122,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
   /** A running node sets this. It returns what a node is told when it has redeemed a ticket. */
   hintsFor = async (_joiner: string): Promise<Admission['hints']> => undefined
+  readonly issued: IssuedTickets
   readonly #key: Ed25519PrivateKey
   readonly #chain: Certificate[]
   readonly #name: string
@@ -158,6 +160,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.self = Object.defineProperty({ ...certified }, 'name', name)
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
+    this.issued = new IssuedTickets(init.store)
     this.revocations = init.revocations
     this.#cell = init.cell
     this.#cell?.then((record) => (this.#record = record)).catch(() => undefined)

@@ -1,5 +1,5 @@
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
-import { EVERYBODY } from '../../base/host/member-limit.ts'
+import { ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { EVERYBODY, NOBODY } from '../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   issuers: {
@@ -26,6 +26,14 @@ export const QUERIES: Record<string, QueryDeclaration> = {
             .join(' '),
       ],
       ['NAME', 0, (entry) => entry.at('name').text()],
+    ],
+  },
+  tickets: {
+    need: NOBODY,
+    columns: [
+      ['TICKET', 10, 'id'],
+      ['ADMITS', 7, (ticket) => ticket.at('role').text(), ROLE_WORDS],
+      ['EXPIRES', 0, 'expires', 'time'],
     ],
   },
   revocations: {

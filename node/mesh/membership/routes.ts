@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { MAX_TICKET_SECONDS, MAX_TICKET_USES } from '../../../protocols/admission/constants.ts'
 import { cellSchema, nameSchema, rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { isoTime, memberLimit, peer } from '../../base/http/shapes.ts'
+import { isoTime, memberLimit, peer, stale } from '../../base/http/shapes.ts'
 
 const inviteRequest = z.strictObject({
   role: roleSchema,
@@ -35,6 +35,7 @@ const advice = z.object({ message: z.string(), remedy: z.string() })
 const inviteDocument = z
   .object({
     ticket: z.string(),
+    id: z.string().exactOptional().describe('Names the ticket in the list of open tickets; it admits nobody'),
     link: z.string().exactOptional().describe('The ticket as a link that the desktop application opens'),
     phoneUrl: z.string().exactOptional().describe('The address that a phone opens, if `phone` was set'),
     meshId: z.string(),
@@ -46,6 +47,11 @@ const inviteDocument = z
     expires: isoTime,
     uses: z.number().int(),
     addresses: z.array(z.string()).exactOptional().describe('Where the ticket can be redeemed'),
+    lanOnly: z.literal(true).exactOptional().describe('Present if `warning` says only that the ticket is for this LAN'),
+    leftOut: z
+      .array(z.object({ address: z.string(), interface: z.string().nullable() }))
+      .exactOptional()
+      .describe('The addresses of this node for which the ticket has no room'),
     twoVoters: advice.exactOptional().describe('Present if the ticket would give the cell exactly two voters'),
     warning: advice
       .exactOptional()
@@ -67,6 +73,62 @@ export const inviteMember = defineRoute({
     phone: z.boolean().exactOptional().describe('Invites a phone to the folder, through the public port of this cell'),
   }),
   answers: { document: inviteDocument },
+})
+
+const ticketRow = z
+  .object({
+    id: z.string(),
+    role: roleSchema.nullable().describe('Null, like `cell` and `issuer`, if the cell knows the ticket only by a use'),
+    cell: z.string().nullable(),
+    issuer: z.string().nullable().describe('The name of the node that has made it'),
+    uses: z.number().int(),
+    usesLeft: z.number().int(),
+    expires: isoTime,
+  })
+  .meta({ id: 'TicketRow' })
+export type TicketRow = z.output<typeof ticketRow>
+
+const ticketList = z
+  .object({
+    tickets: z.array(ticketRow),
+    gaps: z
+      .array(z.object({ name: z.string(), reason: z.enum(['silent', 'outdated', 'too-many']) }))
+      .describe('The nodes whose tickets the list may lack'),
+  })
+  .meta({ id: 'TicketList' })
+export type TicketList = z.output<typeof ticketList>
+
+export const listOpenTickets = defineRoute({
+  method: 'GET',
+  path: '/api/v1/tickets',
+  policy: 'read',
+  summary: 'Lists the tickets of this cell that can still admit a node.',
+  params: z.strictObject({ stale }),
+  answers: { document: ticketList },
+})
+
+export const TICKET_ID = /^[\da-f]{4,32}$/
+
+const voidDocument = z
+  .object({
+    id: z.string(),
+    wasOpen: z.boolean(),
+    joined: z.array(z.object({ peerId: z.string(), name: z.string() })).describe('The members that have joined with it'),
+  })
+  .meta({ id: 'VoidDocument' })
+export type VoidDocument = z.output<typeof voidDocument>
+
+export const voidTicket = defineRoute({
+  method: 'POST',
+  path: '/api/v1/tickets/rm',
+  policy: 'admin',
+  subject: ['id'],
+  summary: 'Voids a ticket for the whole cell. The nodes that have joined with it stay members.',
+  params: z.strictObject({
+    id: z.string().regex(TICKET_ID).exactOptional().describe('The id of the ticket, or its first characters'),
+    ticket: z.string().max(32_768).exactOptional().describe('The ticket or its link, in place of the id'),
+  }),
+  answers: { document: voidDocument },
 })
 
 const renameDocument = z

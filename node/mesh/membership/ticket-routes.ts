@@ -39,9 +39,10 @@ export function widestScope(addresses: readonly string[]): Scope | undefined {
  *
  * @param own - the issuer's direct addresses without a peer id, best first
  * @param helpers - best first
+ * @param spare - further addresses of the issuer, such as those of container bridges, which get only the room that is left
  */
-export function chooseRoutes(own: string[], reachability: Reachability, helpers: Helper[]): RouteChoice {
-  const isLocal = [own, ...helpers.map(({ addresses }) => addresses)].flat().every(isLoopback)
+export function chooseRoutes(own: string[], reachability: Reachability, helpers: Helper[], spare: string[] = []): RouteChoice {
+  const isLocal = [own, spare, ...helpers.map(({ addresses }) => addresses)].flat().every(isLoopback)
   if (isLocal && own.length > 0) return { addresses: own.slice(0, MAX_TICKET_ADDRESSES), scope: 'machine' }
   const usable = (addresses: string[], suffix: string): string[] =>
     mixFamilies(addresses.filter((address) => isLocal || !isLoopback(address)))
@@ -57,11 +58,12 @@ export function chooseRoutes(own: string[], reachability: Reachability, helpers:
     .filter((entries) => entries.length > 0)
     .toSorted((a, b) => rankOf(widestScope(a)) - rankOf(widestScope(b)))
     .slice(0, MAX_HELPERS)
-  const all = takeTurns([ofIssuer, ...ofHelpers])
+  const all = [...takeTurns([ofIssuer, ...ofHelpers]), ...spare.flatMap((address) => usable([address], ''))]
   // The pass takes the place of one address.
   const addresses = all.slice(0, MAX_TICKET_ADDRESSES - Number(all.some((entry) => entry.endsWith('/p2p-circuit'))))
   // A firewall may hide a public address. It stays in the ticket, because neighbours can dial it, but promises no more.
-  const ownScope = reachability === 'hidden' && widestScope(ofIssuer) === 'internet' ? 'lan' : widestScope(ofIssuer)
+  const widest = widestScope(ofIssuer) ?? (spare.length > 0 ? 'machine' : undefined)
+  const ownScope = reachability === 'hidden' && widest === 'internet' ? 'lan' : widest
   const helperScope = widestScope(ofHelpers.flat())
   return { addresses, scope: rankOf(ownScope) <= rankOf(helperScope) ? ownScope : helperScope }
 }

@@ -31,6 +31,8 @@ const ELSEWHERE = [
   // It must never reach a router or an authority.
   'kairos https setup',
   'kairos invite --require-tpm',
+  'kairos invite ls',
+  'kairos invite rm',
   'kairos join',
   'kairos key seal',
   'kairos key unseal',

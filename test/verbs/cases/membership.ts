@@ -10,6 +10,8 @@ export const CASES: Cases = {
   'genesis create': { args: founding, says: /"operators"/, has: 'operators' },
   'genesis show': { says: /OPERATOR/, has: 'meshId' },
   invite: { args: ['--role', 'light'], says: /^kairos1/m, has: 'ticket' },
+  'invite ls': { args: async (s) => (await s.did('invite', '-q'), []), says: /USES LEFT/, has: 'tickets' },
+  'invite rm': { args: async (s) => [await s.did('invite', '-q')], says: /is void/, has: 'wasOpen' },
   join: {
     async args(s) {
       const ticket = await s.did('invite', '--role', 'light', '-q')

@@ -2,7 +2,8 @@ import { CID } from 'multiformats/cid'
 import type { Configuration, DesiredMember } from '../../../../consensus/raft/index.ts'
 import {
   certificateOf,
-  generationOf,
+  findTicket,
+  isOfSeries,
   isGranted,
   isQuarantined,
   labelsOf,
@@ -16,7 +17,7 @@ import {
   root,
   rosterName,
   rosterRename,
-  timeResetOf,
+  ticketMark,
   type CellMember,
   type Origin,
   type Tree,
@@ -39,8 +40,6 @@ import { isPermanentLearner } from './voter-limit.ts'
 
 /** This must be shorter than the handshake's timeout of 10 s. */
 const REDEEM_TIMEOUT_MS = 6_000
-/** The nonce of a ticket ends with this many bytes of the id of its series. */
-const TICKET_MARK_BYTES = 6
 /** Releases with this version of the cell's commands know limited members. */
 const LIMITS_SINCE = 6
 /** Refusals of the state machine that admission knows. */
@@ -52,12 +51,6 @@ const TICKET_CODES = new Set([
   'E_CERT_REVOKED',
 ] as const)
 
-/** A new generation and a reset of the cell's time each begin a series of tickets. Only the latest series is valid. */
-function ticketSeries(tree: Tree): Uint8Array | undefined {
-  const [generation, reset] = [generationOf(tree), timeResetOf(tree)]
-  return reset !== undefined && reset.index > (generation?.index ?? 0) ? reset.series : generation?.id
-}
-
 /** Gives admission its view of the cell's agreed state. */
 export function cellRecord(
   state: Pick<CellState, 'tree' | 'applied' | 'read'>,
@@ -66,7 +59,6 @@ export function cellRecord(
   membersBelow: (version: number) => Promise<string[]>,
 ): CellRecord {
   const tree = (): Tree => state.tree
-  const markOfTickets = (): Uint8Array => ticketSeries(tree())?.slice(-TICKET_MARK_BYTES) ?? new Uint8Array()
   const committedFor = (peerId: string): Uint8Array | undefined => certificateOf(tree(), peerId)?.certificate
   return {
     isRevoked: (peerId) => revocationOf(tree(), peerId) !== undefined,
@@ -95,13 +87,11 @@ export function cellRecord(
     async ticketMark() {
       // A member that has just joined does not know its generation before the first snapshot.
       if (state.applied === 0) await state.read().catch(() => undefined)
-      return markOfTickets()
+      return ticketMark(tree())
     },
     async issue(ticket, certificate, name) {
       if (state.applied === 0) await state.read().catch((error: unknown) => Promise.reject(unavailable(error)))
-      const mark = markOfTickets()
-      if (Buffer.compare(ticket.nonce.subarray(ticket.nonce.length - mark.length), mark) !== 0)
-        throw refuse('E_TICKET_VOID')
+      if (!isOfSeries(tree(), ticket.nonce)) throw refuse('E_TICKET_VOID')
       try {
         const [{ subject: peerId }, old] = [certificate, findPredecessor(tree(), ticket.nonce)]
         const isNamesake = old !== undefined && old !== peerId && folded(certifiedName(tree(), old)) === name
@@ -112,6 +102,7 @@ export function cellRecord(
         return issued
       } catch (error) {
         const code = codeOf(error)
+        if (code === 'E_TICKET_USED' && findTicket(tree(), ticket.nonce)?.uses === 0) throw refuse('E_TICKET_VOID')
         throw isTicketCode(code) ? refuse(code) : unavailable(error)
       }
     },

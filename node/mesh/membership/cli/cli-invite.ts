@@ -1,5 +1,6 @@
 import { Option } from 'commander'
-import { inviteMember } from '../routes.ts'
+import { registerTickets } from './cli-tickets.ts'
+import { inviteMember, type InviteDocument } from '../routes.ts'
 import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
 import type { Right, Role } from '../../../../protocols/admission/types.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -7,7 +8,7 @@ import { advise } from '../../../base/cli/io.ts'
 import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
-import { printable } from '../../../base/cli/text.ts'
+import { printable, someOf } from '../../../base/cli/text.ts'
 
 const MAX_ROOTS_BYTES = 262_144
 
@@ -29,7 +30,7 @@ interface Flags {
 export const register: Register = (program, io) => {
   const command = program
     .command('invite')
-    .description('create a ticket that lets another node join the mesh')
+    .description('create a ticket that lets another node join the mesh; list or void tickets')
     .addOption(
       new Option('--role <role>', 'the role of the new node')
         .choices(['full', 'light', 'witness', 'relay'])
@@ -70,8 +71,13 @@ export const register: Register = (program, io) => {
         `${role} of cell ${cell}${limit}${document.sleeps ? ', may sleep' : ''}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`,
       )
       await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
-      for (const advice of [document.twoVoters, document.warning])
+      // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.
+      const isOnLan = document.lanOnly === true
+      if (isOnLan) io.note('The ticket works on this LAN or VPN.')
+      if (document.leftOut !== undefined) advise(io, describeLeftOut(document.leftOut))
+      for (const advice of [document.twoVoters, isOnLan ? undefined : document.warning])
         if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
+      if (!link) io.note('Next, on the new machine: kairos up TICKET')
     })
   lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
   examples(
@@ -85,5 +91,14 @@ export const register: Register = (program, io) => {
     'kairos invite --require-tpm roots.pem',
     'kairos invite --role full --for 2h --uses 3',
     'kairos invite --cell beta --rights issue found',
+  )
+  registerTickets(command, io)
+}
+
+function describeLeftOut(leftOut: NonNullable<InviteDocument['leftOut']>): string {
+  const hosts = leftOut.map((one) => `${one.address.split('/')[2]}${one.interface === null ? '' : ` (${one.interface})`}`)
+  return (
+    `The ticket has no room for ${printable(someOf([...new Set(hosts)]))}.\n` +
+    'A machine that reaches this node only there must add --at ADDRESS, as `kairos help join` shows.'
   )
 }

@@ -2,6 +2,7 @@ import type { Libp2p } from '@libp2p/interface'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
+import { divideByNetwork, readInterfaces } from '../addresses/interfaces.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
 import { componentsOf } from '../patches/libp2p.ts'
 
@@ -27,6 +28,8 @@ export class OwnAddresses {
   readonly configured: Multiaddr[]
   learnt: ObservedReachability = { isHidden: false, confirmed: [], mapped: [], circuits: [] }
   #libp2p: Libp2p | undefined
+  /** libp2p asks for the addresses often, and the interfaces are read only when those have changed. */
+  #chosen: { key: string; addresses: Multiaddr[] } | undefined
 
   constructor(announce: string[]) {
     this.configured = announce.map((address) => withoutPeer(multiaddr(address)))
@@ -46,10 +49,21 @@ export class OwnAddresses {
     const { confirmed, mapped, circuits } = this.learnt
     const bound = this.#bound()
     const found = [...confirmed, ...mapped, ...bound.filter((address) => !isRelayed(address))]
-    const direct = this.#ranked(this.configured.length > 0 ? this.configured : found).slice(0, MAX_DIRECT_ADDRESSES)
+    const direct = this.#choose(this.#ranked(this.configured.length > 0 ? this.configured : found))
     return this.#ranked([...direct, ...circuits, ...bound.filter(isRelayed)])
       .slice(0, MAX_ADDRESSES_PER_PEER)
       .map((address) => address.encapsulate(`/p2p/${this.#libp2p?.peerId}`))
+  }
+
+  /** A host with too many addresses gives up those of its container bridges first, and keeps one for each other network. */
+  #choose(addresses: Multiaddr[]): Multiaddr[] {
+    if (addresses.length <= MAX_DIRECT_ADDRESSES) return addresses
+    const key = addresses.join()
+    if (this.#chosen?.key !== key) {
+      const { first, spare } = divideByNetwork(addresses, readInterfaces())
+      this.#chosen = { key, addresses: [...first, ...spare].slice(0, MAX_DIRECT_ADDRESSES) }
+    }
+    return this.#chosen.addresses
   }
 
   #bound(): Multiaddr[] {
