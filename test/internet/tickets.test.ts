@@ -60,6 +60,28 @@ describe('tickets between hosts', () => {
       await untilVoters(far, 3)
     }))
 
+  it('a server with many container networks names its VPN in a ticket, and says what it left out (short)', () =>
+    withInternet(async (internet) => {
+      const [server, laptop] = [await internet.home('server'), await internet.home('laptop')]
+      const bridges = Array.from({ length: 14 }, (_, at) => (at === 0 ? 'docker0' : `stack${at}`))
+      await server.sh(
+        ...bridges.flatMap((name, at) => [
+          `ip link add ${name} up type bridge`,
+          `ip link add veth${at} master ${name} up type veth peer name inner${at} && ip link set inner${at} up`,
+          `ip address add 172.${17 + at}.0.1/16 dev ${name}`,
+        ]),
+        `ip link add wg0 up type veth peer name wg0 netns ${laptop.id} && ip address add 10.8.0.1/24 dev wg0`,
+      )
+      await laptop.sh('ip link set wg0 up && ip address add 10.8.0.2/24 dev wg0')
+      await server.did(['init', '--name', 'server', '--profile', 'server'])
+      await server.start()
+      const { stdout: ticket, stderr } = await server.kairos(['invite', '--sleeps'])
+      expect(stderr)
+        .to.match(/no room for 172\.\d+\.0\.1 \(stack\d+\)/)
+        .and.not.match(/eth0|wg0/)
+      await laptop.did(['join', ticket.trim(), '--name', 'laptop'])
+    }))
+
   it('a reachable member redeems the ticket of a hidden one, even when that has stopped', () =>
     withInternet(async (internet) => {
       const server = await internet.publicHost('server')

@@ -61,11 +61,17 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
   const { checkConfig, raiseSourceValues } = await import('../../sensing/coherence/index.ts')
   const { passphraseFrom } = await import('../../base/sealing/node-key.ts')
   const paths = resolvePaths({ path: flags.path, env })
-  const { config, raised } = raiseSourceValues(await loadConfig({ path: paths.config, env, flags: overrides }))
+  const loaded = await loadConfig({ path: paths.config, env, flags: overrides })
+  const { config, raised } = raiseSourceValues(loaded)
   checkConfig(config)
   for (const sentence of raised) io.note(sentence)
   becomeOwner(applyConfiguredPaths(paths, config), io)
-  const node = await startNode({ paths, config, log: createLog(config.logging), passphrase: passphraseFrom(io) })
+  const isWatched = io.stderr.isTTY === true && flags.json === undefined
+  const isShort = isWatched && loaded.sources['logging.format'] === 'default'
+  const log = createLog({ ...config.logging, ...(isShort && { format: 'terminal' }) })
+  const { MEMBERS_LOG } = await import('../../mesh/membership/index.ts')
+  if (isWatched && config.logging.level === 'info') log.setLevel('debug', MEMBERS_LOG)
+  const node = await startNode({ paths, config, log, passphrase: passphraseFrom(io) })
   return { node, config }
 }
 

@@ -8,7 +8,11 @@ const POLL_MS = 50
 const LONGEST_STOP_S = 30
 
 /** Waits until a node that was told to stop has stopped. @throws {CodedError} E_TIMEOUT */
-export async function awaitStop(io: Io, client: Client): Promise<void> {
+export function awaitStop(io: Io, client: Client): Promise<void> {
+  return io.waitFor('the node to stop', pollUntilStopped(io, client))
+}
+
+async function pollUntilStopped(io: Io, client: Client): Promise<void> {
   const late = AbortSignal.timeout(LONGEST_STOP_S * 1000)
   while (await isRunning(io, client)) {
     io.signal.throwIfAborted()

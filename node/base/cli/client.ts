@@ -12,7 +12,7 @@ import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route
 import { SOCKET_NAME, socketAddress } from '../http/socket-path.ts'
 import { readApiFiles } from '../storage/api-file.ts'
 import { bytesOf, documentOf, refusalOf, rowsOf } from './answers.ts'
-import type { Io } from './io.ts'
+import { showsProgress, type Io } from './io.ts'
 
 /** The running node, as verbs see it: through its HTTP API only. */
 export interface Client {
@@ -85,14 +85,22 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
     const sent = openRequest(await known, io.signal, { method: route.method, target, type })
     return answerOf(sent, takesJson ? JSON.stringify(remaining) : undefined)
   }
+  // A client that works in the background of a verb is given no terminal.
+  const isWatched = () => io.stderr !== undefined && showsProgress(io)
+  const awaited = <T>(route: Endpoint, work: Promise<T>) => (isWatched() ? io.waitFor(describeWait(route), work) : work)
+  const watched = <T>(route: Endpoint, items: AsyncIterable<T>): AsyncIterable<T> =>
+    isWatched() ? awaitingEach(items, (next) => awaited(route, next)) : items
   return {
     url: async () => (await (known ??= findNode(io))).url,
-    ask: async (route, params) => documentOf(await open(route, params)),
+    ask: async (route, params) => documentOf(await awaited(route, open(route, params))),
     async *rows(route, params) {
-      yield* rowsOf(await open(route, params))
+      const rows = rowsOf<never>(await awaited(route, open(route, params)))
+      yield* isLive(route, params) ? rows : watched(route, rows)
     },
     async *bytes(route, params) {
-      yield* bytesOf(await open(route, params))
+      const chunks = bytesOf(await awaited(route, open(route, params)))
+      // On a terminal, a notice would land in the middle of the data.
+      yield* isLive(route, params) || io.stdout?.isTTY === true ? chunks : watched(route, chunks)
     },
     async *upload(route, params, { type, chunks }) {
       known ??= findNode(io)
@@ -112,6 +120,9 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
         }
       }
       sent.once('continue', () => void pipeline(read, sent).catch(() => undefined))
+      // Until the body is sent, the command may be waiting for its own input.
+      const answered = Promise.withResolvers<void>()
+      sent.once('finish', () => void awaited(route, answered.promise))
       sent.flushHeaders()
       try {
         yield* rowsOf(await responseOf(sent))
@@ -119,9 +130,31 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
         // What could not be read here matters more than that the node then missed it.
         throw unread ?? error
       } finally {
+        answered.resolve()
         sent.destroy()
       }
     },
+  }
+}
+
+function describeWait(route: Endpoint): string {
+  return route.waitsFor ?? (takesStale(route) ? 'the voters of the cell to answer' : 'the node to answer')
+}
+
+/** Silence is normal in a stream that does not end by itself. */
+function isLive({ live }: Endpoint, params: object = {}): boolean {
+  return live !== undefined && (live.when === undefined || Reflect.get(params, live.when) === true)
+}
+
+async function* awaitingEach<T>(
+  items: AsyncIterable<T>,
+  awaited: (next: Promise<IteratorResult<T>>) => Promise<IteratorResult<T>>,
+): AsyncIterable<T> {
+  const iterator = items[Symbol.asyncIterator]()
+  try {
+    for (let item; (item = await awaited(iterator.next())).done !== true;) yield item.value
+  } finally {
+    await iterator.return?.()
   }
 }
 

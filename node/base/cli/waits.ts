@@ -3,8 +3,6 @@
 
 /** A wait is named once the command has been silent for this long. */
 const PATIENCE_MS = 2000
-/** A verb that polls waits for one thing, although it pauses between its requests. */
-const LONGEST_PAUSE_MS = 1500
 
 interface Wait {
   what: string
@@ -17,7 +15,6 @@ export class Waits {
   /** The oldest comes first. It is the verb's own, which says more than the requests that it is made of. */
   readonly #open = new Set<Wait>()
   readonly #said = new Set<string>()
-  #last: (Wait & { ended: number }) | undefined
   #outputAt = 0
   #timer: NodeJS.Timeout | undefined
 
@@ -28,16 +25,13 @@ export class Waits {
 
   /** @param what - completes the sentence "Waiting for …" */
   async during<T>(what: string, work: Promise<T>): Promise<T> {
-    const now = performance.now()
-    const last = this.#last
-    const wait = { what, since: last?.what === what && now - last.ended < LONGEST_PAUSE_MS ? last.since : now }
+    const wait = { what, since: performance.now() }
     this.#open.add(wait)
     if (this.#timer === undefined) this.#look()
     try {
       return await work
     } finally {
       this.#open.delete(wait)
-      this.#last = { ...wait, ended: performance.now() }
     }
   }
 

@@ -131,7 +131,10 @@ export const security = z
 export const logging = z
   .strictObject({
     level: logLevel,
-    format: z.enum(['structured', 'text']).default('structured').describe('structured = JSON lines.'),
+    format: z
+      .enum(['structured', 'text'])
+      .default('structured')
+      .describe('structured = JSON lines. Unless this is set, a terminal gets short lines for people.'),
     witness_logs: flag(true, 'Whether journal entries are also logged, at level debug.'),
   })
   .prefault({})

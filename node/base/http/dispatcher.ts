@@ -7,6 +7,7 @@ import { checkAction, checkResources, withoutSuggestion } from './rights.ts'
 import { CAR_TYPE, type Route } from './route.ts'
 import type { Call, Handler } from './serve.ts'
 import { cidIn, subjectOf } from './subject.ts'
+import { withNames, type NameOf } from './named-peers.ts'
 import { Uploads } from './uploads.ts'
 
 /** The journal's record of a call to an `admin` route. It holds no secrets and no content. */
@@ -36,6 +37,7 @@ export abstract class Exchange<Response> {
   /** The last CID that the answer named. */
   createdCid: string | undefined
   onCid: ((cid: string) => void) | undefined
+  nameOf: NameOf | undefined
 
   constructor(route: Route, caller: Caller) {
     this.route = route
@@ -73,6 +75,7 @@ export class Dispatcher {
   readonly callListeners: ((call: ApiCall) => void)[] = []
   readonly ownerships: Ownership[] = []
   explainRole = (): RoleExplanation => ({ role: 'different', hint: 'ask a full node of the mesh' })
+  nameOf: NameOf | undefined
   readonly #uploads = new Uploads()
   readonly #token: string
 
@@ -99,6 +102,8 @@ export class Dispatcher {
    */
   async dispatch<Response>(handler: Handler | undefined, call: Exchange<Response> & Call): Promise<Response> {
     const { route } = call
+    // A token may have no right to know the names of nodes.
+    if (call.caller.may === undefined) call.nameOf = this.nameOf
     checkRight(call.caller, route.policy)
     checkAction(call.caller, route)
     call.params = validateParams(route.params, await call.readInput())
@@ -114,7 +119,7 @@ export class Dispatcher {
       return response
     } catch (error) {
       record?.(codeOf(error))
-      throw withoutSuggestion(call.caller, error)
+      throw withNames(withoutSuggestion(call.caller, error), call.nameOf)
     }
   }
 

@@ -67,6 +67,8 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   subject?: readonly string[]
   /** Replaces the usual limit of a JSON body, which is 1 MiB. */
   maxBodyBytes?: number
+  /** What a slow call waits for. It completes the sentence "Waiting for …" on a terminal. */
+  waitsFor?: string
   summary: string
   /** Parameters that are not in the path travel in the body if the route accepts JSON, and otherwise in the query. */
   params: P
@@ -97,7 +99,7 @@ export interface Live {
 }
 
 /** The part of a route that a client needs. */
-export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts' | 'repeatsLists'>
+export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts' | 'repeatsLists' | 'waitsFor' | 'live'>
 
 type RouteInit<P extends z.ZodObject, A extends Answers> = Omit<Route<P, A>, 'accepts' | 'produces'> & {
   accepts?: readonly string[]

@@ -9,6 +9,7 @@ import type { Admit, Caller } from './caller.ts'
 import { Dispatcher, type ApiCall, type Authorizer, type Ownership } from './dispatcher.ts'
 import { Listener, type ListenerOptions } from './listener.ts'
 import { LocalCall, type CallOptions } from './local-call.ts'
+import type { NameOf } from './named-peers.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from './route.ts'
 import { RouteTable, type ServedRoutes } from './route-table.ts'
 import type { Content, Handler, TypedBytes } from './serve.ts'
@@ -38,6 +39,8 @@ export interface FeatureApi {
   url(): string
   /** Registers a check for every call of every transport. */
   authorize(authorizer: Authorizer): void
+  /** Registers the source of the names that stand for peer ids in the messages of errors. */
+  namePeers(nameOf: NameOf): void
   /** Lets tokens use resources that they have made themselves, although their rights do not cover these. */
   recognizeOwners(ownership: Ownership): void
   /** Words the refusal of a route that this node's role does not serve. */
@@ -98,6 +101,7 @@ export class ApiHost {
         authenticateConnection: (socket) => dispatcher.authenticate({ headers: {}, socket }),
         url: () => this.#listener?.url ?? '',
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
+        namePeers: (nameOf) => void (dispatcher.nameOf = nameOf),
         recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
         explainRole: (explain) => void (dispatcher.explainRole = explain),
         accept: (socket) => (this.#listener === undefined ? void socket.destroy() : this.#listener.accept(socket)),

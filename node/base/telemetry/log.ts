@@ -5,7 +5,7 @@ import { LOG_LEVELS, type LogLevel } from '../config/sections-source.ts'
 import { loggable } from './log-fields.ts'
 import { formatLibraryLine } from './log-format.ts'
 import { LogRing, type LogLine } from './log-ring.ts'
-import { formatText } from './log-text.ts'
+import { formatForTerminal, formatText } from './log-text.ts'
 
 /** The logger for libp2p, Helia and our own code. Our code logs constant texts with fields. */
 export interface Log extends Logger {
@@ -36,7 +36,7 @@ export interface NodeLog extends ComponentLogger {
 
 export interface LogOptions {
   level: LogLevel
-  format: 'structured' | 'text'
+  format: 'structured' | 'text' | 'terminal'
   /** Receives whole lines. The default writes to stderr. */
   write?: (line: string) => void
 }
@@ -86,9 +86,10 @@ export function createLog(options: LogOptions): NodeLog {
   const levels = new Levels(options.level)
   const ring = new LogRing()
   const { write = (line: string) => void process.stderr.write(line) } = options
+  const format = { structured: undefined, text: formatText, terminal: formatForTerminal }[options.format]
   const sink = (line: string) => {
     ring.push(line)
-    write(options.format === 'text' ? formatText(JSON.parse(line) as LogLine) : line)
+    write(format === undefined ? line : format(JSON.parse(line) as LogLine))
   }
   const lines = pino(
     {

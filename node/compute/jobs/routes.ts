@@ -66,6 +66,7 @@ export const runJob = defineRoute({
   path: '/api/v1/jobs/run',
   policy: 'admin',
   action: 'job.run',
+  waitsFor: 'the job to end',
   summary:
     'Submits a job, or answers it from a remembered result. A token also needs content.read for what the job reads.',
   params: request.extend({

@@ -141,10 +141,13 @@ function addStatus(learn: Command, io: Io): void {
       const client = createClient(io)
       let { plans } = await client.ask(listPlans, { plan })
       const watched = new Set(plans.filter((one) => isBusy(one) || plans.length === 1).map(({ cid }) => cid))
-      while (wait && plans.some(isBusy)) {
-        await sleep(200, io.signal)
-        plans = (await client.ask(listPlans, { plan })).plans
+      const poll = async (): Promise<void> => {
+        while (plans.some(isBusy)) {
+          await sleep(200, io.signal)
+          plans = (await client.ask(listPlans, { plan })).plans
+        }
       }
+      if (wait) await io.waitFor('the training to end', poll())
       if (wait && plans.some(({ cid, state }) => watched.has(cid) && state !== 'done')) io.exitCode = EXIT.error
       await io.document({ plans }, (width) =>
         plan === undefined ? plansText(plans) : plans.map((one) => planText(one, width)).join('\n'),

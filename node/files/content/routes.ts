@@ -12,6 +12,7 @@ export const readContent = defineRoute({
   policy: 'read',
   action: 'content.read',
   resources: ({ path }) => [path],
+  waitsFor: 'a node that has this content',
   summary: 'Returns the contents of a file.',
   params: z.strictObject({ path, offset: byteCount.exactOptional(), length: byteCount.exactOptional() }),
   answers: { bytes: [BYTES_TYPE] },
@@ -23,6 +24,7 @@ export const getContent = defineRoute({
   policy: 'read',
   action: 'content.read',
   resources: ({ path }) => [path],
+  waitsFor: 'a node that has this content',
   summary: 'Returns a file or a whole directory as a tar archive or, with `car`, as a CARv1.',
   params: z.strictObject({
     path,
@@ -41,6 +43,7 @@ export const listDirectory = defineRoute({
   policy: 'read',
   action: 'content.read',
   resources: ({ path }) => [path],
+  waitsFor: 'a node that has this content',
   summary: 'What a directory holds.',
   params: onePath,
   answers: { rows: lsRow },
@@ -52,6 +55,7 @@ export const statContent = defineRoute({
   policy: 'read',
   action: 'content.read',
   resources: ({ path }) => [path],
+  waitsFor: 'a node that has this content',
   summary: 'Returns the size and type of a CID’s content.',
   params: z.strictObject({
     path,
@@ -77,6 +81,7 @@ export const collectGarbage = defineRoute({
   method: 'POST',
   path: '/api/v1/repo/gc',
   policy: 'admin',
+  waitsFor: 'the node to collect its garbage',
   summary: 'Removes unpinned blocks while reads and writes continue.',
   params: nothing,
   answers: { rows: gcRow },
@@ -86,6 +91,7 @@ export const verifyRepo = defineRoute({
   method: 'POST',
   path: '/api/v1/repo/verify',
   policy: 'admin',
+  waitsFor: 'the node to check its blocks',
   summary: 'Checks every block of this node against its hash; `repair` fetches damaged blocks from other nodes.',
   params: z.strictObject({
     repair: z.boolean().default(false),

@@ -34,6 +34,9 @@ type Shape =
   | { type: 'directory'; links: DirectoryLink[] }
   | { type: 'shard'; fanout: number; prefixLength: number; links: DirectoryLink[] }
 
+/** DAG-CBOR and DAG-JSON. */
+const RECORD_CODECS: ReadonlySet<number> = new Set([0x71, 0x0129])
+
 /**
  * One block as UnixFS. What the author states is checked against itself here, and against the
  * children when they are read.
@@ -42,7 +45,15 @@ type Shape =
  */
 export function decodeNode(cid: CID, bytes: Uint8Array): UnixFsNode {
   if (cid.code === raw.code) return { type: 'raw', size: bytes.byteLength, data: bytes }
-  if (cid.code !== dagPb.code) throw notUnixFs(cid, `its codec is 0x${cid.code.toString(16)}`)
+  if (RECORD_CODECS.has(cid.code))
+    throw new CodedError(
+      'E_NOT_UNIXFS',
+      `${cid} is not a file or directory, but a record such as a glyph or a memory`,
+      {
+        hint: 'read it with `kairos glyph show CID` or `kairos memory CID`, or fetch it with `kairos get CID --car`',
+      },
+    )
+  if (cid.code !== dagPb.code) throw notUnixFs(cid, `it has another format (the codec 0x${cid.code.toString(16)})`)
   const { node, unixfs } = decodeDagPb(cid, bytes)
   const { mtime } = unixfs
   const mode = fieldsIn(node.Data!, MODE).length > 0 ? unixfs.mode : undefined

@@ -97,6 +97,7 @@ export const addPin = defineRoute({
     ...markRights(params),
     ...((params.with ?? params.without) ? [{ action: 'pin.host', resource: ALL_RESOURCES }] : []),
   ],
+  waitsFor: 'the cell to pin it',
   summary: 'Agrees on a pin. With `wait` a stream of its status, whenever that changes, until the copies are held.',
   params: z
     .strictObject({
@@ -116,6 +117,7 @@ export const removePin = defineRoute({
   path: '/api/v1/pins/rm',
   policy: 'admin',
   action: 'pin.write',
+  waitsFor: 'the cell to agree',
   summary: "Ends the owner's claim on a pin. The content is unpinned unless other claims remain.",
   params: z.strictObject({
     path,
@@ -129,6 +131,7 @@ export const updatePin = defineRoute({
   path: '/api/v1/pins/update',
   policy: 'admin',
   action: 'pin.write',
+  waitsFor: 'the cell to pin it',
   summary: 'Pins `to` as `from` is pinned, and unpins `from` in the same step unless `keep`.',
   params: z.strictObject({ from: path, to: path, keep: z.boolean().default(false) }),
   answers: { document: pinDocument },
@@ -139,6 +142,7 @@ export const showPinStatus = defineRoute({
   path: '/api/v1/pins/status',
   policy: 'read',
   action: 'pin.read',
+  waitsFor: 'the nodes that hold it',
   summary: 'Returns the status of one pin on every node that it is allocated to.',
   params: z.strictObject({ path, local, stale }),
   answers: { document: pinStatusDocument },
@@ -149,6 +153,7 @@ export const listPinStatuses = defineRoute({
   path: '/api/v1/pins/statuses',
   policy: 'read',
   action: 'pin.read',
+  waitsFor: 'the nodes that hold the pins',
   summary: 'Returns the status of one page of pins.',
   params: z.strictObject({
     ...pinFilter,
@@ -175,6 +180,7 @@ export const verifyPin = defineRoute({
   path: '/api/v1/pins/verify',
   policy: 'admin',
   action: 'pin.write',
+  waitsFor: 'the nodes to prove their copies',
   summary: 'Reads every block of a pin here and checks its hash; `repair` fetches what is damaged or missing.',
   params: z.strictObject({ path, repair: z.boolean().default(false) }),
   answers: { rows: verifyRow },

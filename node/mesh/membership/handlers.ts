@@ -7,6 +7,7 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { checkReturn, watchDepartures } from './roster/departures.ts'
 import { checkExpulsion, recordExpulsions } from './roster/expulsions.ts'
+import { logComingsAndGoings } from './comings-and-goings.ts'
 import { Joiners } from './joiners.ts'
 import { checkAddresses, hintsFor } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
@@ -22,7 +23,8 @@ export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
   const joiners = role === 'full' || role === 'relay' ? new Joiners(node) : undefined
   if (node.membership.self.allow !== undefined) node.api.authorize(explainLimit(node.membership.self))
-  const { revocations } = node.membership
+  const { revocations, verifier } = node.membership
+  node.api.namePeers((peerId) => (node.membership.member(peerId) ?? verifier.roster?.entry(peerId))?.name)
   const older = revocations && new OlderRevocations(node, revocations)
   let ends: (() => void)[] = []
   return {
@@ -33,7 +35,7 @@ export function create(node: NodeContext): RunningFeature {
       node.membership.hintsFor = (joiner) => hintsFor(node, joiner)
       node.membership.verifier.isAcceptedByCell = (peerId) => node.chain.recovery.accepts(peerId)
       older?.start()
-      ends = [recordExpulsions(node), watchDepartures(node), await followNames(node)]
+      ends = [recordExpulsions(node), watchDepartures(node), logComingsAndGoings(node), await followNames(node)]
       await joiners?.start()
     },
     async stop() {

@@ -16,7 +16,15 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
-import { componentsOf, divideByNetwork, hostOf, isRelayed, readInterfaces, scopeOf, withoutPeer } from '../network/index.ts'
+import {
+  componentsOf,
+  divideByNetwork,
+  hostOf,
+  isRelayed,
+  readInterfaces,
+  scopeOf,
+  withoutPeer,
+} from '../network/index.ts'
 import { addressAdvice, findingOf } from './address-advice.ts'
 import { requireProofOfFound } from './found-proof.ts'
 import { parseLimit } from './limits.ts'
@@ -65,7 +73,10 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
 /** Lists the addresses at which other machines could dial this node, and whose hosts the ticket does not name. */
 function findLeftOut({ network, config }: Inviter, entries: readonly string[]): NonNullable<InviteDocument['leftOut']> {
   const { announce } = config.network
-  const own = announce.length > 0 ? announce.map((address) => multiaddr(address)) : componentsOf(network.libp2p).transportManager.getAddrs()
+  const own =
+    announce.length > 0
+      ? announce.map((address) => multiaddr(address))
+      : componentsOf(network.libp2p).transportManager.getAddrs()
   const hostIn = (address: Multiaddr): string => hostOf(address) ?? address.getComponents()[0]?.value ?? ''
   const [named, interfaces] = [new Set(entries.map((entry) => hostIn(multiaddr(entry)))), readInterfaces()]
   return own
@@ -188,7 +199,10 @@ async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> 
     helpers.push({ peerId, kind, addresses: await addressesOf(node, peerId) })
   }
   // An operator who announces addresses has chosen their order.
-  const { first, spare } = divideByNetwork(announced, node.config.network.announce.length > 0 ? new Map() : readInterfaces())
+  const { first, spare } = divideByNetwork(
+    announced,
+    node.config.network.announce.length > 0 ? new Map() : readInterfaces(),
+  )
   return chooseRoutes(directOnes(first), network.reachability, helpers, directOnes(spare))
 }
 
@@ -226,7 +240,8 @@ async function addressesOf({ network }: Inviter, peerId: string): Promise<string
   const stored = await network.libp2p.peerStore.get(peer).catch(() => undefined)
   const announced = (stored?.addresses ?? []).map((address) => address.multiaddr)
   // Only the member knows its interfaces, but Docker and Podman give their bridges these addresses.
-  const isBridge = (address: Multiaddr) => Number(/^(172\.(1[7-9]|2\d|3[01])|10\.8[89])\.0\.1$/.test(hostOf(address) ?? ''))
+  const isBridge = (address: Multiaddr) =>
+    Number(/^(172\.(1[7-9]|2\d|3[01])|10\.8[89])\.0\.1$/.test(hostOf(address) ?? ''))
   return directOnes([...dialled, ...announced.toSorted((a, b) => isBridge(a) - isBridge(b))])
 }
 

@@ -4,7 +4,8 @@ import { parseTicket, routesOf, type Ticket } from '../../../protocols/admission
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
-import { isRelayed, scopeOf } from '../network/index.ts'
+import { IS_MAC } from '../../base/system/system.ts'
+import { isRelayed, scopeOf, withoutPeer } from '../network/index.ts'
 import { attemptJoin, firstHopOf, type Admitted, type Joiner, type JoiningTpm } from './join-attempt.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
 import { rankOf, widestScope } from './ticket-routes.ts'
@@ -152,19 +153,20 @@ const REMEDIES = {
     `set network.listen there to ${SERVER_LISTEN}, restart its node and make a new ticket.`,
   lan:
     'These are private addresses, which work only on the LAN or VPN of the node that made the ticket. To join from ' +
-    'elsewhere, the mesh needs a node with a public address; running doctor on the inviting node explains how to get one. ' +
-    'On a Mac, allow the terminal or the application under Privacy & Security > Local Network.',
+    'elsewhere, the mesh needs a node with a public address; running doctor on the inviting node explains how to get one.' +
+    (IS_MAC ? ' Allow the terminal or the application under Privacy & Security > Local Network.' : ''),
   internet: 'A firewall in front of it must let its TCP port through.',
 }
 
 function unreachable(cause: unknown, routes: readonly Multiaddr[]): CodedError {
   const dialled = routes.map(firstHopOf).map(String)
-  const where = routes.length === 0 ? 'the ticket names no address' : `nobody answers at ${dialled.join(' or ')}`
+  const shown = [...new Set(routes.map((route) => withoutPeer(firstHopOf(route)).toString()))]
+  const where = routes.length === 0 ? 'the ticket names no address' : `nobody answers at ${shown.join(' or ')}`
   const scope = widestScope(dialled)
   return new CodedError('E_ISSUER_UNREACHABLE', where, {
     hint:
       `the node that issued the ticket must be running and reachable. ${scope === undefined ? '' : `${REMEDIES[scope]} `}` +
-      'You can also ask another full node of its cell that may invite: `kairos join TICKET --at ADDRESS/p2p/PEER`. ' +
+      'You can also ask another full node of its cell that may invite, with `--at ADDRESS/p2p/PEER`. ' +
       'The ticket is not used up',
     cause,
   })

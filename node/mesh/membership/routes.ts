@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { MAX_TICKET_SECONDS, MAX_TICKET_USES } from '../../../protocols/admission/constants.ts'
 import { cellSchema, nameSchema, rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { isoTime, memberLimit, peer, stale } from '../../base/http/shapes.ts'
+import { isoTime, memberLimit, peer, stale, staleMark } from '../../base/http/shapes.ts'
 
 const inviteRequest = z.strictObject({
   role: roleSchema,
@@ -94,6 +94,7 @@ const ticketList = z
     gaps: z
       .array(z.object({ name: z.string(), reason: z.enum(['silent', 'outdated', 'too-many']) }))
       .describe('The nodes whose tickets the list may lack'),
+    stale: staleMark,
   })
   .meta({ id: 'TicketList' })
 export type TicketList = z.output<typeof ticketList>
@@ -102,6 +103,7 @@ export const listOpenTickets = defineRoute({
   method: 'GET',
   path: '/api/v1/tickets',
   policy: 'read',
+  waitsFor: 'the full nodes of the cell',
   summary: 'Lists the tickets of this cell that can still admit a node.',
   params: z.strictObject({ stale }),
   answers: { document: ticketList },
@@ -113,7 +115,9 @@ const voidDocument = z
   .object({
     id: z.string(),
     wasOpen: z.boolean(),
-    joined: z.array(z.object({ peerId: z.string(), name: z.string() })).describe('The members that have joined with it'),
+    joined: z
+      .array(z.object({ peerId: z.string(), name: z.string() }))
+      .describe('The members that have joined with it'),
   })
   .meta({ id: 'VoidDocument' })
 export type VoidDocument = z.output<typeof voidDocument>
@@ -123,6 +127,7 @@ export const voidTicket = defineRoute({
   path: '/api/v1/tickets/rm',
   policy: 'admin',
   subject: ['id'],
+  waitsFor: 'the cell to agree',
   summary: 'Voids a ticket for the whole cell. The nodes that have joined with it stay members.',
   params: z.strictObject({
     id: z.string().regex(TICKET_ID).exactOptional().describe('The id of the ticket, or its first characters'),
@@ -140,6 +145,7 @@ export const renameMember = defineRoute({
   method: 'POST',
   path: '/api/v1/members/rename',
   policy: 'admin',
+  waitsFor: 'the cell to agree',
   summary: 'Gives a node of this cell another name. Its key and its certificate stay as they are.',
   params: z.strictObject({ peer, name: nameSchema.regex(/^\S(?:.*\S)?$/u, 'begins or ends with a space') }),
   answers: { document: renameDocument },

@@ -41,7 +41,12 @@ export function widestScope(addresses: readonly string[]): Scope | undefined {
  * @param helpers - best first
  * @param spare - further addresses of the issuer, such as those of container bridges, which get only the room that is left
  */
-export function chooseRoutes(own: string[], reachability: Reachability, helpers: Helper[], spare: string[] = []): RouteChoice {
+export function chooseRoutes(
+  own: string[],
+  reachability: Reachability,
+  helpers: Helper[],
+  spare: string[] = [],
+): RouteChoice {
   const isLocal = [own, spare, ...helpers.map(({ addresses }) => addresses)].flat().every(isLoopback)
   if (isLocal && own.length > 0) return { addresses: own.slice(0, MAX_TICKET_ADDRESSES), scope: 'machine' }
   const usable = (addresses: string[], suffix: string): string[] =>

@@ -50,6 +50,7 @@ export const pingPeer = defineRoute({
   method: 'GET',
   path: '/api/v1/peers/ping',
   policy: 'read',
+  waitsFor: 'the peer to answer',
   summary: 'Measures the round-trip time to a peer.',
   params: z.strictObject({
     peer,
@@ -62,6 +63,7 @@ export const connectPeer = defineRoute({
   method: 'POST',
   path: '/api/v1/peers/connect',
   policy: 'admin',
+  waitsFor: 'the peer to answer',
   summary: 'Connects to a member by its multiaddr.',
   params: z.strictObject({ address: z.string().min(1).max(1024).describe('Multiaddr, peer id or name') }),
   answers: { document: peerRow },

@@ -12,6 +12,7 @@ export const makeBackup = defineRoute({
   method: 'POST',
   path: '/api/v1/backup',
   policy: 'admin',
+  waitsFor: 'the node to write its backup',
   summary:
     'Streams a backup. The API never serves the key of the node; `kairos backup --secrets` adds it from the disk.',
   params: z.strictObject({

@@ -90,7 +90,7 @@ function registerProve(validators: Command, io: Io): void {
     .option('-o, --output <file>', 'the output file; stdout by default, unless that is a terminal')
     .action(async (name: string, { at, from, output = STDOUT }: { at?: number; from?: number; output?: string }) => {
       const client = createClient(io)
-      if (at === undefined) await untilInEffect(client, name, io.signal)
+      if (at === undefined) await io.waitFor('the resolution to take effect', untilInEffect(client, name, io.signal))
       const file = await buffer(client.bytes(exportEpoch, { height: at ?? 'latest', from }))
       const resolution = provedIn(file, name, at)
       const { saveProof } = await import('../../mesh/chain/index.ts')

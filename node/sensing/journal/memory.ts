@@ -42,7 +42,7 @@ export interface Placed {
 export function refuseFuture(time: number, now: number): void {
   if (time <= now + SKEW_MS) return
   throw new CodedError('E_JOURNAL_EMPTY', `${iso(time)} lies ahead: the node’s time is ${iso(now)}`, {
-    hint: 'give a past time; `kairos memory 0s` shows the present',
+    hint: 'give a past time; `kairos memory now` shows the present',
   })
 }
 

@@ -25,20 +25,21 @@ export const register: Register = (program, io) => {
   const command = program
     .command('memory')
     .argument(
-      '<time>',
-      'a time such as 2026-03-01T12:00Z, how long ago (90m, 7d), or the CID of some memory',
+      '[time]',
+      'a time such as 2026-03-01T12:00Z, how long ago (90m, 7d), or the CID of some memory; now by default',
       parseMoment,
     )
-    .description('show a node’s coherence, the mesh’s coherence and the epoch at a past time')
+    .description('show a node’s coherence, the mesh’s coherence and the epoch, now or at a past time')
     .option('--peer <peer>', 'another node (name or peer id), also one that is gone')
-    .action(async (moment: number | string, { peer }: { peer?: string }) => {
+    .action(async (given: number | string | undefined, { peer }: { peer?: string }) => {
+      const moment = given ?? timeArgument('now')
       if (typeof moment === 'string' && peer !== undefined)
         throw new CodedError('E_USAGE', 'a CID names its nodes itself', { hint: 'leave out --peer' })
       if (typeof moment === 'string') return read(io, moment, {})
       const document = await createClient(io).ask(showMemory, { time: moment, peer })
       await io.document(document, () => formatState(document))
     })
-  examples(command, 'kairos memory 2h', 'kairos memory 2026-03-01T12:00Z --json')
+  examples(command, 'kairos memory', 'kairos memory 2h', 'kairos memory 2026-03-01T12:00Z --json')
   const snapshot = command
     .command('snapshot')
     .description('record the present state in the journal, pin it, and print its CID')

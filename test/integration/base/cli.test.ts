@@ -139,6 +139,12 @@ describe('command line', () => {
       expect(stderr).to.include(`create a mesh with \`kairos --path ${path} up\``)
     })
 
+    it('are the help itself where no verb is given, with the exit code of wrong usage', async () => {
+      const { code, stdout, stderr } = await kairosHere([])
+      expect([code, stdout, stderr]).to.deep.equal([128, '', (await kairosHere(['help'])).stdout])
+      expect((await kairosHere(['pin'])).stderr).to.match(/^Usage: kairos pin /)
+    })
+
     it('show the stack with --debug', async () => {
       expect((await kairosHere(['id', '--debug', '--path', await directory()])).stderr).to.match(/\n {4}at /)
     })

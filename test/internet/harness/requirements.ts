@@ -7,6 +7,8 @@ const PROGRAMS = {
   conntrack: 'conntrack',
   gcc: 'gcc libc6-dev',
   curl: 'curl',
+  script: 'bsdutils',
+  unshare: 'util-linux',
 }
 
 const succeeds = (script: string): boolean => spawnSync('sh', ['-c', script], { stdio: 'ignore' }).status === 0

@@ -1,4 +1,6 @@
 import { expect } from 'chai'
+import { multiaddr } from '@multiformats/multiaddr'
+import { divideByNetwork } from '../../../node/mesh/network/addresses/interfaces.ts'
 import { addressAdvice, configuredScope } from '../../../node/mesh/membership/address-advice.ts'
 import { chooseRoutes } from '../../../node/mesh/membership/ticket-routes.ts'
 import { identity } from '../protocols/admission/fixtures.ts'
@@ -32,6 +34,22 @@ describe('the addresses of a ticket', () => {
     expect(addresses.filter((address) => address.endsWith('/p2p-circuit'))).to.deep.equal(
       [v4('192.0.2.2'), v6('2001:db8::2')].map((address) => `${address}/p2p/${relay.peerId}/p2p-circuit`),
     )
+  })
+
+  it('keep one address of each network, and give container bridges only the room that is left', async () => {
+    const hosts = [
+      ...Array.from({ length: 8 }, (_, at) => [`172.${17 + at}.0.1`, { name: `br-${at}`, isBridge: true }] as const),
+      ...Array.from({ length: 8 }, (_, at) => [`2001:db8::${at + 1}`, { name: 'eth0', isBridge: false }] as const),
+      ['192.168.1.10', { name: 'eth0', isBridge: false }] as const,
+      ['10.8.0.1', { name: 'wg0', isBridge: false }] as const,
+    ]
+    const all = hosts.map(([host]) => multiaddr((host.includes(':') ? v6 : v4)(host)))
+    const { first, spare } = divideByNetwork(all, new Map(hosts))
+    expect(first.map(String)).to.deep.equal([v6('2001:db8::1'), v4('192.168.1.10'), v4('10.8.0.1')])
+    expect(spare.slice(7).map(String)).to.deep.equal(all.slice(0, 8).map(String))
+    const member = await helper('redeemer', v4('192.168.1.11'), v4('10.8.0.2'))
+    const { addresses } = chooseRoutes(first.map(String), 'local', [member], spare.map(String))
+    expect(addresses.slice(0, 5)).to.include.members([v4('10.8.0.1'), `${v4('10.8.0.2')}/p2p/${member.peerId}`])
   })
 
   it('do not count as public behind a firewall', () => {

@@ -17,6 +17,7 @@ export const addContent = defineRoute({
     ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : []),
     ...markRights(params),
   ],
+  waitsFor: 'the content to be stored',
   summary:
     'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar, or Kubo’s parts as ' +
     'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it where `pin` is set. ' +

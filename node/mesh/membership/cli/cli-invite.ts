@@ -4,7 +4,7 @@ import { inviteMember, type InviteDocument } from '../routes.ts'
 import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
 import type { Right, Role } from '../../../../protocols/admission/types.ts'
 import { createClient } from '../../../base/cli/client.ts'
-import { advise } from '../../../base/cli/io.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
 import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
@@ -65,19 +65,7 @@ export const register: Register = (program, io) => {
         (await import('./cli-phone.ts')).offerHttps(io, error).then(invite),
       )
       if (flags.phone) return (await import('./cli-phone.ts')).showPhoneCode(io, document)
-      const { ticket, role, cell, uses, allow } = document
-      const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
-      io.note(
-        `${role} of cell ${cell}${limit}${document.sleeps ? ', may sleep' : ''}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`,
-      )
-      await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
-      // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.
-      const isOnLan = document.lanOnly === true
-      if (isOnLan) io.note('The ticket works on this LAN or VPN.')
-      if (document.leftOut !== undefined) advise(io, describeLeftOut(document.leftOut))
-      for (const advice of [document.twoVoters, isOnLan ? undefined : document.warning])
-        if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
-      if (!link) io.note('Next, on the new machine: kairos up TICKET')
+      await announce(io, document, link === true)
     })
   lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
   examples(
@@ -95,8 +83,26 @@ export const register: Register = (program, io) => {
   registerTickets(command, io)
 }
 
+async function announce(io: Io, document: InviteDocument, link: boolean): Promise<void> {
+  const { ticket, role, cell, uses, allow } = document
+  const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
+  io.note(
+    `${role} of cell ${cell}${limit}${document.sleeps ? ', may sleep' : ''}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`,
+  )
+  await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
+  // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.
+  const isOnLan = document.lanOnly === true
+  if (isOnLan) io.note('The ticket works on this LAN or VPN.')
+  if (document.leftOut !== undefined) advise(io, describeLeftOut(document.leftOut))
+  for (const advice of [document.twoVoters, isOnLan ? undefined : document.warning])
+    if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
+  if (!link && io.stderr.isTTY === true) io.note('Next, on the new machine: kairos up TICKET')
+}
+
 function describeLeftOut(leftOut: NonNullable<InviteDocument['leftOut']>): string {
-  const hosts = leftOut.map((one) => `${one.address.split('/')[2]}${one.interface === null ? '' : ` (${one.interface})`}`)
+  const hosts = leftOut.map(
+    (one) => `${one.address.split('/')[2]}${one.interface === null ? '' : ` (${one.interface})`}`,
+  )
   return (
     `The ticket has no room for ${printable(someOf([...new Set(hosts)]))}.\n` +
     'A machine that reaches this node only there must add --at ADDRESS, as `kairos help join` shows.'

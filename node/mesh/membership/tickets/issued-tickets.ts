@@ -57,7 +57,8 @@ export class IssuedTickets {
       const before = await this.read()
       const current = before.tickets.filter((ticket) => ticket.expires > now)
       const kept = current.length < this.#maxTickets ? current : current.filter(isOpen)
-      const dropped = kept.length < this.#maxTickets ? undefined : kept.reduce((a, b) => (b.expires < a.expires ? b : a))
+      const dropped =
+        kept.length < this.#maxTickets ? undefined : kept.reduce((a, b) => (b.expires < a.expires ? b : a))
       const added = { nonce: Uint8Array.from(nonce), role, cell, uses, expires }
       const tickets = [...kept.filter((ticket) => ticket !== dropped), added]
       const unlistedUntil = Math.max(before.unlistedUntil, dropped?.expires ?? 0)

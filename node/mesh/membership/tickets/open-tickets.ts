@@ -125,7 +125,7 @@ export async function listOpenTickets(node: NodeContext, isStale: boolean, signa
       usesLeft: countUsesLeft(cellState.tree, ticket, node.clock.now()),
       expires: new Date(ticket.expires).toISOString(),
     }))
-  return { tickets: tickets.filter(({ usesLeft }) => usesLeft > 0), gaps }
+  return { tickets: tickets.filter(({ usesLeft }) => usesLeft > 0), gaps, ...(isStale && { stale: true }) }
 }
 
 /** @throws {CodedError} E_TICKET_UNKNOWN, E_TICKET_NOT_ISSUER, E_MEMBER_OUTDATED, E_NO_QUORUM, E_OUTCOME_UNKNOWN */

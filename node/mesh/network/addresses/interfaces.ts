@@ -63,7 +63,9 @@ export function divideByNetwork(
     const host = hostOf(address) ?? ''
     const own = interfaces.get(host)
     // Two addresses of IPv4 on one interface are usually two networks.
-    const network = address.toString().replace(host, host.includes(':') && own ? `${own.name} ${scopeOf(address)}` : host)
+    const network = address
+      .toString()
+      .replace(host, host.includes(':') && own ? `${own.name} ${scopeOf(address)}` : host)
     ;(own?.isBridge === true ? bridges : seen.has(network) ? further : first).push(address)
     seen.add(network)
   }

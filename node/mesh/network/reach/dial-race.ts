@@ -185,7 +185,9 @@ class DialRace {
   }
 
   #failure(): unknown {
-    return this.#errors.length === 1 ? this.#errors[0] : new AggregateError(this.#errors, 'All multiaddr dials failed')
+    return this.#errors.length === 1
+      ? this.#errors[0]
+      : new AggregateError(this.#errors, 'none of its addresses answers')
   }
 }
 

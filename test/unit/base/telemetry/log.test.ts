@@ -15,6 +15,17 @@ function capture(options: Partial<LogOptions> = {}) {
 }
 
 describe('log', () => {
+  it('gives a terminal short lines, in which a peer’s text controls nothing', () => {
+    const written: string[] = []
+    const log = createLog({ level: 'info', format: 'terminal', write: (line) => written.push(line) })
+    log.forComponent('kairos:node').info('nas is connected', { peerId: '12D3KooW', role: 'full' })
+    log.forComponent('kairos:node').warn('it failed', { error: new Error('no\u001b[2J room') })
+    expect(written.map((line) => line.replace(/^\d\d:\d\d:\d\d /, ''))).to.deep.equal([
+      'nas is connected (role full)\n',
+      'warning: it failed (error no�[2J room)\n',
+    ])
+  })
+
   it('writes JSON lines with constant text and fields', () => {
     const { log, written, lines } = capture()
     log.forComponent('kairos:node').info('started', { port: 3333, peers: ['a'] })
