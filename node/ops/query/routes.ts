@@ -79,6 +79,7 @@ export type QueryTopic = string
 
 export const queryMesh = defineRoute({
   ...QUERY,
+  waitsFor: 'the other nodes to answer',
   policy: 'read',
   action: 'status.read',
   summary: 'Asks this node, chosen peers, or the whole mesh; a peer that does not answer is a row with its error.',

@@ -8,7 +8,7 @@ import { advise, type Io } from '../../../base/cli/io.ts'
 import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
-import { printable, someOf } from '../../../base/cli/text.ts'
+import { counted, printable, someOf } from '../../../base/cli/text.ts'
 
 const MAX_ROOTS_BYTES = 262_144
 
@@ -84,10 +84,12 @@ export const register: Register = (program, io) => {
 }
 
 async function announce(io: Io, document: InviteDocument, link: boolean): Promise<void> {
-  const { ticket, role, cell, uses, allow } = document
-  const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
+  const { ticket, id, role, cell, uses, allow, sleeps, expires } = document
+  const nodes = `${counted(uses, `${role} node`)} to the cell ${cell}`
+  const terms = `${allow === undefined ? '' : `, limited to ${allow.join(' ')},`}${sleeps ? ', without a vote,' : ''}`
+  // A node of an earlier release gives no id.
   io.note(
-    `${role} of cell ${cell}${limit}${document.sleeps ? ', may sleep' : ''}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`,
+    printable(`The ticket ${id === undefined ? '' : `${id} `}admits ${nodes}${terms} until ${expires.slice(0, 19)}Z:`),
   )
   await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
   // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.

@@ -17,7 +17,7 @@ const issuedTicket = z.object({
   uses: whole,
   expires: whole,
 })
-export type IssuedTicket = z.output<typeof issuedTicket>
+type IssuedTicket = z.output<typeof issuedTicket>
 
 /** `unlistedUntil` is when the last ticket expires that the list had no room for. */
 const issuedList = z.object({ tickets: z.array(issuedTicket), unlistedUntil: whole })

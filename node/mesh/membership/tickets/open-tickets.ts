@@ -11,7 +11,7 @@ import {
   ticketVoid,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
-import { parseTicket } from '../../../../protocols/admission/index.ts'
+import { parseTicket, type Ticket } from '../../../../protocols/admission/index.ts'
 import { cellSchema, roleSchema } from '../../../../protocols/admission/names.ts'
 import { query } from '../../../../protocols/query/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
@@ -22,12 +22,12 @@ import type { Asker } from '../../../base/host/query-topic.ts'
 import { ticketIn } from '../invitation.ts'
 import { usesCell } from '../of-cell.ts'
 import type { TicketList, TicketRow, VoidDocument } from '../routes.ts'
-import { MAX_ISSUED, type IssuedTicket } from './issued-tickets.ts'
+import { MAX_ISSUED } from './issued-tickets.ts'
 
 const ASK_TIMEOUT_MS = 5000
 const ID_CHARS = 10
 
-type Terms = Pick<IssuedTicket, 'nonce' | 'uses' | 'expires'>
+type Terms = Pick<Ticket, 'nonce' | 'uses' | 'expires'>
 type Known = Terms & Pick<TicketRow, 'role' | 'cell' | 'issuer'>
 
 const hex = (nonce: Uint8Array): string => Buffer.from(nonce).toString('hex')
