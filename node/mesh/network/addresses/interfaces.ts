@@ -1,5 +1,4 @@
 // A server with containers has more addresses than a ticket or a peer's address book can hold.
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { hostOf } from './address-range.ts'
@@ -9,7 +8,10 @@ import { scopeOf } from './address-scope.ts'
 const GUEST_NETWORK =
   /^(docker|br-[\da-f]{8}|podman|cni|virbr|lx[cd]br|incusbr|mpqemubr|hassio|flannel|cali[\da-f]|cilium|kube-|weave|vmnet|vboxnet|bridge1\d\d$|VMware|VirtualBox|vEthernet \((WSL|Default Switch|nat))/
 
-export interface Interface {
+/** The node in a browser loads this file too, and has no file system. */
+const files = () => process.getBuiltinModule('node:fs')
+
+interface Interface {
   name: string
   /** It leads only to containers or virtual machines on this host. */
   isBridge: boolean
@@ -31,7 +33,11 @@ export function readInterfaces(): Map<string, Interface> {
 /** Names the interfaces with a default route. Only Linux has this file. */
 function readGatewayInterfaces(): string[] {
   try {
-    return [...readFileSync('/proc/net/route', 'utf8').matchAll(/^(\S+)\t0{8}\t/gm)].map(([, name]) => name!)
+    return [
+      ...files()
+        .readFileSync('/proc/net/route', 'utf8')
+        .matchAll(/^(\S+)\t0{8}\t/gm),
+    ].map(([, name]) => name!)
   } catch {
     return []
   }
@@ -40,6 +46,7 @@ function readGatewayInterfaces(): string[] {
 /** A network of containers may have any name. Linux shows whether it is a bridge, and whether a port leads to hardware. */
 function isBridgeWithoutCard(name: string): boolean {
   try {
+    const { existsSync, readdirSync } = files()
     const ports = readdirSync(`/sys/class/net/${name}/brif`)
     const isStacked = (port: string) => readdirSync(`/sys/class/net/${port}`).some((one) => one.startsWith('lower_'))
     return !ports.some((port) => existsSync(`/sys/class/net/${port}/device`) || isStacked(port))
