@@ -1,12 +1,12 @@
 // The second half of `kairos up`: it starts the node of a directory, unless that runs, and waits for it.
 import { resolve } from 'node:path'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { ALLOCATOR_ENV } from '../../base/host/allocator.ts'
-import { requireDrives } from '../../base/host/drives.ts'
+import { obstacleOf, requireDrives } from '../../base/host/drives.ts'
 import { forgetStartFailure, readStartFailure } from '../../base/host/start-failure.ts'
 import { showVersion } from '../../base/http/identity-routes.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
@@ -40,9 +40,7 @@ export async function bringUp(io: Io, place: Place, wantsService: boolean): Prom
   // A supervisor may be waiting to restart a node that has failed.
   await stopKept(io, place)
   // A service would wait for a missing drive without end. The node itself reports any other fault.
-  await requireDrives(paths, io.env).catch((error: unknown) => {
-    if (!codeOf(error).startsWith('E_CONFIG')) throw error
-  })
+  if ((await obstacleOf(paths, io.env).catch(() => undefined)) !== undefined) await requireDrives(paths, io.env)
   await forgetStartFailure(paths.root)
   const obstacle = wantsService ? await place.manager.findObstacle?.() : undefined
   const { hasEnded, ...started } =
