@@ -8,6 +8,7 @@ import { chain } from './mesh/chain/feature.ts'
 import { chaos } from './ops/chaos/feature.ts'
 import { channels } from './ops/channels/feature.ts'
 import { clock, clockApi } from './mesh/clock/feature.ts'
+import { clocks } from './sensing/clocks/feature.ts'
 import { cluster } from './files/cluster-api/feature.ts'
 import { coherence } from './sensing/coherence/feature.ts'
 import { content } from './files/content/feature.ts'
@@ -80,6 +81,7 @@ export const CORE: readonly Feature[] = [
   pins,
   names,
   chain,
+  clocks,
   coherence,
   signals,
   journal,

@@ -7,6 +7,7 @@ import { buildBlock, witnessesFor } from './build-block.ts'
 import { extensionFor, medianTime, witnessesOf } from './certificate.ts'
 import { certificateCodec, extensionCodec } from './certificate-codec.ts'
 import { checkBlock, type EpochPorts } from './check-block.ts'
+import { hasEarlyClocks } from './clocks.ts'
 import { plain } from './final.ts'
 import { SLOW_DECISION_MS } from './freshness.ts'
 import { PendingPool } from './pending-pool.ts'
@@ -81,6 +82,8 @@ export class EpochApplication implements Application {
   readonly pending: PendingPool
   /** Somebody waits for the epochs up to this height. */
   awaited = 0
+  /** Returns the values of the reporters' clocks for this validator's next vote. */
+  hearClocks = (): Uint8Array | undefined => undefined
   readonly #init: ApplicationInit
   readonly #ports: EpochPorts
   #state: MeshState
@@ -174,7 +177,8 @@ export class EpochApplication implements Application {
     const now = this.#init.now()
     this.#votedAt.set(this.height + 1, now)
     const seenAt = (value && this.#init.store.seenAt?.(value)) ?? now
-    if (now - seenAt <= SLOW_DECISION_MS) return this.reports.extension(now, this.#decidedAt())
+    if (now - seenAt <= SLOW_DECISION_MS)
+      return this.reports.extension(now, this.#decidedAt(), this.#state.policy.clocks && this.hearClocks())
     // Others may have precommitted before the halt, and the reports that they named must keep their date (adr/0005).
     // The second epoch after this one is then the first to have the present time.
     this.awaited = Math.max(this.awaited, this.height + 3)
@@ -192,7 +196,8 @@ export class EpochApplication implements Application {
 
   isExtension(_validator: Uint8Array, bytes: Uint8Array): boolean {
     const reporters = reportersAfter(this.#state).length
-    return extensionFor(bytes, reporters, this.#state.validators.length) !== undefined
+    const extension = extensionFor(bytes, reporters, this.#state.validators.length)
+    return extension !== undefined && !hasEarlyClocks([{ extension }], this.#state.policy)
   }
 
   persist({ value, bytes }: ProposedBlock): Promise<void> {

@@ -72,7 +72,7 @@ function isLinked(header: EpochHeader, parts: BlockParts, names: readonly (typeo
 /** Builds a block from the fields that its builder chooses. All other fields follow from the state. */
 export function sealBlock(
   state: MeshState,
-  own: Pick<EpochHeader, 'round' | 'time' | 'proposer'> & Recomputed,
+  own: Pick<EpochHeader, 'round' | 'time' | 'proposer' | 'clocks'> & Recomputed,
   lists: BlockLists,
 ): { bytes: Uint8Array; block: OpenedBlock } {
   const parts = encodeLists(lists)

@@ -8,6 +8,7 @@ import { sealBlock, type OpenedBlock } from './block.ts'
 import { witnessesOf, type Witness } from './certificate.ts'
 import { timeAfter, type EpochPorts } from './check-block.ts'
 import { hex } from './cid.ts'
+import { judgeClocks } from './clocks.ts'
 import { Draft } from './draft.ts'
 import { applyEvidence } from './evidence.ts'
 import { applyCommand } from './governance.ts'
@@ -39,7 +40,8 @@ export function buildBlock(
   const included = pending.reports.map((bytes) => opened(bytes, ports)).sort(compareReports)
   const reports = included.map(({ bytes }) => bytes)
   const own = { ...by, time: timeAfter(state, witnesses), ...recompute(state, included, ports.agree) }
-  return sealBlock(state, own, { precommits: certificate, reports, ...takeable(state, pending) })
+  const clocks = judgeClocks(state, witnesses)
+  return sealBlock(state, { ...own, ...clocks }, { precommits: certificate, reports, ...takeable(state, pending) })
 }
 
 /** @throws {CodedError} E_EPOCH_EXTENSION */

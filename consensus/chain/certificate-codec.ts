@@ -4,7 +4,9 @@ import { compareBytes } from '../light/bytes.ts'
 import { ascending, bytes, cidBytes, defineCanonical, key, listOf, refuse, signature, tuple, whole } from './fields.ts'
 import {
   MAX_CERTIFICATE_BYTES,
+  MAX_CLOCK_VALUE,
   MAX_EXTENSION_BYTES,
+  MAX_MEMBERS,
   MAX_ROUND,
   MAX_TIME,
   MAX_VALIDATORS,
@@ -58,18 +60,26 @@ export const certificateCodec: Codec<CommitCertificate> = defineCanonical(
   writeCertificate,
 )
 
-/** ≤ 64 KiB: [clock, numbers (u16) and digests (32) of reports in one string]: a thousand names are one item to decode. */
+const voteFields = tuple<readonly [number, Uint8Array]>(whole(0, MAX_TIME), bytes(0, MAX_EXTENSION_BYTES))
+
+function readClocks(value: unknown): Uint8Array {
+  const clocks = bytes(1, MAX_MEMBERS)(value)
+  return clocks.every((one) => one <= MAX_CLOCK_VALUE) ? clocks : refuse('not the value of a clock')
+}
+
+/**
+ * ≤ 64 KiB: [clock, numbers (u16) and digests (32) of reports in one string]: a thousand names are one item to decode. The
+ * values of the reporters' clocks may follow as a third field.
+ */
 export const extensionCodec: Codec<Extension> = defineCanonical(
   'vote extension',
   MAX_EXTENSION_BYTES,
   (value) => {
-    const [time, packed] = tuple<readonly [number, Uint8Array]>(
-      whole(0, MAX_TIME),
-      bytes(0, MAX_EXTENSION_BYTES),
-    )(value)
-    return { time, reports: unpack(packed) }
+    const hasClocks = Array.isArray(value) && value.length === 3
+    const [time, packed] = voteFields(hasClocks ? value.slice(0, 2) : value)
+    return { time, reports: unpack(packed), ...(hasClocks && { clocks: readClocks(value[2]) }) }
   },
-  ({ time, reports }) => [time, pack(reports)],
+  ({ time, reports, clocks }) => [time, pack(reports), ...(clocks ? [clocks] : [])],
 )
 
 function pack(reports: Extension['reports']): Uint8Array {

@@ -1,7 +1,7 @@
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import { equalBytes } from '../light/bytes.ts'
 import { readExtension } from './certificate-codec.ts'
-import { MAX_EXTENSION_BYTES, NAMED_BYTES, NAMING_BYTES } from './limits.ts'
+import { MAX_EXTENSION_BYTES, MAX_OPERATORS, NAMED_BYTES, NAMING_BYTES } from './limits.ts'
 import { DOMAIN, extensionBody, voteBody, type Verify } from './signed-bytes.ts'
 import type { Extension } from './types.ts'
 import { isQuorum, powerOf, totalPower } from './validators.ts'
@@ -26,6 +26,9 @@ export function maxNames(validators: number): number {
 export function extensionFor(bytes: Uint8Array, reporters: number, validators: number): Extension | undefined {
   const extension = readExtension(bytes)
   if (extension === undefined || extension.reports.length > maxNames(validators)) return undefined
+  // Clocks need summaries, and one name for each cell leaves room for them in any certificate.
+  const { clocks, reports } = extension
+  if (clocks !== undefined && (clocks.length !== reporters || reports.length > MAX_OPERATORS)) return undefined
   const last = extension.reports.at(-1)
   return last === undefined || last[0] < reporters ? extension : undefined
 }

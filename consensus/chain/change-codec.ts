@@ -34,6 +34,7 @@ const optionalFields = {
   reference: oneOf('oscillator', 'mesh', 'auto'),
   frequencyBandPpm: whole(1, 1_000_000),
   events: onlyTrue,
+  clocks: onlyTrue,
 }
 const policyFields = { ...requiredFields, ...optionalFields }
 

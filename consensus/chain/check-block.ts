@@ -3,6 +3,7 @@ import type { CommitCertificate } from '../../wasm/bft/types.ts'
 import { equalBytes } from '../light/bytes.ts'
 import { checkChain, type OpenedBlock } from './block.ts'
 import { checkCertificate, isExtended, medianTime, witnessesOf, type Witness } from './certificate.ts'
+import { hasEarlyClocks, judgeClocks } from './clocks.ts'
 import {
   checkReports,
   namedBy,
@@ -49,6 +50,8 @@ export function checkBlock(
   if (typeof included === 'string') return included
   const wrong = differing(header, recompute(state, included, ports.agree))
   if (wrong !== undefined) return wrong
+  const { clocks = null } = judgeClocks(state, witnesses)
+  if (!equalBytes(encode(header.clocks ?? null), encode(clocks))) return 'E_EPOCH_DECISION'
   const after = transition(state, block, ports)
   return typeof after === 'string' ? after : undefined
 }
@@ -61,7 +64,8 @@ export function timeAfter(state: MeshState, witnesses: readonly Witness[]): numb
 function readPrecommits(state: MeshState, { precommits }: OpenedBlock): Witness[] | string {
   if (state.lastValidators.length === 0) return precommits === null ? [] : 'E_EPOCH_PRECOMMITS'
   if (precommits === null) return 'E_EPOCH_PRECOMMITS'
-  return witnessesOf(precommits, state.lastValidators, state.reporters.length) ?? 'E_EPOCH_EXTENSION'
+  const witnesses = witnessesOf(precommits, state.lastValidators, state.reporters.length)
+  return witnesses === undefined || hasEarlyClocks(witnesses, state.policy) ? 'E_EPOCH_EXTENSION' : witnesses
 }
 
 function checkPrecommits(

@@ -2,6 +2,7 @@ import type { CommitCertificate } from '../../wasm/bft/types.ts'
 import { checkChain, openBlock, rememberBlock, stateAfter, unreadable, type OpenedBlock } from './block.ts'
 import { checkCertificate, isExtended, witnessesOf } from './certificate.ts'
 import { certificateCodec } from './certificate-codec.ts'
+import { hasEarlyClocks } from './clocks.ts'
 import { reportersAfter } from './reports.ts'
 import type { Verify, VerifyAside } from './signed-bytes.ts'
 import type { EpochHeader, MeshState } from './types.ts'
@@ -82,7 +83,9 @@ export async function checkFinalAside(state: MeshState, final: Final, verify: Ve
  */
 function isBuildable(state: MeshState, certificate: CommitCertificate, verify: Verify): boolean {
   const witnesses = witnessesOf(certificate, state.validators, reportersAfter(state).length)
-  return witnesses !== undefined && isExtended(state.mesh, certificate, verify)
+  return (
+    witnesses !== undefined && !hasEarlyClocks(witnesses, state.policy) && isExtended(state.mesh, certificate, verify)
+  )
 }
 
 /** Whether the certificate includes its signers' vote extensions. */

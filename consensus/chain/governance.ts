@@ -14,6 +14,7 @@ import {
 import { withResolution } from './resolutions.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
 import {
+  CLOCKS_VERSION,
   countsSites,
   EVENTS_VERSION,
   hasSummaries,
@@ -42,7 +43,7 @@ function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: 
   const last = height + MAX_MOTION_HEIGHTS
   if (expires <= height || expires > last || effectiveAt > last) return 'E_GOVERNANCE_HEIGHT'
   const cell = draft.ownerOf(by)?.cell
-  const ofCell = motions.filter((motion) => draft.ownerOf(motion.by)?.cell === cell)
+  const ofCell = limitedMotions(motions).filter((motion) => draft.ownerOf(motion.by)?.cell === cell)
   if (motions.length >= MAX_MOTIONS || ofCell.length >= MAX_MOTIONS_OF_CELL) return 'E_GOVERNANCE_MOTIONS'
   const result = changed(draft, change, signatures)
   if (typeof result === 'string') return result
@@ -52,8 +53,15 @@ function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: 
   if (change.type === 'cell-members') draft.version ??= MEMBERS_VERSION
   if (change.type === 'policy-set' && namesReference(change.policy))
     draft.version = Math.max(draft.version ?? 0, REFERENCE_VERSION)
-  if (change.type === 'policy-set' && change.policy.events) draft.version = EVENTS_VERSION
+  if (change.type === 'policy-set' && change.policy.events) draft.version = Math.max(draft.version ?? 0, EVENTS_VERSION)
+  if (change.type === 'policy-set' && change.policy.clocks) draft.version = CLOCKS_VERSION
   return undefined
+}
+
+/** A new mesh passes the motion for the clocks by itself, so that one does not use up the room of its founder. */
+export function limitedMotions(motions: readonly Motion[]): readonly Motion[] {
+  const free = motions.find(({ change, carried }) => change.type === 'policy-set' && change.policy.clocks && carried)
+  return motions.filter((motion) => motion !== free)
 }
 
 function vote(draft: Draft, { by, motion: id, yes }: Ballot): string | undefined {
@@ -152,6 +160,7 @@ function changedPolicy({ operators, policy }: Draft, some: Partial<Policy>): Cha
   if (next.idleEpochMs < next.epochMs) return 'E_GOVERNANCE_POLICY'
   const needsSites = next.rhythm !== undefined || hasSummaries(next) || namesReference(next) || next.events
   if (needsSites && !countsSites(next)) return 'E_GOVERNANCE_POLICY'
+  if (next.clocks && !hasSummaries(next)) return 'E_GOVERNANCE_POLICY'
   const fit = (operator: Operator): Operator =>
     operator.validators.length <= next.maxValidators
       ? operator

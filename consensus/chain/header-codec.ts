@@ -13,16 +13,27 @@ import {
   record,
   references,
   refuse,
+  tuple,
   whole,
   withOptionals,
   type Read,
 } from './fields.ts'
-import { MAX_HEADER_BYTES, MAX_HEADER_DISSENTERS, MAX_ROUND, MAX_SPLIT_GROUPS, MAX_TOTAL_WEIGHT } from './limits.ts'
-import type { AgreedFrequency, Break, Dissent, EpochDecision, EpochHeader, SplitGroup } from './types.ts'
+import {
+  MAX_CLOCK_VALUE,
+  MAX_HEADER_BYTES,
+  MAX_HEADER_DISSENTERS,
+  MAX_MEMBERS,
+  MAX_ROUND,
+  MAX_SPLIT_GROUPS,
+  MAX_TOTAL_WEIGHT,
+} from './limits.ts'
+import type { AgreedClocks, AgreedFrequency, Break, Dissent, EpochDecision, EpochHeader, SplitGroup } from './types.ts'
 
 const power = whole(0, MAX_TOTAL_WEIGHT - 1)
 
-const readRequired = record<Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent' | 'event' | 'split'>>({
+const readRequired = record<
+  Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent' | 'event' | 'split' | 'clocks'>
+>({
   v: (value) => (value === 1 ? 1 : refuse('of another version')),
   mesh: cidBytes,
   height: whole(1),
@@ -67,6 +78,16 @@ const event = withOptionals(
   record({ startMs: whole(), nominalHz: hertz }),
 )
 
+const inStep = tuple<AgreedClocks['voters']>(whole(0, MAX_MEMBERS), whole(1, MAX_MEMBERS))
+const clocks = record<AgreedClocks>({
+  t: whole(0, 2 ** 30),
+  locked: flag,
+  share: whole(0, 2 ** 30),
+  voters: inStep,
+  operators: inStep,
+  named: listOf(tuple<AgreedClocks['named'][number]>(key, whole(0, MAX_CLOCK_VALUE)), MAX_HEADER_DISSENTERS),
+})
+
 const read = withOptionals(
   {
     recovery: record<Break>({ height: whole(1), after: whole() }),
@@ -75,6 +96,7 @@ const read = withOptionals(
     dissent: record<Dissent>({ sites: whole(1), islands: whole(), named: listOf(dissenter, MAX_HEADER_DISSENTERS) }),
     event,
     split: listOf(group, MAX_SPLIT_GROUPS),
+    clocks,
   },
   readRequired,
 )
@@ -88,7 +110,7 @@ function write(header: EpochHeader): unknown {
   return { ...header, ...Object.fromEntries(links) }
 }
 
-/** ≤ 2.5 KiB: a map of the fields of {@link EpochHeader} by their names. */
+/** ≤ 3200 bytes: a map of the fields of {@link EpochHeader} by their names. */
 export const headerCodec: Codec<EpochHeader> = defineCanonical('epoch header', MAX_HEADER_BYTES, read, write)
 
 /** What validators vote for: the CID of the header's bytes. */

@@ -1,6 +1,6 @@
 /** The size limit of a whole encoded epoch. A larger proposal is refused. */
 export const MAX_BLOCK_BYTES = 1_048_576
-export const MAX_HEADER_BYTES = 2560
+export const MAX_HEADER_BYTES = 3200
 /** All of a state's lists at their limits take less. */
 export const MAX_STATE_BYTES = 655_360
 export const MAX_OPERATORS = 64
@@ -32,6 +32,8 @@ export const MAX_SUMMARY_BYTES = 4096 + 8 * MAX_CELL_SITES
 /** A header names this many dissenters. A summary that is too large to name all its sites names this many of them. */
 export const MAX_HEADER_DISSENTERS = 12
 export const MAX_SUMMARY_DISSENTERS = 64
+/** The value of a clock whose T_sync is 1. */
+export const MAX_CLOCK_VALUE = 203
 /** A header names this many groups of a split. */
 export const MAX_SPLIT_GROUPS = 4
 /** The highest rhythm of a policy, in rad/s. */

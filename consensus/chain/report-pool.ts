@@ -164,12 +164,17 @@ export class ReportPool {
    * What this validator's precommit of the next height says.
    *
    * @param openedAt - when the last epoch was decided. A summary has no date, so its reports may be as old as that.
+   * @param clocks - the values of the reporters' clocks
    */
-  extension(time: number, openedAt = time): Uint8Array {
+  extension(time: number, openedAt = time, clocks?: Uint8Array): Uint8Array {
     const { policy } = this.#state
     const summaries = () => (time - openedAt > maxAgeMs(policy) ? [] : this.#summaries.names(this.#now()))
     const reports = hasSummaries(policy) ? summaries() : this.#names(this.#now())
-    return extensionCodec.encode({ time: Math.min(Math.max(0, Math.floor(time)), MAX_TIME), reports })
+    return extensionCodec.encode({
+      time: Math.min(Math.max(0, Math.floor(time)), MAX_TIME),
+      reports,
+      ...(clocks && { clocks }),
+    })
   }
 
   #names(now: number): Extension['reports'] {

@@ -41,6 +41,8 @@ export const MEMBERS_VERSION = 4
 export const REFERENCE_VERSION = 5
 /** The version of the chain that has the policy key `events`. */
 export const EVENTS_VERSION = 6
+/** The version of the chain that has the policy key `clocks`. */
+export const CLOCKS_VERSION = 7
 
 /** Whether a policy, or a change of it, needs version 5 of the chain. */
 export function namesReference(policy: Pick<Policy, 'reference' | 'frequencyBandPpm'>): boolean {

@@ -58,6 +58,8 @@ export interface Policy {
   readonly frequencyBandPpm?: number
   /** With this key, epochs under the reference `mesh` sign events and splits, and an island is a site that slips. */
   readonly events?: true
+  /** With this key, epochs sign the T_global of the machines' clocks. It needs summaries. */
+  readonly clocks?: true
 }
 
 /** What a site compares its signal with: a fixed oscillator, or the other sites. */
@@ -137,6 +139,21 @@ export interface Dissent {
   readonly islands: number
   /** At most twelve of them, the islands first. With summaries, only the cell vouches that the key is one of its sites. */
   readonly named: readonly { readonly key: Uint8Array; readonly cell: string; readonly isIsland: boolean }[]
+}
+
+/** How well the clocks of the members keep step. The values of single clocks are bytes (clocks.ts). */
+export interface AgreedClocks {
+  /** T_global in Q1.30. */
+  readonly t: number
+  /** Whether two thirds of the weight are in step. */
+  readonly locked: boolean
+  /** The share of the weight that is in step, in Q1.30. */
+  readonly share: number
+  readonly voters: readonly [inStep: number, all: number]
+  /** An operator is in step if two thirds of its members are. */
+  readonly operators: readonly [inStep: number, all: number]
+  /** At most twelve of the members that are not in step, the heaviest first. */
+  readonly named: readonly (readonly [key: Uint8Array, value: number])[]
 }
 
 /** One change of the set or the policy. */
@@ -291,6 +308,8 @@ export interface EpochHeader {
   /** These two need the policy key `events`. Only an epoch without a lock has a split, whose fastest group comes first. */
   readonly event?: AgreedEvent
   readonly split?: readonly SplitGroup[]
+  /** It needs the policy key `clocks`, and is computed from the vote extensions in `precommits`. */
+  readonly clocks?: AgreedClocks
   /** The last recovery, which may be this epoch. It is absent in a chain that has had none. */
   readonly recovery?: Break
 }
@@ -383,6 +402,8 @@ export interface Extension {
   readonly time: number
   /** reports of epoch `height` that it holds: number of the reporter, sha-256 of the envelope; ascending, at most two of one reporter */
   readonly reports: readonly (readonly [reporter: number, digest: Uint8Array])[]
+  /** With the policy key `clocks`: the value of each reporter's clock, as far as the validator hears it. */
+  readonly clocks?: Uint8Array
 }
 
 /** What a majority of the cell's members, as the chain has them, says about the cell. */

@@ -62,7 +62,7 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
   const path = from === height ? [] : await pathTo(chain, target, from)
   const state = await chain.stateBefore(height)
   const isBefore = state !== undefined && equalBytes(cidOf(state), target.state)
-  const { reference, event, split } = readHeader(target.bytes.header)
+  const { reference, event, split, clocks } = readHeader(target.bytes.header)
   return encodeExport({
     genesis: chain.genesis,
     path: path.map(({ bytes }) => bytes),
@@ -72,6 +72,7 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
     state: isBefore ? state : null,
     ...(reference && { hasReference: true }),
     ...((event ?? split) && { hasEvent: true }),
+    ...(clocks && { hasClocks: true }),
   })
 }
 

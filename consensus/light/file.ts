@@ -40,6 +40,8 @@ export interface ExportBytes {
   readonly hasReference?: true
   /** Whether the epoch's header also has an event or a split. Such a file has version 5. */
   readonly hasEvent?: true
+  /** Whether the epoch's header has the clocks. Such a file has version 6, whatever else it holds. */
+  readonly hasClocks?: true
 }
 
 export function encodeExport({
@@ -53,6 +55,7 @@ export function encodeExport({
   firstState,
   hasReference,
   hasEvent,
+  hasClocks,
 }: ExportBytes): Uint8Array {
   const hops = path.map((hop) => [hop.header, hop.validators, hop.next, hop.certificate])
   const fields = {
@@ -66,6 +69,7 @@ export function encodeExport({
     ...(report && { v: 2, report }),
     ...(firstState && { v: 3, firstState }),
     ...(hasReference && { v: hasEvent ? 5 : 4 }),
+    ...(hasClocks && { v: 6 }),
   }
   const bytes = encode(new Map<string, Data>(Object.entries(fields)))
   if (path.length <= MAX_HOPS && bytes.length <= MAX_EXPORT_BYTES) return bytes
@@ -86,7 +90,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     ...(hasReport ? (['report'] as const) : []),
     ...(hasFirst ? (['firstState'] as const) : []),
   )
-  if (v !== 4 && v !== 5 && v !== (hasFirst ? 3 : hasReport ? 2 : 1))
+  if (v !== 4 && v !== 5 && v !== 6 && v !== (hasFirst ? 3 : hasReport ? 2 : 1))
     throw malformed('the file is of a later version than this program reads')
   return {
     genesis: bytesOf('the genesis', genesis),
@@ -99,6 +103,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     ...(hasFirst && { firstState: bytesOf('the first state', firstState) }),
     ...(v === 4 && { hasReference: true }),
     ...(v === 5 && { hasReference: true, hasEvent: true }),
+    ...(v === 6 && { hasClocks: true }),
   }
 }
 
@@ -126,12 +131,14 @@ function readTarget({ header, validators, certificate }: Omit<HopBytes, 'next'>)
 }
 
 /** The exported epoch; its lists, state and header are those that its header and block name. */
-export function readEpoch({ epoch, validators, certificate, state, hasReference, hasEvent }: ExportBytes): Target {
+export function readEpoch(file: ExportBytes): Target {
+  const { epoch, validators, certificate, state, hasReference, hasEvent, hasClocks } = file
   const parts = tupleOf('the epoch', decodeWithin('the epoch', epoch, BLOCK), 6)
   const [header, ...lists] = parts.map((part) => bytesOf('a part of the epoch', part))
   const target = readTarget({ header: header!, validators, certificate })
-  const { reference, event, split } = target.header
-  if (Boolean(reference) !== Boolean(hasReference) || Boolean(event ?? split) !== Boolean(hasEvent))
+  const { reference, event, split, clocks } = target.header
+  const fitsSensors = Boolean(reference) === Boolean(hasReference) && Boolean(event ?? split) === Boolean(hasEvent)
+  if (Boolean(clocks) !== Boolean(hasClocks) || !(hasClocks || fitsSensors))
     throw malformed('the version of the file is not that of its epoch')
   LISTS.forEach((name, i) => {
     if (!equalBytes(cidOf(lists[i]!), target.header[name])) {

@@ -1,6 +1,7 @@
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import { cidOf } from '../chain/cid.ts'
 import type {
+  AgreedClocks,
   AgreedEvent,
   AgreedFrequency,
   Break,
@@ -34,16 +35,17 @@ import type { ValidatorSet } from './skip.ts'
  */
 const MAX_VALIDATORS = 64
 const MAX_POWER = 2 ** 33 - 1
-const HEADER: Limits = { maxBytes: 2560, maxItems: 224 }
+const HEADER: Limits = { maxBytes: 3200, maxItems: 280 }
 const MAX_DISSENTERS = 12
 const MAX_GROUPS = 4
+const MAX_CLOCK_VALUE = 203
 const EVENT_OPTIONS = ['endMs', 'voltageLostMs', 'untrackedMs', 'lowestHz', 'highestHz', 'greatestRateHzPerS']
 const SET: Limits = { maxBytes: 4096, maxItems: 3 * MAX_VALIDATORS + 1 }
 const CERTIFICATE: Limits = { maxBytes: 8192, maxItems: 3 * MAX_VALIDATORS + 5 }
 
 export function readHeader(bytes: Uint8Array): EpochHeader {
   const fields = decodeWithin('a header', bytes, HEADER)
-  const optional = (['recovery', 'reference', 'frequency', 'dissent', 'event', 'split'] as const).filter(
+  const optional = (['recovery', 'reference', 'frequency', 'dissent', 'event', 'split', 'clocks'] as const).filter(
     (name) => fields instanceof Map && fields.has(name),
   )
   const {
@@ -61,6 +63,7 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     dissent,
     event,
     split,
+    clocks,
     ...cids
   } = fieldsOf(
     'a header',
@@ -97,6 +100,26 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     ...(dissent !== undefined && { dissent: dissentOf(dissent) }),
     ...(event !== undefined && { event: readEvent(event) }),
     ...(split !== undefined && { split: listOf('the split', split, MAX_GROUPS).map(readGroup) }),
+    ...(clocks !== undefined && { clocks: readClocks(clocks) }),
+  }
+}
+
+function readClocks(value: Data): AgreedClocks {
+  const fields = fieldsOf('the clocks', value, 't', 'locked', 'share', 'voters', 'operators', 'named')
+  const countOf = (pair: Data): AgreedClocks['voters'] => {
+    const [inStep, all] = tupleOf('a count', pair, 2)
+    return [wholeOf('those in step', inStep!), wholeOf('their number', all!, 1)]
+  }
+  return {
+    t: wholeOf('their T', fields.t, 0, 2 ** 30),
+    locked: flagOf('locked', fields.locked),
+    share: wholeOf('their share', fields.share, 0, 2 ** 30),
+    voters: countOf(fields.voters),
+    operators: countOf(fields.operators),
+    named: listOf('their names', fields.named, MAX_DISSENTERS).map((one) => {
+      const [key, clock] = tupleOf('a clock', one, 2)
+      return [bytesOf('a key', key!, 32), wholeOf('its value', clock!, 0, MAX_CLOCK_VALUE)]
+    }),
   }
 }
 

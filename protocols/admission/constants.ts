@@ -16,8 +16,8 @@ export const NOISE_ADMISSION_PROLOGUE = fromString(NOISE_ADMISSION_PROTOCOL)
 /** The admission version of this release, and the oldest version that it accepts. */
 export const ADMISSION_VERSION = 1
 export const MIN_ADMISSION_VERSION = 1
-/** Version 2 of the chain has the arithmetic `sites`, version 3 has summaries, version 4 the motion `cell-members`, and version 5 the policy `reference`. */
-export const CHAIN_VERSION = 6
+/** The newest version of the chain that this release follows. spec.md, "Exchange", says what each one has added. */
+export const CHAIN_VERSION = 7
 
 /**
  * For the handshake and the exchange together, a few round trips. Under the upgrader's own 3 s,

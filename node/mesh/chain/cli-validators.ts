@@ -205,6 +205,7 @@ const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | 
   rhythm: (text) => (text === 'auto' ? null : omegaOf(text)),
   summaries: (text) => (text === 'on' || text === 'true' ? true : undefined),
   events: (text) => (text === 'on' || text === 'true' ? true : undefined),
+  clocks: (text) => (text === 'on' || text === 'true' ? true : undefined),
   reference: (text) => (['oscillator', 'mesh', 'auto'].includes(text) ? text : undefined),
   frequencyBandPpm(text) {
     const ppm = text.endsWith('%') ? Math.round(Number(text.slice(0, -1)) * 1e4) : Number(text)
@@ -217,6 +218,7 @@ const FORMS: Partial<Record<string, string>> = {
   rhythm: ' Give a frequency (50Hz), a period (2s, 1d), ω (2rad/s) or auto.',
   summaries: ' The only value is on: a mesh cannot switch back.',
   events: ' The only value is on: a mesh cannot switch back.',
+  clocks: ' The only value is on: a mesh cannot switch back.',
   reference: ' Give auto, mesh or oscillator.',
   frequencyBandPpm: ' Give a share of the rhythm, in percent (0.1%) or in millionths (1000).',
 }

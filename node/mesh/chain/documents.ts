@@ -18,6 +18,7 @@ import { someOf } from '../../base/cli/text.ts'
 import { givenFound } from '../membership/index.ts'
 import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
+import { countLock, listClocks } from './reports/lock-rows.ts'
 import { reportCount, summaryRows } from './reports/summary-rows.ts'
 import { dissentIn, valueRow, verdictRow } from './reports/verdict-rows.ts'
 import type { MotionRow } from './types.ts'
@@ -77,6 +78,7 @@ export function epochDocument(
   const { header } = final.block
   const { collapsed, agreeingWeight, reportingWeight, totalWeight } = header.decision
   const part = (weight: number): number => (totalWeight === 0 ? 0 : weight / totalWeight)
+  const inStep = before && final.block.reports.length > 0 ? countLock(final.block, before) : undefined
   return {
     ...epochRow(final, naming),
     previous: cidText(header.previous),
@@ -87,6 +89,8 @@ export function epochDocument(
     validators: { cid: cidText(header.validators), nextCid: cidText(header.nextValidators) },
     certificate: certificateDocument(final.certificate, validators, naming),
     ...listRows(final, naming, before),
+    ...(inStep && { inStep }),
+    ...(before && header.clocks && { clockRows: listClocks(final.block, before, naming) }),
   }
 }
 
@@ -274,7 +278,7 @@ function text(key: Uint8Array): string {
   return Buffer.from(key).toString('latin1')
 }
 
-export type LastEpoch = Pick<ChainSummary, 't' | 'collapsed' | 'weightAgreeing'> & { header?: EpochHeader }
+type LastEpoch = Pick<ChainSummary, 't' | 'collapsed' | 'weightAgreeing'> & { header?: EpochHeader }
 
 interface SummaryInit {
   state: MeshState

@@ -36,6 +36,7 @@ function epochOf({ block, certificate }: FinalEpoch, { height, head }: MeshState
     ...(header.reference && { reference: header.reference.used }),
     ...(header.frequency && { frequencyHz: header.frequency.hz }),
     ...(header.dissent && { dissenters: header.dissent.named.map(({ key }) => peerIdOf(key)) }),
+    ...(header.clocks && { clocks: { tGlobal: header.clocks.t / ONE, isLocked: header.clocks.locked } }),
   }
 }
 

@@ -87,7 +87,7 @@ export class Motions {
       if (block.governance.some((each) => equalBytes(each, bytes))) return resolve(motionRow(last, state, naming))
       if (motion === undefined || !isPending(motion, state.height)) reject(decidedBefore())
     })
-    const late = setTimeout(() => reject(notIncluded()), INCLUSION_TIMEOUT_MS)
+    const late = setTimeout(() => reject(notIncluded()), INCLUSION_TIMEOUT_MS).unref()
     return promise.finally(() => {
       clearTimeout(late)
       unlisten()

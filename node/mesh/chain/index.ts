@@ -14,7 +14,9 @@ export { exportEpoch, listMotions, moveMotion, showValidators, voteOnMotion } fr
 export {
   chainSummary,
   changeDocument,
+  lockCount,
   participationDocument,
+  signedClocks,
   signedEvent,
   type ChainSummary,
   type ValidatorsDocument,
@@ -29,3 +31,6 @@ export { reportsInExport } from './reports/exported-reports.ts'
 export { describeEvent } from './reports/verdict-rows.ts'
 export { ReportProofs } from './reports/report-proofs.ts'
 export { listReleased } from './newcomers.ts'
+export { formatClocks } from './clocks-text.ts'
+export { OutdatedPeers } from './outdated-peers.ts'
+export { countLock, describeClocks } from './reports/lock-rows.ts'

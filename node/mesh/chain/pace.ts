@@ -1,7 +1,7 @@
 import type { Clock } from '../../../consensus/bft/index.ts'
 import { hex, isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
 import { isOverdue } from '../../../consensus/chain/age.ts'
-import { isPending } from '../../../consensus/chain/governance.ts'
+import { isPending, limitedMotions } from '../../../consensus/chain/governance.ts'
 import { MAX_MOTIONS_OF_CELL } from '../../../consensus/chain/limits.ts'
 import { hasWakeUps, isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
 import { hasSummaries } from '../../../consensus/chain/sites.ts'
@@ -212,5 +212,5 @@ export class ChainPace {
 
 /** A motion lapses, takes effect and makes room for the next one at a certain height. */
 function awaitsMotions({ motions, height }: MeshState): boolean {
-  return motions.length >= MAX_MOTIONS_OF_CELL || motions.some((motion) => isPending(motion, height))
+  return limitedMotions(motions).length >= MAX_MOTIONS_OF_CELL || motions.some((motion) => isPending(motion, height))
 }

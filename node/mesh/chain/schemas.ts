@@ -32,6 +32,31 @@ export const signedEvent = z.object({
 })
 export type SignedEvent = z.output<typeof signedEvent>
 
+export const lockCount = z.object({ inStep: count, of: count, unit: z.enum(['operators', 'voters', 'sites']) })
+/** The count that explains a lock. An operator is in step if two thirds of its voters or sites are. */
+export type LockCount = z.output<typeof lockCount>
+
+const signedClock = z.object({
+  peerId: z.string(),
+  name: z.string(),
+  tSync: z.number().describe('0 to 1; a silent or unknown clock counts as 0'),
+  state: z.enum(['in-step', 'out-of-step', 'unknown', 'silent']),
+  isTied: z.literal(true).exactOptional().describe('The clocks differ, and no majority says that this one is wrong'),
+})
+export type SignedClock = z.output<typeof signedClock>
+
+export const signedClocks = z
+  .object({
+    tGlobal: z.number().describe('The mean T_sync of the voters’ clocks, weighted by operator, 0 to 1'),
+    isLocked: z.boolean().describe('Whether two thirds of the weight are in step'),
+    weightInStep: z.number().describe('0 to 1'),
+    count: lockCount,
+    outOfStep: count.describe('The number of voters that are out of step, unknown or silent'),
+    named: z.array(signedClock).describe('At most twelve of those, the heaviest first'),
+  })
+  .meta({ id: 'SignedClocks' })
+export type SignedClocks = z.output<typeof signedClocks>
+
 const verdict = z.object({
   reference: z.enum(['oscillator', 'mesh']).describe('What the counted sites compared their signals with'),
   frequency: z
@@ -55,6 +80,7 @@ const verdict = z.object({
     )
     .exactOptional()
     .describe('Without a lock: the groups of sites that slip against each other, the fastest first'),
+  clocks: signedClocks.exactOptional().describe('The machines’ clocks, which say nothing about any signal'),
 })
 /** What an epoch says beside T. Only a lock under the reference `mesh` has a frequency and dissenters. */
 export type Verdict = z.output<typeof verdict>
@@ -159,6 +185,8 @@ export const epochDocument = epochRow
         isWarming: z.literal(true).exactOptional().describe('The site has too few slots for a verdict'),
       }),
     ),
+    inStep: lockCount.exactOptional().describe('The count behind the decision on the sites'),
+    clockRows: z.array(signedClock).exactOptional().describe('The clock of every voter, if the state before is known'),
     summaries: z
       .array(
         z.object({
@@ -210,6 +238,7 @@ const policy = z.strictObject({
     .exactOptional()
     .describe('What the sites compare their signals with; without this key, the oscillator'),
   events: z.literal(true).exactOptional().describe('Epochs sign events and splits'),
+  clocks: z.literal(true).exactOptional().describe('Epochs sign the T_global of the machines’ clocks'),
   frequencyBandPpm: z
     .number()
     .int()
@@ -275,6 +304,7 @@ const policyChange = z.strictObject({
   summaries: policy.shape.summaries,
   reference: policy.shape.reference,
   events: policy.shape.events,
+  clocks: policy.shape.clocks,
   frequencyBandPpm: policy.shape.frequencyBandPpm,
 })
 

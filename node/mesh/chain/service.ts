@@ -15,7 +15,7 @@ import type { MeshOperations, ChainService, ChainServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
 import { CatchUp } from './catch-up/service.ts'
 import { DirectSummaries } from './reports/direct-summaries.ts'
-import { lastOf, missingQuorum, summaryOf, type LastEpoch, type Naming } from './documents.ts'
+import { lastOf, missingQuorum, summaryOf, type Naming } from './documents.ts'
 import { countedReport, createEpochPorts } from './epochs/epoch-ports.ts'
 import { EpochReader } from './epochs/epoch-reader.ts'
 import { LocalChain } from './epochs/local-chain.ts'
@@ -49,6 +49,7 @@ export class NodeChain implements ChainService {
   readonly pace: ChainPace
   readonly directSummaries: DirectSummaries
   startHeight = 0
+  last: FinalEpoch | undefined
   readonly #init: ChainServiceInit
   readonly #log
   readonly #mesh: Uint8Array
@@ -68,7 +69,6 @@ export class NodeChain implements ChainService {
   #sync: Handler | undefined
   #follow: ChainSync | undefined
   readonly #stopped = new AbortController()
-  #last: LastEpoch | undefined
 
   constructor(init: ChainServiceInit) {
     const { libp2p, membership } = init
@@ -126,8 +126,7 @@ export class NodeChain implements ChainService {
     this.startHeight = localChain.state.height
     const whole = new WholeEpochs(syncClient(libp2p), () => epochSources(this.#init))
     this.#reader = new EpochReader({ localChain, genesis, naming: this.#naming, whole })
-    const head = await localChain.final(localChain.state.height)
-    this.#last = head && lastOf(head)
+    this.last = await localChain.final(localChain.state.height)
     membership.noteRecord(localChain.state)
     localChain.onFinal((final, state) => this.#final(final, state))
     this.pace.enter()
@@ -305,6 +304,10 @@ export class NodeChain implements ChainService {
     this.#validating.look()
   }
 
+  vouchForClocks(hear: () => Uint8Array | undefined): void {
+    this.#localChain.application.hearClocks = hear
+  }
+
   /** Lets pruned epochs be shown and exported from their pins. */
   useArchive(archive: EpochReader['archive']): void {
     this.#reader.archive = archive
@@ -317,7 +320,7 @@ export class NodeChain implements ChainService {
   readonly summary = (): ChainSummary => ({
     ...summaryOf({
       state: this.state,
-      last: this.#last,
+      last: this.last && lastOf(this.last),
       trust: this.#localChain.chain.head.trust,
       tally: this.#tally,
       behind: this.#behind,
@@ -395,7 +398,7 @@ export class NodeChain implements ChainService {
   }
 
   #final(final: FinalEpoch, state: MeshState): void {
-    this.#last = lastOf(final)
+    this.last = final
     this.pace.enter()
     this.#tally.counters.evidence += final.block.evidence.length
     this.#transport?.reached(state.height)

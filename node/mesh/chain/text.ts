@@ -12,6 +12,7 @@ import type {
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable, table, humanDuration, counted } from '../../base/cli/text.ts'
 import { omegaText, rhythmText } from '../../base/cli/rhythm-text.ts'
+import { formatClockRows, formatClocks, formatLockCount } from './clocks-text.ts'
 import { explainMissingVote } from './participation-text.ts'
 import type { MotionDocument } from './types.ts'
 
@@ -23,15 +24,22 @@ const LOW_POWER = 0.9
 
 /** The chain in one line of `status`. */
 export function chainText(chain: ChainSummary): string {
-  const { height, finalizedMs, magnitudeSquared, collapsed, behind, problem } = chain
+  const { height, finalizedMs, magnitudeSquared, behind, problem } = chain
   const head =
     height === 0 || magnitudeSquared === null
       ? 'no epoch is final yet'
-      : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}${verdictText(chain)}${whyLow(magnitudeSquared, collapsed, chain.weightAgreeing)}`
+      : `epoch ${height} of ${chain.time}, T_global agreed ${formatAgreed(chain, magnitudeSquared)}`
   const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
   const late = behind === 0 ? '' : `, ${behind} behind`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`
   return `${head}${pace}${late} (${partText(chain)}; rests on the ${chain.trust})${trouble}`
+}
+
+/** Without a report of any sensor, the clocks are all that the epoch has measured. */
+function formatAgreed(chain: ChainSummary, magnitudeSquared: number): string {
+  const { collapsed, clocks, reference } = chain
+  if (clocks !== undefined && magnitudeSquared === 0 && reference !== 'mesh') return formatClocks(clocks)
+  return `${power(magnitudeSquared, collapsed === true)}${verdictText(chain)}${whyLow(magnitudeSquared, collapsed, chain.weightAgreeing)}`
 }
 
 function verdictText({ frequency, dissent, split }: Omit<Verdict, 'reference'>): string {
@@ -88,6 +96,16 @@ const AFTER_STATE = HEADER.indexOf('STATE') + 1
 export function epochsText(rows: EpochRow[], width?: number): string {
   const drop = ['EVIDENCE', 'CHANGES', 'ROUND', 'REPORTS', 'PROPOSER']
   const ids = ['CID', 'PROPOSER']
+  if (
+    rows.some(({ clocks }) => clocks) &&
+    rows.every(({ reports, magnitudeSquared }) => reports + magnitudeSquared === 0)
+  )
+    return narrowTable(
+      HEADER.with(AFTER_STATE - 2, 'T_GLOBAL').with(AFTER_STATE - 1, 'CLOCKS'),
+      rows.map(clockColumns),
+      width,
+      { ids, drop },
+    )
   if (rows.every(({ reference }) => reference !== 'mesh'))
     return narrowTable(HEADER, rows.map(columns), width, { ids, drop })
   const verdicts = rows.map((row) => {
@@ -101,6 +119,12 @@ export function epochsText(rows: EpochRow[], width?: number): string {
     return columns(row).toSpliced(AFTER_STATE, 0, frequency === undefined ? '-' : rhythmText(frequency.hz), dissenters)
   })
   return narrowTable(HEADER.toSpliced(AFTER_STATE, 0, 'FREQUENCY', 'DISSENT'), verdicts, width, { ids, drop })
+}
+
+function clockColumns(row: EpochRow): string[] {
+  const { tGlobal, isLocked, count } = row.clocks ?? {}
+  const state = count === undefined ? '-' : `${isLocked ? 'locked' : 'not locked'}, ${formatLockCount(count)}`
+  return columns(row).toSpliced(AFTER_STATE - 2, 2, tGlobal?.toFixed(2) ?? '-', state)
 }
 
 function columns(row: EpochRow): string[] {
@@ -128,6 +152,7 @@ export function epochText(epoch: EpochDocument, width?: number): string {
       certificate.signers.map(({ peerId, name, power }) => [nameOr(name, peerId), share(power, certificate.total)]),
     ),
   ]
+  if (epoch.clockRows !== undefined) parts.push(`\n${formatClockRows(epoch.clockRows)}`)
   const { summaries = [] } = epoch
   if (epoch.reportRows.length + summaries.length === 0) return parts.join('')
   const reporting = `${Math.round(decision.reporting * 100)} % of the weight reports`
@@ -162,17 +187,27 @@ function headPairs(epoch: EpochDocument): Pair[] {
     ['epoch', `${epoch.height}, ${epoch.cid}`],
     ['time', epoch.time],
     ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
-    [
-      'T_global',
-      `${point(epoch.t)}, ${power(epoch.magnitudeSquared, epoch.collapsed)}${whyLow(epoch.magnitudeSquared, epoch.collapsed, epoch.decision.agreeing)}`,
-    ],
-    ['median', point(epoch.median)],
-    ...verdictPairs(epoch),
+    ...valuePairs(epoch),
     ['previous', epoch.previous],
     ...recoveryPairs(epoch),
     ['state before', epoch.state],
     ['validators', epoch.validators.cid],
     ['next validators', epoch.validators.nextCid],
+  ]
+}
+
+function valuePairs(epoch: EpochDocument): Pair[] {
+  const { t, magnitudeSquared, collapsed, decision, inStep, clocks } = epoch
+  if (clocks !== undefined && epoch.reports === 0) return [['T_global', formatClocks(clocks)]]
+  return [
+    [
+      'T_global',
+      `${point(t)}, ${power(magnitudeSquared, collapsed)}${whyLow(magnitudeSquared, collapsed, decision.agreeing)}`,
+    ],
+    ...(inStep === undefined ? [] : [['in step', formatLockCount(inStep)] as Pair]),
+    ['median', point(epoch.median)],
+    ...verdictPairs(epoch),
+    ...(clocks === undefined ? [] : [['clocks', formatClocks(clocks)] as Pair]),
   ]
 }
 
@@ -323,6 +358,7 @@ function policyPairs(policy: Policy): [string, string][] {
     ['phase lock', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
+    ['clocks', policy.clocks ? 'on: epochs sign their T_global' : 'off: epochs do not sign their T_global'],
   ]
 }
 

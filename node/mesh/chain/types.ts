@@ -52,6 +52,10 @@ export interface ChainService extends Service, MeshOperations {
   readonly keep: number
   /** The state after the last final epoch, or the genesis state before the first. */
   readonly state: MeshState
+  /** The last final epoch, which may be thin; undefined before the first. */
+  readonly last: FinalEpoch | undefined
+  /** @param hear - returns the values of the reporters' clocks, and is called for each vote of this validator */
+  vouchForClocks(hear: () => Uint8Array | undefined): void
   /** CID of the head, for status heads */
   readonly head: Uint8Array
   /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */

@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
-import { showCoherence } from './routes.ts'
+import { formatOverview } from './overview/screen.ts'
+import type { SyncOverview } from './overview/schema.ts'
+import { showCoherence, showOverview } from './routes.ts'
 import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
@@ -16,7 +18,7 @@ import { registerHistory } from './cli-history.ts'
 export const register: Register = (program, io) => {
   const coherence = program
     .command('coherence')
-    .description('show and analyse how closely signals follow their oscillators')
+    .description('show T_sync and T_global, of the sensors or of the machines’ clocks, and analyse recordings')
   examples(coherence, 'kairos coherence', 'kairos coherence history --json')
   registerLive(coherence, io)
   registerHistory(coherence, io)
@@ -24,20 +26,39 @@ export const register: Register = (program, io) => {
 }
 
 function registerLive(coherence: Command, io: Io): void {
-  const command = longFlag(defaultVerb(coherence, 'show'), io)
-    .description('show the current T of this node and of the mesh')
+  const command = longFlag(
+    defaultVerb(coherence, 'show'),
+    io,
+    'also show the transducers and the reports of the sensors',
+  )
+    .description('show this node’s T_sync, the signed T_global, and which node is out of step')
+    .option('--clocks', 'show the machines’ clocks, even if sensors feed the chain')
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
-    .action(async (flags: { watch?: true; every: number }) => {
+    .action(async (flags: { clocks?: true; watch?: true; every: number }) => {
       const client = createClient(io)
       await watch(io, flags, async () => {
         const document = await client.ask(showCoherence)
         const signal = document.reports.length === 0 ? undefined : await comparisonOf(client, document.signalName)
         const together = signal?.together ?? null
-        return { document: { ...document, together }, text: (width) => describe(document, signal, width) }
+        const overview = await askOverview(client, flags.clocks)
+        const text = (width: number | undefined): string => {
+          const hasDetails = overview === undefined || (io.isLong === true && overview.source === 'sensors')
+          const parts = [overview && formatOverview(overview, width), hasDetails && describe(document, signal, width)]
+          return parts.filter(Boolean).join('\n')
+        }
+        return { document: { ...document, together, overview }, text }
       })
     })
-  examples(command, 'kairos coherence', 'kairos coherence --json')
+  examples(command, 'kairos coherence', 'kairos coherence --clocks', 'kairos coherence --json')
+}
+
+/** @returns undefined if the running node is of an earlier release */
+async function askOverview(client: Client, wantsClocks: true | undefined): Promise<SyncOverview | undefined> {
+  return client.ask(showOverview, wantsClocks ? { source: 'clocks' } : {}).catch((error: unknown) => {
+    if (codeOf(error) !== 'E_NO_ROUTE' || wantsClocks) throw error
+    return undefined
+  })
 }
 
 /** @returns undefined if no site sends slots, or the node or the token cannot show them */
@@ -56,7 +77,10 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
     [
       ['emissary', own(emissary)],
       ['master', own(master)],
-      ['sync', sync === null ? own(null) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`],
+      [
+        'sync',
+        sync === null ? own(emissary ?? master) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`,
+      ],
       ...(standing ? [['this node', lockStatusText(standing, document.reference)] as [string, string]] : []),
       ['mesh', globalText(global)],
       ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),

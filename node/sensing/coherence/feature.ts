@@ -9,7 +9,7 @@ import { QUERIES } from './queries.ts'
 export const coherence = defineFeature({
   name: 'coherence',
   rooms: ['coherence'],
-  needs: ['time', 'chain'],
+  needs: ['time', 'chain', 'clocks'],
   helpTopic: 'Coherence',
   verbs: { coherence: () => import('./cli.ts') },
   errors: ERRORS,

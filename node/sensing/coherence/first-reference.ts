@@ -8,15 +8,13 @@ import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ticker, type Task } from '../../base/host/task.ts'
+import { OutdatedPeers } from '../../mesh/chain/index.ts'
 
 /** Each validator lets those before it try for this many looks, so that one of them moves the change. */
 const LOOKS_PER_TURN = 2
 const LOOK_MS = 1000
 /** The validators vote at once, so the motion need not keep a quiet chain awake for long. */
 const EXPIRES_IN_EPOCHS = 64
-/** One such node holds the switch back, so a few are enough to remember. */
-const MAX_OUTDATED = 64
-const OUTDATED_KEYS = { [REFERENCE_VERSION]: 'phase/outdated', [EVENTS_VERSION]: 'phase/outdated-for-events' }
 /** It is stored while the mesh has taken its reference without events, because a node of release 0.6.0 held those back. */
 const OWED_KEY = 'phase/events-owed'
 
@@ -30,8 +28,7 @@ export class FirstReference {
   obstacle: string | undefined
   readonly #node: EarlyContext
   readonly #voting = new Set<string>()
-  /** The peer ids of the nodes of earlier releases that this node has met. A restart must not forget them. */
-  readonly #outdated = new Map<number, readonly string[]>()
+  readonly #outdated: Record<'reference' | 'events', OutdatedPeers>
   #owesEvents: boolean | undefined
   #eventsMotion: Uint8Array | undefined
   #looks = 0
@@ -40,6 +37,10 @@ export class FirstReference {
 
   constructor(node: EarlyContext) {
     this.#node = node
+    this.#outdated = {
+      reference: new OutdatedPeers(node, REFERENCE_VERSION, node.store('phase'), 'phase/outdated'),
+      events: new OutdatedPeers(node, EVENTS_VERSION, node.store('phase'), 'phase/outdated-for-events'),
+    }
   }
 
   /** Whether the mesh is still waiting for the policy of its genesis. */
@@ -80,10 +81,7 @@ export class FirstReference {
 
   async #look(rhythmSites: () => number): Promise<void> {
     const { chain, membership } = this.#node
-    const [noReference, noEvents] = [
-      await this.#recallOutdated(REFERENCE_VERSION),
-      await this.#recallOutdated(EVENTS_VERSION),
-    ]
+    const [noReference, noEvents] = [await this.#outdated.reference.recall(), await this.#outdated.events.recall()]
     const [key, outdated] = this.isAwaited ? (['reference', noReference] as const) : (['events', noEvents] as const)
     const isMoved = chain.state.motions.some(({ change }) => change.type === 'policy-set' && change.policy[key])
     const sites = this.#hasWork && !isMoved ? rhythmSites() : 0
@@ -104,28 +102,6 @@ export class FirstReference {
         return move({ reference: 'auto' })
       })
     this.obstacle = undefined
-  }
-
-  /** A node stays on the list until it connects with a later release, or is revoked. */
-  async #recallOutdated(version: keyof typeof OUTDATED_KEYS): Promise<readonly string[]> {
-    const { membership, chain, network } = this.#node
-    const store = this.#node.store('phase')
-    const known =
-      this.#outdated.get(version) ??
-      Buffer.from((await store.get(OUTDATED_KEYS[version])) ?? [])
-        .toString()
-        .split(' ')
-        .filter(Boolean)
-    const isRemoved = (peerId: string): boolean =>
-      chain.state.operators.some(({ cell }) => membership.isRevoked(peerId, cell))
-    const connected = new Set(network.libp2p.getPeers().map(String))
-    const outdated = [...new Set([...known, ...connected])]
-      .filter((peerId) => !connected.has(peerId) || membership.isOutdated(peerId, version))
-      .filter((peerId) => !isRemoved(peerId))
-      .slice(0, MAX_OUTDATED)
-    if (outdated.join() !== known.join()) await store.put(OUTDATED_KEYS[version], Buffer.from(outdated.join(' ')))
-    this.#outdated.set(version, outdated)
-    return outdated
   }
 
   /** This node's place among the validators; -1 if it is none. */

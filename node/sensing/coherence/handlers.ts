@@ -21,13 +21,16 @@ export function create(node: NodeContext): RunningFeature {
     answers: {
       async *coherence({ history }) {
         // The reports are left out: every node has the same ones, and a hundred of them would not fit into one row.
-        const { reports: _reports, cells: _cells, ...own } = operations.coherence()
+        const { reports: _reports, cells: _cells, ...values } = operations.coherence()
+        const { nodes: _nodes, ...overview } = node.overviewNow()
+        const own = { ...values, overview }
         const limit = Math.min(MAX_QUERIED_POINTS, Number(history ?? 0))
         yield limit > 0 ? { ...own, history: operations.coherenceHistory({ limit }) } : own
       },
     },
     handlers: [
       serve(route.showCoherence, () => operations.coherence()),
+      serve(route.showOverview, ({ params }) => node.overviewNow(params.source)),
       serve(route.coherenceHistory, ({ params }) => ({ points: operations.coherenceHistory(params) })),
     ],
   }

@@ -35,7 +35,7 @@ export type { MeasuredFrequency, MeshComparison, MeshReading } from './mesh-read
 export { syncOverview, type SyncOverview, type SyncRow } from './overview/schema.ts'
 export { describeGlobal, describeRow, describeSelf, describeSource, formatOffset, formatT } from './overview/words.ts'
 export { phasorFromComplex, phasorFromPhase } from './phasor.ts'
-export { showCoherence } from './routes.ts'
+export { showCoherence, showOverview } from './routes.ts'
 export { SavedState } from './saved-state.ts'
 export { coherenceValue, globalCoherence, standing, type CoherenceValue, type LockStatus } from './schemas.ts'
 export type { CoherenceService } from './service.ts'

@@ -14,6 +14,16 @@ export interface HeardSites {
   /** The signal that feeds the chain here, or else at most sites. */
   signal(): string | undefined
   together(): number | null
+  /** Compares the sites of that signal. */
+  compare(): SiteLags | undefined
+  /** Whether any node has a signal, even one that does not feed the chain. */
+  hasSignals(): boolean
+}
+
+/** How far each site is behind the one that is named `reference`. */
+export interface SiteLags {
+  reference: string
+  sites: readonly { peerId: string; lag: { degrees: number; ms: number } | null }[]
 }
 
 export interface OutlookInit {

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
+import { syncOverview } from './overview/schema.ts'
 import { coherenceDocument, coherencePoint } from './schemas.ts'
 
 export const showCoherence = defineRoute({
@@ -11,6 +12,19 @@ export const showCoherence = defineRoute({
   summary: 'T of this node and of the mesh, with the reports that it is computed from.',
   params: nothing,
   answers: { document: coherenceDocument },
+})
+
+export const showOverview = defineRoute({
+  method: 'GET',
+  path: '/api/v1/coherence/overview',
+  policy: 'read',
+  action: 'coherence.read',
+  summary:
+    'T_sync and T_global for people to read: of the sensors if any feeds the chain, and otherwise of the clocks.',
+  params: z.strictObject({
+    source: syncOverview.shape.source.exactOptional().describe('Show these, whatever feeds the chain'),
+  }),
+  answers: { document: syncOverview },
 })
 
 export const coherenceHistory = defineRoute({

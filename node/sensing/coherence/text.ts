@@ -32,7 +32,8 @@ export function lockStatusText(standing: LockStatus, reference: CoherenceDocumen
   if (standing.state === 'off-rhythm' && reference === 'mesh')
     return `steady, but not in step with two thirds of the weight${measuredText(standing)}`
   if (standing.state === 'off-rhythm') return `steady, but off the nominal rhythm${measuredText(standing)}`
-  return standing.state === 'collapsed' ? 'phase-locked' : 'not steady: the phase jitters, or the rhythm is missing'
+  if (standing.state === 'unsteady') return 'not steady: the phase jitters, or the rhythm is missing'
+  return reference === 'mesh' ? 'phase-locked' : 'phase-locked to the oscillator'
 }
 
 export function outlookText(outlook: Outlook): string {

@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { keyOfOrigin, originOf } from './origin.ts'
+export { keyOfOrigin, originOf, parseOrigin } from './origin.ts'
 export { journalHistory, journalStatus, listJournal, listWitnessed, showMemory, takeSnapshot } from './routes.ts'
 export {
   memoryDocument,
@@ -18,3 +18,4 @@ export { FROM_BACKUP, nameJournalOwner } from './past/databases.ts'
 export { Coverage, createPart, findWriter, type Part } from './past/parts.ts'
 export type { PinnedMemory, TakenSnapshot } from './past/past.ts'
 export { refuseStretch, Stretch } from './past/stretch.ts'
+export { withClocks } from './epoch-clocks.ts'

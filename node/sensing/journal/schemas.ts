@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { complex, count, isoTime } from '../../base/http/shapes.ts'
+import { signedClocks } from '../../mesh/chain/index.ts'
 
 export const journalRow = z
   .object({
@@ -47,7 +48,8 @@ export const memoryDocument = z
       collapsed: z.boolean(),
       isUnknown: z.literal(true).exactOptional().describe('The node was cut off, or no site reported'),
     }),
-    height: count.describe('Of the last epoch that was final here'),
+    height: count.describe('Of the last epoch that was final here, which has the T of each peer'),
+    clocks: signedClocks.exactOptional().describe('What that epoch says about the clocks, if this node still has it'),
     reporting: count.describe('Nodes whose coherence was known then'),
     note: z.string().exactOptional().describe('The note of a snapshot'),
     origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),

@@ -6,6 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { ndjson } from '../../base/http/answer.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
 import type { JournalConfig } from './config.ts'
+import { withClocks } from './epoch-clocks.ts'
 import { epochOf } from './fixed-by.ts'
 import { HeldJournals } from './held.ts'
 import { orderOf } from './order.ts'
@@ -146,7 +147,7 @@ async function snapshot(
   { params, signal }: Call<ParamsOf<typeof route.takeSnapshot>>,
 ) {
   const { origin, store } = running.journal
-  const state = await running.snapshot(params.note)
+  const state = await withClocks(node, await running.snapshot(params.note))
   const [entry] = await store.read(state.index)
   const taken = { origin, index: state.index, entry: entry!, note: params.shareNote ? params.note : '' }
   try {

@@ -46,7 +46,7 @@ export function listen(node: Sources, say: Journal['say']): { stop(): void; note
   }
   void noteEvents(node, stopped.signal, (type, data) => {
     // The periodic values could miss the moment of the change.
-    if (type === 'collapse') notePhase()
+    if (type === 'collapse' || type === 'clocks') notePhase()
     // The event `collapse` already records the lock of the signal that feeds the chain.
     if (type === 'lock' && (data as { chain?: boolean }).chain === true) return
     note({ kind: 'event', type, data })

@@ -9,7 +9,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { parseIdentities, type Identity } from '../../files/folders/index.ts'
 import { namesOf } from '../../mesh/cell/index.ts'
-import { findWriter, keyOfOrigin, refuseStretch, valuesOf } from '../journal/index.ts'
+import { findWriter, keyOfOrigin, parseOrigin, refuseStretch, valuesOf, withClocks } from '../journal/index.ts'
 import { openRoot, openStretch, phasesCodec, SNAPSHOT_DOMAIN, type Get, type SnapshotBlock } from './format.ts'
 import { createGet, isOpen, listCellKeys, listRoots, readBlock } from './roots.ts'
 import type { MemoryContent, readMemory } from './routes.ts'
@@ -29,7 +29,9 @@ export async function readContent(
   const block = await readBlock(link, get)
   if (block.kind === 'snapshot') {
     const [snapshot, signers] = [readSnapshot(block, cid), await nameSigners(node, [block], signal)]
-    return { cid, signers, ...snapshot, name: signers[findWriter(block)] ?? findWriter(block) }
+    const content = { cid, signers, ...snapshot, name: signers[findWriter(block)] ?? findWriter(block) }
+    // The height in a snapshot of another mesh names none of this node's epochs.
+    return parseOrigin(block.origin)?.meshId === node.membership.meshId ? withClocks(node, content) : content
   }
   const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
   const listed = block.kind === 'root' ? block.stretches : [{ ...block, stretch: link }]

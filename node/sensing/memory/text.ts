@@ -1,4 +1,5 @@
 import { counted, humanDuration, humanSize, list, printable, someOf, table } from '../../base/cli/text.ts'
+import { formatClocks } from '../../mesh/chain/index.ts'
 import type { MemoryDocument } from '../journal/index.ts'
 import { SITE_ROUND_BYTES, type KeptMemory, type MemoryContent } from './routes.ts'
 
@@ -23,12 +24,21 @@ function formatPower(
 }
 
 function listState(state: MemoryDocument | MemoryContent): Line[] {
-  const { time, mesh, height, reporting, index, note, origin } = state
+  const { time, mesh, height, reporting, index, note, origin, clocks } = state
+  const hasSensors = mesh !== undefined && (clocks === undefined || !mesh.isUnknown || state.t !== null)
+  const hasPeers = clocks !== undefined || (reporting ?? 0) > 0
   return [
     ['time', time],
-    ['node', mesh && formatPower(state)],
-    ['mesh', mesh && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${counted(reporting ?? 0, 'node')}`)],
-    ['epoch', height?.toString()],
+    ['node', hasSensors && formatPower(state)],
+    [
+      'mesh',
+      hasSensors && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${counted(reporting ?? 0, 'node')}`),
+    ],
+    ['T_global', clocks && formatClocks(clocks)],
+    [
+      'epoch',
+      height && hasPeers ? `${height}; \`kairos epoch show ${height}\` has the T of each peer` : height?.toString(),
+    ],
     ['entry', index !== undefined && `${index} of the journal`],
     ['journal', origin],
     ['note', note],

@@ -12,9 +12,12 @@ export function shapeText({ rhythmHz }: { rhythmHz: number | null }): string {
   return rhythmHz === null ? 'level' : rhythmText(rhythmHz)
 }
 
-function stateText(site: SignalSite): string {
+/** A site that feeds the chain has one lock, which is that of its T_sync. Its pair with the reference is only a number. */
+function stateText(site: SignalSite, { chainReference }: SignalComparison): string {
   if (site.state === 'different') return `not compared: ${shapeText(site)}, slots of ${site.slotS} s`
-  return site.locked ? 'locked' : site.state
+  if (site.chain === undefined) return site.locked ? 'locked' : site.state
+  if (site.chain.state !== 'collapsed') return site.state
+  return chainReference === 'mesh' ? 'locked' : 'locked to the oscillator'
 }
 
 /** A line shows one frequency, so sites on different grids must not share it. */
@@ -75,7 +78,7 @@ export function comparisonText(signal: SignalComparison, width: number | undefin
     site.inStep?.toFixed(3) ?? '-',
     ...(measured ? [site.frequency ? frequencyText(site.frequency.hz) : '-'] : []),
     site.value === null ? '-' : String(Number(site.value.toPrecision(6))),
-    `${site.isOscillator ? 'oscillator, ' : ''}${stateText(site)}`,
+    `${site.isOscillator ? 'oscillator, ' : ''}${stateText(site, signal)}`,
   ])
   const name = printable(reference)
   const middle = isRhythm

@@ -74,6 +74,8 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
     lockStatusOf: (peerId) => peers.feedOf(peerId)?.standing,
     signal: feed,
     together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
+    compare: () => signals.compare(feed() ?? DEFAULT_SIGNAL),
+    hasSignals: () => signals.names().length > 0,
   })
   return {
     provides: { ...signals, ...createTransfer(registry) },

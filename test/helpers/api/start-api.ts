@@ -23,6 +23,7 @@ import { FAKE_PEER, FAKE_REACH } from './fake-operations.ts'
 import { cellWithSite } from '../content/fake-names.ts'
 import { CHAIN, RECOVERY } from '../chain/fake-chain-operations.ts'
 import { GLYPH_CONTENT } from '../sensing/glyphs.ts'
+import { overviewOfClocks } from '../sensing/overviews.ts'
 import { MemorySublevel } from '../storage/memory-sublevel.ts'
 import { SignedLog } from '../sensing/signed-log.ts'
 
@@ -130,6 +131,7 @@ async function featuresOf(
       ...listeners,
     },
     coherence: { isLive: false, engine: SILENT, document: () => SILENT.document() },
+    overviewNow: () => overviewOfClocks(),
     pool: { global: () => global, rows: () => [], freshReports: 0 },
     paths: { root: directory, data: join(directory, 'data'), memory: join(directory, 'memory') },
     privateKey: KEY,

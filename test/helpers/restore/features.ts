@@ -410,6 +410,7 @@ export const WITHOUT_DATA = [
   'practice',
   'resolutions',
   'coherence',
+  'clocks',
   'forecast',
   'risks',
   'rollups',

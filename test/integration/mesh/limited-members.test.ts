@@ -105,7 +105,9 @@ describe('limited members in a mesh of two cells', () => {
     await did('sensor', 'signal', 'add', 'hall-heat', '--push', '--level', '--slot', '1s')
     await eventually('the signal', async () => (await did('beta', 'signal', 'ls')).includes('hall-heat'))
     expect(await did('sensor', 'signal', 'hall-heat')).to.include('lacks the right signal.read')
-    await eventually('the report', async () => (await did('beta', 'coherence')).includes('sensor'))
+    await eventually('the report', async () =>
+      JSON.parse(await did('beta', 'coherence', '--json')).reports.some(({ name }) => name === 'sensor'),
+    )
     await did('sensor', 'kv', 'put', 'hall/mode', 'on', '--ttl', '1h')
     expect(await did('sensor', 'kv', 'ls', 'hall/')).to.equal('hall/mode = on')
   })

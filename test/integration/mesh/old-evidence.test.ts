@@ -23,7 +23,9 @@ describe('a site that hears a tone, stops, and starts again with noise', () => {
   it('leaves a node that is cut off with an unknown mesh, in its status and in its journal', async () => {
     await eventually('the journal says unknown', async () => /mesh: +unknown/.test(await remembered()))
     expect((await mesh.status('watcher'))!.global).to.include({ isUnknown: true, collapsed: false })
-    expect(await mesh.stage.did('watcher', ['coherence'])).to.match(/mesh: +unknown/)
+    expect(await mesh.stage.did('watcher', ['coherence'])).to.match(
+      /^T_global +- +not signed, because the chain waits for site$/m,
+    )
   })
 
   it('is counted again, and no epoch after the start says phase-locked', async () => {

@@ -57,7 +57,7 @@ describe('two sites that hear the same wave', () => {
       'both report, and the mesh is coherent',
       async () => {
         const fresh = JSON.stringify(await document(stage.path('one'), 'coherence')).match(/"state":"fresh"/g) ?? []
-        const text = await stage.did('one', ['coherence'])
+        const text = await stage.did('one', ['coherence', '-l'])
         return fresh.length >= 2 && /^mesh:.*\|T\|² (0\.9[5-9]|1\.0)/m.test(text)
       },
       60_000,

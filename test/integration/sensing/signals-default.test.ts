@@ -36,7 +36,7 @@ describe('the signal default, from sensors without times', function () {
 
   it('is together when both sites drift alike', async () => {
     const text = await eventually('the sites are together', async () => {
-      const said = await stage.did('one', ['coherence'])
+      const said = await stage.did('one', ['coherence', '-l'])
       return /^together: +(0\.9[5-9]|1\.0).* \(2 of 2 sites\)/m.test(said) && said
     })
     expect(text).to.match(/ANGLE[^]*\d°/)

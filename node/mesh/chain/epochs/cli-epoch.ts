@@ -147,7 +147,7 @@ function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }
       [
         'recomputed',
         recomputed
-          ? `T_global, median, decision${epoch.reference === 'mesh' ? ', frequency, dissenters' : ''}${epoch.event ? ', event' : ''}${epoch.split ? ', split' : ''} and time, from the reports and the state in the file`
+          ? `T_global, median, decision${epoch.reference === 'mesh' ? ', frequency, dissenters' : ''}${epoch.event ? ', event' : ''}${epoch.split ? ', split' : ''}${epoch.clocks ? ', clocks' : ''} and time, from the reports${epoch.clocks ? ', the votes' : ''} and the state in the file`
           : 'no: the file does not hold the state before the epoch, so the word of its signers stands for T_global',
       ],
       ...reportPairs(verified),

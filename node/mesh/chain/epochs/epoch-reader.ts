@@ -69,8 +69,8 @@ export class EpochReader {
     const final = await this.whole(height)
     const { localChain, naming } = this.#init
     const { header, reports } = final.block
-    const before =
-      reports.length > 0 && countsSites(localChain.state.policy) ? await this.#before(header.height) : undefined
+    const isWeighed = header.clocks !== undefined || (reports.length > 0 && countsSites(localChain.state.policy))
+    const before = isWeighed ? await this.#before(header.height) : undefined
     return epochDocument(final, await localChain.set(header.validators), naming, before)
   }
 

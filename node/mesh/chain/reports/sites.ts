@@ -1,6 +1,7 @@
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import {
   chainVersionOf,
+  CLOCKS_VERSION,
   countsSites,
   EVENTS_VERSION,
   hasSummaries,
@@ -35,9 +36,10 @@ import { keyOfMember } from '../operations.ts'
 import type { ChainServiceInit } from '../types.ts'
 
 const SWITCH = 'kairos validator move policy arithmetic=sites'
-/** The versions of a cell's commands that came with the reference, and with signed events. */
+/** The versions of a cell's commands that came with the reference, with signed events, and with the clocks. */
 const REFERENCE_COMMANDS = 8
 const EVENTS_COMMANDS = 9
+const CLOCKS_COMMANDS = 10
 
 /**
  * Makes this node a signal site of its cell once it reports. It also names the other members that report, so that sites
@@ -152,6 +154,12 @@ export function requireReadable(change: Change, init: SwitchInit): void {
   if (change.policy.events && versionToFollow(state) < EVENTS_VERSION) {
     requireVersion(EVENTS_VERSION, true, init)
     requireSleepersUpgraded(EVENTS_COMMANDS, init)
+  }
+  if (change.policy.clocks && !hasSummaries(state.policy) && !hasSummaries(change.policy))
+    throw refused('the policy key clocks needs summaries', 'first run `kairos validator move policy summaries=on`')
+  if (change.policy.clocks && versionToFollow(state) < CLOCKS_VERSION) {
+    requireVersion(CLOCKS_VERSION, true, init)
+    requireSleepersUpgraded(CLOCKS_COMMANDS, init)
   }
   const version = chainVersionOf(change.policy)
   const isForSummaries = hasSummaries(change.policy)

@@ -2,6 +2,7 @@ import { dissentersAmong, hertzOf, nominalHzOf, type WeighedSite } from '../../.
 import type { AgreedEvent, EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
 import type { Naming } from '../documents.ts'
 import type { Dissenter, SignedEvent, Verdict } from '../schemas.ts'
+import { describeClocks } from './lock-rows.ts'
 
 type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
 
@@ -24,7 +25,8 @@ export function describeEvent({
 }
 
 /** What a header says beside T. */
-export function verdictRow({ reference, frequency, dissent, event, split }: EpochHeader, naming: Names): Verdict {
+export function verdictRow(header: EpochHeader, naming: Names): Verdict {
+  const { reference, frequency, dissent, event, split, clocks } = header
   return {
     reference: reference?.used ?? 'oscillator',
     ...(frequency && {
@@ -37,6 +39,7 @@ export function verdictRow({ reference, frequency, dissent, event, split }: Epoc
     }),
     ...(dissent && { dissent: { ...dissent, named: dissent.named.flatMap((one) => dissenterRow(one, naming)) } }),
     ...(event && { event: describeEvent(event) }),
+    ...(clocks && { clocks: describeClocks(clocks, naming) }),
     ...(split && {
       split: split.map((group) => ({
         ...group,

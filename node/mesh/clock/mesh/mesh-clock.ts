@@ -39,6 +39,15 @@ interface TimeReading extends TimeQuality {
   time: number
 }
 
+/** Where the machine's clock stands against the estimate of mesh time. */
+export interface ClockOffset {
+  aheadMs: number
+  /** The bound of the estimate. A time that is ahead of it, because it must not go backwards, does not widen this. */
+  boundMs: number
+  /** The estimate minus the monotonic clock. It leaps when mesh time steps. */
+  meshOffsetMs: number
+}
+
 export interface SourceRow {
   peerId: string
   name: string
@@ -53,6 +62,8 @@ export interface SourceRow {
 /** The mesh clock of a running node. It measures the validators in rounds, and hands the results to the discipline. */
 export class MeshClock implements KeptMeshTime {
   readonly sources: Sources
+  /** Called at the end of each round. */
+  onRound: (() => void) | undefined
   readonly #node: Node
   readonly #hostErrorMs: number
   readonly #host: HostClock
@@ -82,7 +93,7 @@ export class MeshClock implements KeptMeshTime {
     this.#hostOffsetMs = this.#host.offsetMs()
     this.#discipline = new Discipline(node.membership.self.peerId, this.#moment())
     this.sources = new Sources(node.network.libp2p)
-    node.clock.onChange(() => this.#hurry())
+    node.clock.onChange(() => this.hurry())
   }
 
   static async open(node: Node, hostErrorMs = Infinity): Promise<MeshClock> {
@@ -128,6 +139,13 @@ export class MeshClock implements KeptMeshTime {
   /** Describes the time without showing it, so that nothing needs to be stored. */
   quality(): TimeQuality {
     return this.#reading(this.#usedUntil === Infinity ? 'read' : 'peek')
+  }
+
+  offset(): ClockOffset {
+    this.#noticeSuspend()
+    const now = performance.now()
+    const meshOffsetMs = this.#estimate(now) - now
+    return { aheadMs: this.#hostOffsetMs - meshOffsetMs, boundMs: this.#discipline.boundsAt(now).boundMs, meshOffsetMs }
   }
 
   #reading(how: 'read' | 'peek' | 'show'): TimeReading {
@@ -198,7 +216,7 @@ export class MeshClock implements KeptMeshTime {
   async tick(): Promise<void> {
     this.#noticeSuspend()
     const peerIds = this.#peersToAsk()
-    if (peerIds.join() !== this.#asked) this.#hurry()
+    if (peerIds.join() !== this.#asked) this.hurry()
     this.#asked = peerIds.join()
     // Without peers a round costs nothing, and the only validator of a mesh follows its machine's clock closely
     // while the time is in use.
@@ -218,6 +236,7 @@ export class MeshClock implements KeptMeshTime {
     this.#noticeSuspend()
     for (const [peerId, one] of measured) if (one) this.#discipline.hear(peerId, one.exchanges, one.state, one.askedAt)
     await this.#steer()
+    this.onRound?.()
   }
 
   /** Connects a node that is no validator to one of its cell's validators, if it has heard none. */
@@ -274,7 +293,7 @@ export class MeshClock implements KeptMeshTime {
     if (!this.#isConfirmed) this.#recover(roster)
     if (!hadJoined && this.#discipline.hasJoined) {
       this.#forward.join(this.#estimate(performance.now()))
-      this.#hurry()
+      this.hurry()
     }
     await this.raiseCeiling()
   }
@@ -302,7 +321,8 @@ export class MeshClock implements KeptMeshTime {
     return { estimate: this.#estimate(now), host, now }
   }
 
-  #hurry(): void {
+  /** Lets the next rounds follow each other at every tick. */
+  hurry(): void {
     this.#quickRounds = QUICK_ROUNDS
     this.#nextRoundAt = 0
   }
@@ -313,7 +333,7 @@ export class MeshClock implements KeptMeshTime {
     this.#hostOffsetMs = this.#host.offsetMs()
     if (this.#hostOffsetMs - before < SUSPEND_MS) return
     this.#discipline.listenAgain(performance.now())
-    this.#hurry()
+    this.hurry()
   }
 
   #estimate(monotonic: number): number {

@@ -27,7 +27,7 @@ export function idleEpochOption(): Option {
 export function referenceOption(): Option {
   return new Option(
     '--reference <kind>',
-    'what signals are compared with: with auto (the default), sites of `signal add --chain` are compared with each other',
+    'what signals are compared with: with auto (the default), sites of `signal add --chain` are compared with each other; with oscillator, the mesh never changes its rules by itself, so earlier releases can join',
   )
     .choices(['auto', 'oscillator'])
     .conflicts('arithmetic')

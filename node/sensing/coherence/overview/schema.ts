@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { roleSchema } from '../../../../protocols/admission/names.ts'
 import { count, isoTime } from '../../../base/http/shapes.ts'
-
-export const SYNC_STATES = ['in-step', 'out-of-step', 'warming', 'unknown', 'silent', 'none'] as const
+import { lockCount } from '../../../mesh/chain/index.ts'
+import { SYNC_STATES } from './states.ts'
 
 /** Each reason belongs to one state. */
 const REASONS = [
@@ -54,10 +54,7 @@ const signedSync = z.object({
   tGlobal: z.number().describe('|T_global|, 0 to 1'),
   isLocked: z.boolean().describe('Whether two thirds of the weight are in step'),
   weightInStep: z.number().describe('The share of the weight that is in step, 0 to 1'),
-  count: z
-    .object({ inStep: count, of: count, unit: z.enum(['operators', 'voters', 'sites']) })
-    .nullable()
-    .describe('The count behind the lock; null if this node has only the header of the epoch'),
+  count: lockCount.nullable().describe('The count behind the lock; null if this node has only the header of the epoch'),
   frequencyHz: z.number().nullable().describe('Of sensors: the agreed frequency'),
   epoch: count,
   time: isoTime,

@@ -12,6 +12,8 @@ import { FirstReference } from '../first-reference.ts'
 import { createHistory, type History } from '../history.ts'
 import type { MeshComparison } from '../mesh-reading.ts'
 import { outlookOf, type HeardSites } from '../outlook.ts'
+import { overviewOf } from '../overview/overview.ts'
+import type { SyncOverview } from '../overview/schema.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { reportTime } from './report-time.ts'
 import { ReportPool } from './reports.ts'
@@ -38,6 +40,8 @@ export interface Reporting {
   history: History
   signedEvents: Pick<SignedEvents, 'list' | 'findCoverage'>
   coherenceNow(): CoherenceDocument
+  /** What people are shown. It is made from the sensors if any feeds the chain, and otherwise from the clocks. */
+  overviewNow(source?: SyncOverview['source']): SyncOverview
   /** Lets `coherenceNow` say why other sites are not phase-locked. */
   hearSites(sites: HeardSites): void
   /** Gives the reports their values for the time in which the mesh is the reference. */
@@ -79,6 +83,11 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       pool,
       history,
       coherenceNow: () => documentOf(node, coherence, pool, sites),
+      overviewNow: (source) =>
+        overviewOf(
+          { node, document: documentOf(node, coherence, pool, sites), omega: coherence.feed?.omega, sites },
+          source,
+        ),
       hearSites: (heard) => void (sites = heard),
       ...provideReference(node, coherence, first),
       signedEvents,

@@ -2,6 +2,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { peerIdNamed } from '../../../mesh/membership/index.ts'
 import { readEntry } from '../entries.ts'
+import { withClocks } from '../epoch-clocks.ts'
 import type { HeldJournals } from '../held.ts'
 import { findAround, isEnclosed, LONGEST_SILENCE_MS, recall, refuseFuture, type Placed } from '../memory.ts'
 import { formatHistoryRow, history, listEntries, valuesBetween, type Listing, type Range } from '../reader.ts'
@@ -44,8 +45,12 @@ export class Questions {
     this.#held = held
   }
 
-  /** It looks further, in the end at other nodes, until it has the entries on both sides of the time. */
   async recall(peer: string | undefined, time: number, signal: AbortSignal): Promise<MemoryDocument> {
+    return withClocks(this.#node, await this.#findState(peer, time, signal))
+  }
+
+  /** It looks further, in the end at other nodes, until it has the entries on both sides of the time. */
+  async #findState(peer: string | undefined, time: number, signal: AbortSignal): Promise<MemoryDocument> {
     refuseFuture(time, this.#node.clock.now())
     const current = await this.#held.entriesOf(peer).catch(() => undefined)
     const found: Placed[] = current ? await findAround(current, time) : []

@@ -1,0 +1,28 @@
+import { printable, table } from '../../base/cli/text.ts'
+import type { LockCount, SignedClock, SignedClocks } from './schemas.ts'
+
+const STATES = { 'in-step': 'in step', 'out-of-step': 'out of step', unknown: 'unknown', silent: 'silent' }
+
+export function formatLockCount({ inStep, of, unit }: LockCount): string {
+  return `${inStep} of ${of} ${unit}`
+}
+
+/** Gives for example `0.67 of the clocks, locked, with 2 of 3 voters in step; attic is silent`. */
+export function formatClocks({ tGlobal, isLocked, count, outOfStep, named }: SignedClocks): string {
+  const value = `${tGlobal.toFixed(2)} of the clocks, ${isLocked ? 'locked' : 'not locked'}, with ${formatLockCount(count)} in step`
+  const nodes = named.map((clock) => `${printable(clock.name)} is ${formatState(clock)}`)
+  const more = outOfStep > named.length ? [`${outOfStep - named.length} more are not in step`] : []
+  return outOfStep === 0 ? value : `${value}; ${[...nodes, ...more].join(', ')}`
+}
+
+export function formatClockRows(rows: readonly SignedClock[]): string {
+  const sorted = rows.toSorted((a, b) => a.name.localeCompare(b.name))
+  return table(
+    ['CLOCK', 'T_SYNC', 'STATE'],
+    sorted.map((clock) => [clock.name, clock.tSync.toFixed(2), formatState(clock)]),
+  )
+}
+
+function formatState({ state, isTied }: SignedClock): string {
+  return `${STATES[state]}${isTied ? ' (no majority says which clock is wrong)' : ''}`
+}

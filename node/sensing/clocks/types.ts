@@ -1,0 +1,27 @@
+import type { ClockState } from '../../../consensus/chain/clocks.ts'
+import type { Role } from '../../../protocols/admission/index.ts'
+
+/** One machine's clock, as this node sees it now. */
+export interface ClockRow {
+  peerId: string
+  name: string
+  cell: string
+  role: Role
+  isSelf: boolean
+  /** Whether the node has weight in T_global. */
+  counts: boolean
+  tSync: number | null
+  state: ClockState | 'none'
+  reason: 'clock' | 'tie' | 'no-mesh-time' | 'outdated' | 'unheard' | 'absent' | 'alone' | 'role' | 'away' | null
+  offsetMs: number | null
+}
+
+/** What the feature provides to others. */
+export interface Clocks {
+  /** This node comes first, even if its role reports no clock. */
+  rows(): ClockRow[]
+  /** Whether this node will move the policy `clocks=on` by itself. */
+  isMotionAwaited(): boolean
+  /** The peer ids of the nodes of earlier releases that hold that policy back. */
+  listOutdated(): string[]
+}

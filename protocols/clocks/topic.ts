@@ -1,0 +1,1 @@
+export const clocksTopic = (meshId: string): string => `/kairos/clocks/1/${meshId}`
