@@ -51,7 +51,9 @@ for (const release of RELEASES) {
             [old, released],
           ] as const) {
             const verb =
-              host === server ? ['init', '--profile', 'server'] : ['join', await server.did(['invite', '-q'])]
+              host === server
+                ? ['init', '--profile', 'server', '--reference', 'oscillator']
+                : ['join', await server.did(['invite', '-q'])]
             await host.did([...verb, '--name', host.name], options)
             await host.start(options)
           }

@@ -22,7 +22,7 @@ describe('the roster beside nodes of 0.5.0', function () {
   const rights = async (name) => (await mesh.json(name, 'id')).rights
 
   it('lets such a node join a new cell, and passes on only `issue` while it is a member', async () => {
-    await mesh.found('founder')
+    await mesh.found('founder', '--reference', 'oscillator')
     await mesh.join('heir', 'founder')
     await mesh.join('released', 'founder')
     await mesh.signers('heir', ['founder', 'heir', 'released'])

@@ -22,7 +22,17 @@ describe('a folder with a device of release 0.5.0', function () {
   before(async function () {
     needs(this, 'POSIX')
     stage = await Stage.open()
-    await stage.did('desk', ['init', '--name', 'desk', '--cell', 'home', '--profile', 'test'])
+    await stage.did('desk', [
+      'init',
+      '--name',
+      'desk',
+      '--cell',
+      'home',
+      '--profile',
+      'test',
+      '--reference',
+      'oscillator',
+    ])
     await stage.run('desk')
     await admit('laptop')
     await stage.run('laptop')

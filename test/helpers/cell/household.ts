@@ -49,8 +49,8 @@ export class Household {
     })
   }
 
-  async found(name: string): Promise<void> {
-    await this.did(name, 'init', '--name', name, ...PROFILE)
+  async found(name: string, ...flags: string[]): Promise<void> {
+    await this.did(name, 'init', '--name', name, ...PROFILE, ...flags)
     await this.run(name)
   }
 

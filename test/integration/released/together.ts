@@ -298,6 +298,30 @@ export function testTogether(release: string): void {
         expect(await chainOf('new')).to.include({ problem: null })
       })
 
+    if (release === '69ccb81')
+      it('sign their clocks only after the upgrade and a motion, and then turn the release away', async function () {
+        this.timeout(3 * LONGEST_START_MS)
+        const motion = ['validator', 'move', 'policy', 'clocks=on']
+        const shows = (node: string, pattern: RegExp) =>
+          eventually(`${node} shows ${pattern}`, async () => pattern.test(await stage.did(node, ['coherence'])))
+        await shows('new', /^T_sync +1\.00 .*\nT_global +- +not signed until these nodes are upgraded: old$/m)
+        expect((await stage.kairos('new', motion)).stderr).to.include('before they can read this motion: old')
+        expect(await stage.did('old', ['coherence'])).to.match(/^mesh: /m)
+        const [before, after] = [stage.path('before'), stage.path('after')]
+        await did('old', 'epoch', 'export', 'latest', '-o', before)
+        await oldNode.stop()
+        await stage.run('old')
+        await shows('old', /^T_sync +1\.00 .*\nT_global +- +not signed, because the mesh has not passed the motion/m)
+        await eventually('the motion is accepted', async () => (await stage.kairos('old', motion)).code === 0)
+        await shows('new', /^T_global +1\.00 +locked, with 2 of 2 voters in step; signed in epoch/m)
+        await did('new', 'epoch', 'export', 'latest', '-o', after)
+        for (const file of [before, after])
+          expect(await read('new', 'epoch', 'verify', file)).to.include({ recomputed: true })
+        const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
+        const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))
+        expect(stderr).to.include('E_VERSION_UNSUPPORTED')
+      })
+
     if (release === '754b92c')
       it('switch to summaries only after the upgrade, and then turn the release away', async function () {
         this.timeout(3 * LONGEST_START_MS)
