@@ -12,11 +12,18 @@ export interface OwnView {
 }
 
 /** Says that the node cannot know the rest, so that nobody takes its answer for the cell's. @returns its role if so */
-export async function noteOwnView(io: Io, client: Client, { what, roles }: OwnView): Promise<Role | undefined> {
-  const node = await client.ask(showId).catch((error: unknown) => {
-    if (codeOf(error) !== 'E_FORBIDDEN') throw error
-  })
-  if (!node || !roles.includes(node.role)) return undefined
-  noteCut(io, `This ${node.role} node has only its own ${what}, and cannot know those of its cell. Ask a full node.`)
-  return node.role
+export function noteOwnView(io: Io, role: Role | undefined, { what, roles }: OwnView): Role | undefined {
+  if (role === undefined || !roles.includes(role)) return undefined
+  noteCut(io, `This ${role} node has only its own ${what}, and cannot know those of its cell. Ask a full node.`)
+  return role
+}
+
+/** @returns undefined if the token may not ask */
+export async function askRole(client: Client): Promise<Role | undefined> {
+  try {
+    return (await client.ask(showId)).role
+  } catch (error) {
+    if (codeOf(error) === 'E_FORBIDDEN') return undefined
+    throw error
+  }
 }

@@ -7,14 +7,11 @@ import type { DocumentOf, GivenParams, Route, RowOf } from '../http/route.ts'
 import { createClient, type Client } from './client.ts'
 import { confirm } from './confirm.ts'
 import { noteCut, type Io } from './io.ts'
+import { askRole, noteOwnView, type OwnView } from './own-view.ts'
 import { countArgument, defaultVerb, examples, listArgument, longFlag, pairArgument } from './program.ts'
 import { staleFlag } from './stale.ts'
 
-/** How parameters are typed; those that are not named here are flags by their own name. */ import {
-  noteOwnView,
-  type OwnView,
-} from './own-view.ts'
-
+/** How parameters are typed; those that are not named here are flags by their own name. */
 interface Typed<R extends Route> {
   /** The positional arguments, in their order. The default is the parameters in the route's path. */
   arguments?: readonly (keyof R['params']['shape'] & string)[]
@@ -77,7 +74,7 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
     }
     const document = await client.ask(route, params)
     io.exitCode = verb.exitCode?.(document) ?? EXIT.ok
-    const role = verb.ownView && (await noteOwnView(io, client, verb.ownView))
+    const role = verb.ownView && noteOwnView(io, await askRole(client), verb.ownView)
     await io.document(document, (width) => text(document, width, role))
     noteCut(io, verb.cut?.(document, params, 1))
   })

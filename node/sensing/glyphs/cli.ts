@@ -5,7 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../base/cli/program.ts'
-import { noteOwnView } from '../../base/cli/own-view.ts'
+import { askRole, noteOwnView } from '../../base/cli/own-view.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { printable } from '../../base/cli/text.ts'
 import { createWhole, writeNew } from '../../base/cli/output.ts'
@@ -108,7 +108,7 @@ function registerLs(glyph: Command, io: Io): void {
       const rows: GlyphRow[] = []
       let unread = 0
       const client = createClient(io)
-      const role = await noteOwnView(io, client, { what: 'glyphs', roles: ['witness'] })
+      const role = noteOwnView(io, await askRole(client), { what: 'glyphs', roles: ['witness'] })
       for await (const row of client.rows(listGlyphs, { text: words.join(' '), name, harmony })) {
         if (io.flags.json) await io.row(row, () => '')
         else if (row.unread === undefined) rows.push(row)

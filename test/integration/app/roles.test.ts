@@ -90,6 +90,13 @@ describe('a mesh with a node of each role', () => {
       expect((await stage.json(node, ['pin', 'ls', pin.cid])).metadata).to.deep.equal({ team: 'sky' })
     })
 
+  it('lists the pins that a light node keeps by itself after those of its cell', async () => {
+    const scene = Object.assign(new Scene(stage), { node: 'light' })
+    await scene.did('pin', 'add', await scene.content(), '--local', '--name', 'mine')
+    expect(await onTerminal('light', 'pin', 'ls')).to.match(/\nOn this node only:\n.*\nbaf\w+ +mine /)
+    expect((await stage.kairos('light', ['pin', 'ls'])).stderr).to.contain('pin ls --local')
+  })
+
   for (const verb of reading)
     it(`answers kairos ${verb} as a full node does, or says why not and where to ask`, async () => {
       const { args = [] } = cases[verb]

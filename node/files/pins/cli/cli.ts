@@ -41,7 +41,7 @@ import { isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../../names/index.ts'
 import { contentMeant } from '../meant.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
-import { noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
+import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
 import { printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
@@ -288,8 +288,9 @@ function registerLs(pin: Command, io: Io): void {
       const document = await client.ask(getPin, { path: await contentMeant(client, text) })
       return io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
     }
-    await noteOwnView(io, client, OWN_PINS)
-    return pages(io, flags, {
+    const role = await askRole(client)
+    noteOwnView(io, role, OWN_PINS)
+    await pages(io, flags, {
       load: (page) =>
         client.ask(listPins, io.flags.quiet ? page : { ...page, sizes: true }).catch((error: unknown) => {
           // A node of 0.5.0 knows no sizes.
@@ -299,6 +300,7 @@ function registerLs(pin: Command, io: Io): void {
       rowsOf: ({ pins }: PinListDocument) => pins,
       text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
     })
+    if (role === 'light' && !flags.local && !io.flags.json && !io.flags.quiet) await showOwnPins(io, client, flags)
   })
   examples(
     command,
@@ -307,6 +309,15 @@ function registerLs(pin: Command, io: Io): void {
     'kairos pin ls --local --created-after 7d',
     'kairos pin ls --all --json',
   )
+}
+
+/** `pin add --local` makes pins that the cell does not list. Programs read the table from a pipe, so they get only a note. */
+async function showOwnPins(io: Io, client: Client, flags: LookFlags): Promise<void> {
+  const { pins, next } = await client.ask(listPins, { ...queryOf(flags), after: undefined, local: true })
+  if (pins.length === 0) return
+  if (io.stdout.isTTY) await io.write(`\nOn this node only:\n${pinsText(pins, true, widthOf(io))}`)
+  if (!io.stdout.isTTY || next !== null)
+    advise(io, '`kairos pin ls --local` lists the pins that this node keeps by itself')
 }
 
 /** IPFS Cluster's names for groups of states. */
@@ -339,7 +350,7 @@ function registerStatus(pin: Command, io: Io): void {
         const document = await client.ask(showPinStatus, { path, local: flags.local })
         return io.document(document, () => show([document]))
       }
-      await noteOwnView(io, client, OWN_PINS)
+      noteOwnView(io, await askRole(client), OWN_PINS)
       return pages(io, flags, {
         load: (page) => client.ask(listPinStatuses, page),
         rowsOf: ({ statuses }: PinStatusListDocument) => statuses,
@@ -448,7 +459,7 @@ function registerPlan(pin: Command, io: Io): void {
     .action(async ({ limit }: { limit?: number }) => {
       const client = createClient(io)
       const document = await client.ask(planRepairs, { limit })
-      const role = await noteOwnView(io, client, OWN_PINS)
+      const role = noteOwnView(io, await askRole(client), OWN_PINS)
       await io.document(document, (width) => (role === undefined ? planText(document, width) : ''))
       const { moves, short, lacking = [], more, moreShort = 0 } = document
       if (more + moreShort === 0 || io.flags.json) return
