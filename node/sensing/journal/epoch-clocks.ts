@@ -7,12 +7,12 @@ import type { MemoryDocument } from './schemas.ts'
 export async function withClocks<State extends { height?: number | undefined }>(
   { chain, membership }: Pick<NodeContext, 'chain' | 'membership'>,
   state: State,
-): Promise<State & Pick<MemoryDocument, 'clocks'>> {
+): Promise<State & Pick<MemoryDocument, 'clocks' | 'hasSensors'>> {
   const header = state.height ? await chain.findHeader(state.height) : undefined
   if (header?.clocks === undefined) return state
   const named = (key: Uint8Array) => ({
     peerId: peerIdOf(key),
     name: membership.recall(peerIdOf(key))?.name ?? peerIdOf(key),
   })
-  return { ...state, clocks: describeClocks(header.clocks, { named }) }
+  return { ...state, clocks: describeClocks(header.clocks, { named }), hasSensors: header.decision.reportingWeight > 0 }
 }

@@ -50,6 +50,7 @@ export const memoryDocument = z
     }),
     height: count.describe('Of the last epoch that was final here, which has the T of each peer'),
     clocks: signedClocks.exactOptional().describe('What that epoch says about the clocks, if this node still has it'),
+    hasSensors: z.boolean().exactOptional().describe('With `clocks`: whether that epoch counts any sensor'),
     reporting: count.describe('Nodes whose coherence was known then'),
     note: z.string().exactOptional().describe('The note of a snapshot'),
     origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),

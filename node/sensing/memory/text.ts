@@ -25,7 +25,7 @@ function formatPower(
 
 function listState(state: MemoryDocument | MemoryContent): Line[] {
   const { time, mesh, height, reporting, index, note, origin, clocks } = state
-  const hasSensors = mesh !== undefined && (clocks === undefined || !mesh.isUnknown || state.t !== null)
+  const hasSensors = mesh !== undefined && (state.hasSensors !== false || !mesh.isUnknown || state.t !== null)
   const hasPeers = clocks !== undefined || (reporting ?? 0) > 0
   return [
     ['time', time],
@@ -34,7 +34,7 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
       'mesh',
       hasSensors && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${counted(reporting ?? 0, 'node')}`),
     ],
-    ['T_global', clocks && formatClocks(clocks)],
+    [hasSensors ? 'clocks' : 'T_global', clocks && formatClocks(clocks)],
     [
       'epoch',
       height && hasPeers ? `${height}; \`kairos epoch show ${height}\` has the T of each peer` : height?.toString(),

@@ -14,6 +14,7 @@ import { learnCodecs } from '../../../protocols/learn/index.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { NAMES } from '../../../protocols/names/index.ts'
+import { clockReportCodec } from '../../../protocols/clocks/index.ts'
 import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
 import { phaseCodecs } from '../../../protocols/phase/index.ts'
 import { pinsCodecs } from '../../../protocols/pins/index.ts'
@@ -76,6 +77,7 @@ export const DECODERS: readonly Decoder[] = [
   signalsCodec,
   PHASES.requests,
   othersCodec,
+  clockReportCodec,
   oscillatorsCodec,
   ...registersCodecs,
   statusCodec,

@@ -10,6 +10,7 @@ import {
   type Ticket,
 } from '../../../protocols/admission/index.ts'
 import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
+import { clockReportCodec } from '../../../protocols/clocks/index.ts'
 import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
 import { othersCodec, PHASES } from '../../../protocols/signals/phases.ts'
 import {
@@ -270,6 +271,13 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     time: 1_700_000_000_000,
   }),
   'inclusion request': INCLUSION.requests.encode({ epoch: 12, root: new Uint8Array(32), author: new Uint8Array(32) }),
+  'clock report': clockReportCodec.encode({
+    value: 203,
+    aheadMs: -12,
+    offsetMs: 4200,
+    median: [-3, 0],
+    summary: [new Uint8Array(4), Uint8Array.of(203, 0, 1)],
+  }),
   'pace message': paceCodec.encode({ type: 'wake', height: 12 }),
   'sync request': syncRequestCodec.encode({ type: 'range', from: 12, count: 64 }),
   'sync answer': syncAnswerCodec.encode({

@@ -100,9 +100,10 @@ export const CASES: Cases = {
       s.node = other
       return [
         (
-          await eventually(
-            'the other cell sees it',
-            async () => (await s.stage.json(other, ['validators', 'motions'])).motions[0],
+          await eventually('the other cell sees it', async () =>
+            (await s.stage.json(other, ['validators', 'motions'])).motions.find(
+              ({ change }) => change.policy?.idleEpochMs,
+            ),
           )
         ).id,
       ]
