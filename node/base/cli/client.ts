@@ -138,7 +138,9 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
 }
 
 function describeWait(route: Endpoint): string {
-  return route.waitsFor ?? (takesStale(route) ? 'the voters of the cell to answer' : 'the node to answer')
+  if (route.waitsFor !== undefined) return route.waitsFor
+  if (takesStale(route)) return 'the voters of the cell to answer'
+  return route.method === 'GET' ? 'the node to answer' : 'the node, and for any other nodes that it needs'
 }
 
 /** Silence is normal in a stream that does not end by itself. */

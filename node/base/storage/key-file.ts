@@ -46,7 +46,7 @@ export async function loadNodeKey(file: string, unseal?: () => Promise<Ed25519Pr
 
 /** Nothing tells a new directory from the place of a drive that is not mounted. */
 export const NO_NODE_REMEDY =
-  'create a mesh with `kairos up`, or join one with `kairos up TICKET`; if the node lies on a drive that is not mounted, mount it instead'
+  'create a mesh with `kairos up`, or join one with `kairos up TICKET`; `kairos init` and `kairos join` do so without a service. If the node lies on a drive that is not mounted, mount it instead'
 
 // oxlint-disable-next-line kairos/no-english-match -- this is a file format
 export const isSealed = (text: string): boolean => text.startsWith(SEALED_HEADER)

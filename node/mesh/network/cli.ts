@@ -61,9 +61,10 @@ function registerPing(peers: Command, io: Io): void {
   const paramsOf = routeFlags(command, pingPeer, { arguments: ['peer'], flags: { count: { short: '-n' } } })
   command.action(async (...given: unknown[]) => {
     let answered = 0
-    for await (const row of createClient(io).rows(pingPeer, paramsOf(given))) {
+    const params = paramsOf(given)
+    for await (const row of createClient(io).rows(pingPeer, params)) {
       if (row.roundTripMs !== null) answered++
-      await io.row(row, () => pingText(row))
+      await io.row(row, (width) => pingText(row, width === undefined ? row.peerId : params.peer))
     }
     if (answered === 0) io.exitCode = EXIT.unreachable
   })
@@ -118,8 +119,9 @@ function columns(peer: PeerRow): string[] {
   ]
 }
 
-function pingText({ peerId, sequence, roundTripMs, error }: PingRow): string {
+/** @param peer - as a person has named it; a pipe gets the peer id */
+function pingText({ sequence, roundTripMs, error }: PingRow, peer: string): string {
   const result =
     roundTripMs === null ? `no answer: ${printable(error?.message ?? 'unknown')}` : `${roundTripMs.toFixed(2)} ms`
-  return `${printable(peerId)} ${sequence}: ${result}`
+  return `${printable(peer)} ${sequence}: ${result}`
 }

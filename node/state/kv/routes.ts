@@ -21,6 +21,7 @@ const expected = {
 export const putKey = defineRoute({
   ...writing,
   path: '/api/v1/kv/put',
+  waitsFor: 'the cell to agree',
   summary: 'Sets the value of a key.',
   params: z.strictObject({ ...shape.putFields, ...expected, encoding }),
   resources(params) {
@@ -57,6 +58,7 @@ export const listKeys = defineRoute({
 export const deleteKeys = defineRoute({
   ...writing,
   path: '/api/v1/kv/delete',
+  waitsFor: 'the cell to agree',
   summary: 'Deletes a key or a range of keys.',
   params: z.strictObject({ ...shape.deleteFields, ...expected, encoding }),
   resources(params) {
@@ -71,6 +73,7 @@ export const runTransaction = defineRoute({
   // A transaction may only read. `resources` adds the right to write where it is needed.
   action: READ,
   path: '/api/v1/kv/txn',
+  waitsFor: 'the cell to agree',
   summary: 'Compares keys, and then runs one of two lists of operations atomically.',
   params: shape.transaction.extend({ encoding }),
   resources: (params) => needsOf(new Translator(params).txn(params)),
@@ -102,6 +105,7 @@ export const compactKeys = defineRoute({
   policy: 'admin',
   action: WRITE,
   path: '/api/v1/kv/compact',
+  waitsFor: 'the cell to agree',
   summary: 'Discards the history before a revision.',
   subject: ['revision'],
   params: z.strictObject({ revision: z.int().min(1).describe('The oldest revision to keep') }),
@@ -144,6 +148,7 @@ export const grantLease = defineRoute({
   ...writing,
   ...anyKey,
   path: '/api/v1/kv/lease/grant',
+  waitsFor: 'the cell to agree',
   summary: 'Creates a lease.',
   params: z.strictObject({ ttl: z.int().min(1).max(9e9).describe('Seconds, at least 2'), id: leaseId.exactOptional() }),
   answers: { document: shape.leaseDocument },
@@ -162,6 +167,7 @@ export const revokeLease = defineRoute({
   ...writing,
   ...anyKey,
   path: '/api/v1/kv/lease/revoke',
+  waitsFor: 'the cell to agree',
   summary: 'Ends a lease and deletes its keys.',
   params: z.strictObject({ id: leaseId }),
   answers: { document: z.object({ id: z.string(), revision: count }) },

@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { chmod, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { runCommand } from '../../../node/app/start/command-line.ts'
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { FAKE_CID, FAKE_TEXT } from '../../helpers/api/fake-operations.ts'
@@ -143,6 +145,17 @@ describe('command line', () => {
       const { code, stdout, stderr } = await kairosHere([])
       expect([code, stdout, stderr]).to.deep.equal([128, '', (await kairosHere(['help'])).stdout])
       expect((await kairosHere(['pin'])).stderr).to.match(/^Usage: kairos pin /)
+    })
+
+    it('are preceded on a terminal by what a silent command waits for', async () => {
+      const { path } = await node({ status: () => new Promise(() => undefined) })
+      const stderr = Object.assign(new PassThrough(), { isTTY: true })
+      const stop = new AbortController()
+      const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr, env: {} }
+      const ending = runCommand(['status', '--path', path], streams, stop.signal)
+      expect(String((await once(stderr, 'data'))[0])).to.include('Waiting for the node to answer…\n')
+      stop.abort(new CodedError('E_INTERRUPTED', 'interrupted'))
+      expect(await ending).to.equal(130)
     })
 
     it('show the stack with --debug', async () => {
