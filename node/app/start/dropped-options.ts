@@ -14,6 +14,7 @@ const REFUSED = [
   /^((chain )?recover|restore|pin update|cell (recover|rejoin)|member replace|journal renew|(agent|collective) stop) -/,
   /^(folder (keep|only) -|signal set --keep$|host allow --retain$)/,
   // No release has let the last value of these count.
+  /^up -/,
   /^signal (events|feed) -|^signal \w+ --(pmu|pmu-id|station|channel)$|^memory (keep|show|recover) -/,
 ]
 /** These select nothing to delete, and wrapper scripts repeat them. */

@@ -229,6 +229,7 @@ describe('the options of all verbs and routes', () => {
         'member replace': ['two --yes', () => run('member replace two --cancel')],
         recover: ['--stolen two --yes', async () => (await read('member ls', 'members')).length],
         join: [await did('invite -q'), () => existsSync(stage.path('new')), 'new'],
+        up: [`${await did('invite -q')} --no-service`, () => existsSync(stage.path('new')), 'new'],
         'cell recover': ['--yes', () => stage.stopAllBut([]).then(readPlan)],
       }
       const offering = verbs.filter(({ options }) => options.some(({ long }) => long === '--dry-run'))

@@ -43,7 +43,7 @@ describe('the open tickets of a cell', function () {
     await cell.stage.run('early')
     const { code, stderr } = await cell.stage.kairos('early', ['invite', 'ls'])
     expect(code).not.to.equal(0)
-    expect(stderr).to.match(/cannot know.*\n.*on a full node/)
+    expect(stderr).to.match(/cannot know.*\n.*ask a full node/)
   })
 
   it('are logged as they are used, with the names of who joins and connects', async () => {

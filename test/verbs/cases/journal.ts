@@ -33,5 +33,5 @@ export const CASES: Cases = {
   'memory keep': { args: (s) => keepMemory(s), says: /sealing: +daily/, has: 'roots' },
   'memory seal': { args: (s) => keepMemory(s).then(() => []), says: /bafy.* open/, has: 'roots' },
   'memory recover': { args: (s) => keepMemory(s), says: /Verified and pinned/, has: 'stretches' },
-  memory: { args: () => [new Date().toISOString()], says: /epoch/, has: 'height' },
+  memory: { says: /epoch/, has: 'height' },
 }

@@ -68,7 +68,7 @@ function requireCell({ cellState, membership }: NodeContext) {
   const own = membership.verifier.roster
   if (cellState !== undefined && own !== undefined) return { cellState, own }
   throw new CodedError('E_NOT_IN_ROLE', `a ${membership.self.role} node cannot know the tickets of its cell`, {
-    hint: `run the command on a full node of the cell ${membership.self.cell}`,
+    hint: `ask a full node of the cell ${membership.self.cell}`,
   })
 }
 
