@@ -103,6 +103,6 @@ describe('the policy key clocks', () => {
       extensionFor(extensionCodec.encode({ time: 1, reports: [], clocks: Uint8Array.from(values) }), 2, 1)?.clocks
     expect([read(GOOD, BAD), read(GOOD)]).to.eql([Uint8Array.of(GOOD, BAD), undefined])
     const bytes = extensionCodec.encode({ time: 1, reports: [], clocks: Uint8Array.of(GOOD, GOOD) })
-    expect(extensionFor(bytes.with(-1, GOOD + 1), 2, 1)).to.equal(undefined)
+    expect(extensionFor(bytes.with(bytes.length - 1, GOOD + 1), 2, 1)).to.equal(undefined)
   })
 })
