@@ -1,3 +1,4 @@
+import { endpointOf } from '../keys/etcd-client.ts'
 import { document, eventually, Stage, type RunningProcess } from '../processes.ts'
 import { Calendar, DAY_MS } from '../time/calendar.ts'
 
@@ -47,6 +48,11 @@ export class ClockMesh {
 
   overview(name: string) {
     return document<any>(this.stage.path(name), 'coherence/overview')
+  }
+
+  async metrics(name: string): Promise<string> {
+    const { url, token } = await endpointOf(this.stage.path(name))
+    return (await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${token}` } })).text()
   }
 
   /** Waits until the screen of `kairos coherence` matches every pattern, and returns it. */
