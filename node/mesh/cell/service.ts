@@ -21,7 +21,7 @@ import { clock } from '../../base/host/monotonic-clock.ts'
 import { MemberClocks, refuseAhead } from './clocks.ts'
 import { CommandVersions } from './command-versions.ts'
 import { Commands } from './commands.ts'
-import { findWantedGeneration, finishSwap, setAside } from './recovery/directory-swap.ts'
+import { awaitTrial, findWantedGeneration, finishSwap, setAside } from './recovery/directory-swap.ts'
 import { GenerationWatch } from './recovery/generation-watch.ts'
 import { readGenerationId } from './members/succession.ts'
 import { refuseSuperseded } from './recovery/superseded.ts'
@@ -312,7 +312,9 @@ export class NodeCell implements CellService {
   async #join(): Promise<void> {
     try {
       const raftId = await this.#identity.join(this.#abort.signal)
-      if (raftId !== undefined) await this.#run(raftId)
+      if (raftId === undefined) return
+      if (raftId !== FOUNDER_RAFT_ID) await awaitTrial(this.#init.directory, this.#abort.signal)
+      if (!this.#abort.signal.aborted) await this.#run(raftId)
     } catch (error) {
       this.#init.onFatal(error)
     }

@@ -126,7 +126,8 @@ function emptyDirectoryPlan({ backup, cell }: StoppedFacts, file: string, reques
       steps: [{ kind: 'restore', file, text: `Restore ${file} as the first node of a new mesh.` }],
       losses: [`Every change after ${backup.created}, and the old mesh, because the backup has no key of it.`],
     })
-  const running = backup?.answering.filter((one) => !isAmong(request.stolen, one)) ?? []
+  const thieves = [...request.stolen, ...(cell?.members.filter(({ isSelf }) => isSelf && request.isSelfStolen) ?? [])]
+  const running = backup?.answering.filter((one) => !isAmong(thieves, one)) ?? []
   if (running.length > 0)
     throw refusal(
       `these members of the cell still run, so a restore here would split it: ${namesIn(running)}`,
@@ -138,7 +139,15 @@ function emptyDirectoryPlan({ backup, cell }: StoppedFacts, file: string, reques
       ? 'The members were not asked, because a pipe can be read only once.'
       : `No member answers at the addresses that it had on ${backup.created}.`
   const unseen = `${asked} If one still runs, you must choose between its history and this one.`
-  return { ...plan, losses: [...plan.losses, unseen] }
+  if (!request.isSelfStolen) return { ...plan, losses: [...plan.losses, unseen] }
+  // The new key comes before the first start, so that the node never runs with the stolen one.
+  const { steps, losses, advice } = newKeyPlan(cell)
+  return {
+    ...plan,
+    steps: plan.steps.toSpliced(1, 0, ...steps),
+    losses: [...new Set([...plan.losses, ...losses.slice(1), unseen])],
+    advice: [...advice, ...plan.advice],
+  }
 }
 
 function replacementPlan({ message }: Fault, store: keyof typeof REPLACEMENTS): Plan {

@@ -75,12 +75,13 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     request.isTrusted ||= first === 'trust' || request.isFollowUp
     request.hasTriedFolders ||= first === 'folders'
     if (first === 'new-key') request.wish = undefined
-    if (plan.steps.some(({ kind }) => kind === 'restore')) request.backup = undefined
+    const isRestored = plan.steps.some(({ kind }) => kind === 'restore')
+    if (isRestored) request.backup = undefined
     // A retired node cannot start. A restored one would pause the members that still run, so its operator starts it.
     // A service may be waiting for the new stores, or a restore may have to follow.
     const last = report.done.includes(plan.steps.at(-1)!.text) ? plan.steps.at(-1)!.kind : undefined
     if (last === 'retire') node.isLeftStopped = false
-    if (last === 'retire' || last === 'restore' || last === 'new-stores')
+    if (last === 'retire' || last === 'restore' || last === 'new-stores' || (isRestored && last === 'new-key'))
       return void Object.assign(report, planOf({ advice }))
   }
 }

@@ -32,7 +32,7 @@ import { refusal } from './plan.ts'
  *
  * @returns where the replaced files are kept
  */
-export function takeNewKey(io: Io): Promise<string[]> {
+export function takeNewKey(io: Io, isStolen: boolean): Promise<string[]> {
   return withStoppedCell(io, async (stopped) => {
     const paths = await pathsOf(io)
     if ((await sealOf(paths.key)) !== undefined)
@@ -56,7 +56,15 @@ export function takeNewKey(io: Io): Promise<string[]> {
       const terms = { mesh: owner.meshId, cell: owner.cell, subject: peerId, issuer: peerId, issued: Date.now() }
       const certificate = await issueCertificate(key, { ...terms, name, role: 'full', rights: ['issue'] })
       const above = (await readSuperseded(cell))?.number ?? 0
-      await startGeneration({ directory: stagedOf(cell), owner, tree, cause: 'recover', above, revoke: [old] })
+      await startGeneration({
+        directory: stagedOf(cell),
+        owner,
+        tree,
+        cause: 'recover',
+        above,
+        revoke: [old],
+        stolen: isStolen ? [old] : [],
+      })
       await writeFileDurable(stagedOf(paths.certificate), chainCodec.encode([certificate]))
       await writeFileDurable(stagedOf(paths.key), formatNodeKey(key))
       if (ownsFolders) await writeFileDurable(stagedOf(formerKeyFile(paths)), formatNodeKey(former))

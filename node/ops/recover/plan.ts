@@ -46,6 +46,8 @@ export interface Named {
 export interface Request {
   lost: Named[]
   stolen: Named[]
+  /** Whether the stolen key is this node's own, which it has from a backup. `stolen` does not list it. */
+  isSelfStolen: boolean
   /** The cells of operators that are gone for good. */
   without: string[]
   accept: Terms[]

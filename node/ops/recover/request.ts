@@ -37,7 +37,13 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     return { peerId: member.peerId, name: member.name }
   }
   const isCell = (text: string): boolean => cells.includes(text) && !members.some(({ name }) => name === text)
-  const [lost, stolen] = [wordsIn(flags.lost), wordsIn(flags.stolen)]
+  // A backup with secrets has the key of the stolen node, and no other member may be left to revoke it.
+  const self = members.find(({ isSelf }) => isSelf)
+  const isRestored = running?.cell?.generation !== 0 && members.every(({ isSelf, seat }) => isSelf || seat === 'none')
+  const mayBeSelf = 'fault' in facts ? facts.backup?.hasKey === true : isRestored
+  const [lost, named] = [wordsIn(flags.lost), wordsIn(flags.stolen)]
+  const stolen = named.filter((text) => !mayBeSelf || ![self?.name, self?.peerId].includes(text))
+  const isSelfStolen = stolen.length < named.length
   if (flags.displace !== undefined && flags.accept === undefined)
     throw new CodedError('E_USAGE', '--displace applies to a line', { hint: 'add --accept LINE' })
   if ('fault' in facts && facts.missing !== undefined && [...lost, ...stolen, ...(flags.accept ?? [])].length > 0)
@@ -49,13 +55,14 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
       'run `kairos recover` without --lost, --stolen and --accept first',
     )
   const accept = (flags.accept ?? []).map((line) => readLine(running!.meshId, line))
-  const wish = WISHES.find((one) => flags[one])
+  const wish = WISHES.find((one) => flags[one]) ?? (isSelfStolen && running ? 'newKey' : undefined)
   const isOutdated = running !== undefined && running.contact === undefined
   if (isOutdated && (wish !== undefined || flags.keep !== undefined || accept.some(({ only }) => only)))
     throw refusal('this node runs an earlier release, which cannot do that', 'restart it with this release')
   return {
     lost: lost.filter((text) => !isCell(text)).map(memberNamed),
     stolen: stolen.map(memberNamed),
+    isSelfStolen,
     without: lost.filter(isCell).sort(),
     accept: isOutdated ? accept.map((terms) => ({ ...terms, contact: undefined })) : accept,
     backup: flags.backup,

@@ -12,6 +12,7 @@ import {
   beginTrial,
   endTrial,
   grantRight,
+  isAdmittedOnTrial,
   markAlwaysOn,
   recoverCell,
   rejoinCell,
@@ -64,7 +65,7 @@ export async function carryOut(work: Work, step: Step, isLast: boolean): Promise
     case 'rejoin':
       return rejoin(work, step, isLast)
     case 'new-key':
-      return keptIn(await (await import('./new-key.ts')).takeNewKey(io))
+      return keptIn(await (await import('./new-key.ts')).takeNewKey(io, request.isSelfStolen))
     case 'keep':
     case 'import':
     case 'discard':
@@ -196,7 +197,7 @@ async function rejoin(
   await keptBy(io, (quiet) => rejoinCell(quiet, { yes: true }, begin))
   let hasAnswered = false
   try {
-    hasAnswered = await leaderAnswers(work, target !== undefined)
+    hasAnswered = await leaderAnswers(work, cell, target !== undefined)
   } finally {
     if (!hasAnswered) {
       await node.release()
@@ -213,7 +214,7 @@ async function rejoin(
 }
 
 /** @param mustJoin - whether the cell has several generations, so that the word of just any leader is not enough */
-async function leaderAnswers({ io, node, request }: Work, mustJoin: boolean): Promise<boolean> {
+async function leaderAnswers({ io, node, request }: Work, directory: string, mustJoin: boolean): Promise<boolean> {
   io.note('Asking the other members, which can take a minute.')
   for (;;) {
     const facts = await node.facts()
@@ -221,10 +222,9 @@ async function leaderAnswers({ io, node, request }: Work, mustJoin: boolean): Pr
     const { cell, self, uptimeMs } = facts
     // A node that leads without its stores has begun an empty cell.
     const isLed = cell!.leader?.peerId !== self.peerId && liveLeader(cell!, request) !== undefined
-    const isLate = uptimeMs > UNTIL_DIALLED_MS
-    // A node that has been let in may need longer to fetch a large state.
-    if (isLed && (!mustJoin || cell!.appliedIndex > 0 || (isLate && cell!.problem === null))) return true
-    if (isLate) return false
+    // Only a leader lets a node in, but that may be a stolen one.
+    if (isAdmittedOnTrial(directory) ? isLed || request.stolen.length === 0 : isLed && !mustJoin) return true
+    if (uptimeMs > UNTIL_DIALLED_MS) return false
     await sleep(POLL_MS, io.signal)
   }
 }

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { existsSync, lstatSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -5,11 +6,33 @@ import { syncDirectory } from '../../../base/storage/files.ts'
 import { requireMovable, storageError } from '../../../base/storage/storage-error.ts'
 import { rename } from '../../../base/system/files.ts'
 
-/** The directories that this process is trying to do without, each with the generation that it is to join. */
-const ON_TRIAL = new Map<string, string | undefined>()
+interface Trial {
+  /** The generation that the node is to join. */
+  generation: string | undefined
+  isAdmitted: boolean
+  passed: PromiseWithResolvers<void>
+}
+
+/** The directories that this process is trying to do without. */
+const ON_TRIAL = new Map<string, Trial>()
 
 export function findWantedGeneration(directory: string): string | undefined {
-  return ON_TRIAL.get(directory)
+  return ON_TRIAL.get(directory)?.generation
+}
+
+export function isAdmittedOnTrial(directory: string): boolean {
+  return ON_TRIAL.get(directory)?.isAdmitted === true
+}
+
+/**
+ * A trial that fails deletes the new log. So a node that its cell has let in must wait here before it acknowledges an
+ * entry, or the cell would count on a vote that is then thrown away.
+ */
+export async function awaitTrial(directory: string, signal: AbortSignal): Promise<void> {
+  const trial = ON_TRIAL.get(directory)
+  if (trial === undefined || signal.aborted) return
+  trial.isAdmitted = true
+  await Promise.race([trial.passed.promise, once(signal, 'abort')])
 }
 
 /** Where the stores that are to replace those of `directory` are written. */
@@ -41,7 +64,7 @@ export async function finishSwap(directory: string): Promise<string | undefined>
 
 /** Moves the directory away until {@link endTrial}. If this process ends before that, the next start puts it back. */
 export async function beginTrial(directory: string, generation?: string): Promise<undefined> {
-  ON_TRIAL.set(directory, generation)
+  ON_TRIAL.set(directory, { generation, isAdmitted: false, passed: Promise.withResolvers() })
   if (existsSync(directory)) await move(directory, trialOf(directory))
 }
 
@@ -50,8 +73,10 @@ export async function beginTrial(directory: string, generation?: string): Promis
  * @returns where the directory of a passed trial is kept
  */
 export async function endTrial(directory: string, isPassed: boolean): Promise<string | undefined> {
+  const kept = isPassed ? await keepAs(trialOf(directory), directory) : undefined
+  if (isPassed) ON_TRIAL.get(directory)?.passed.resolve()
   ON_TRIAL.delete(directory)
-  if (isPassed) return keepAs(trialOf(directory), directory)
+  if (isPassed) return kept
   if (!existsSync(trialOf(directory))) return undefined
   await rm(directory, { recursive: true, force: true })
   return finishSwap(directory)

@@ -5,6 +5,7 @@ import { z } from 'zod'
 import {
   findFork,
   generationOf,
+  INDEX_GAP,
   isMemoryPin,
   pinOf,
   pins,
@@ -103,16 +104,31 @@ function* compareNames(yielded: Tree, kept: Tree): Rows {
   }
 }
 
-/** Only its time suggests that an entry is older than the fork, so a person confirms each removal by repeating it. */
+/**
+ * A state remembers only its last recovery. If the kept history was recovered more than once since the fork, the time of
+ * the fork is not known.
+ */
+function findForkMs(yielded: Tree, kept: Tree, sharedIndex: number): number {
+  const [own, theirs] = [generationOf(yielded), generationOf(kept)]
+  // The logs of two generations lie far apart.
+  const isOfLog = (index: number, last: number): boolean => Math.abs(index - last) < INDEX_GAP / 1000
+  const known = [sharedIndex, stateOf(yielded).applied.index, ...(own ? [own.previous.index] : [])]
+  const isLater = theirs !== undefined && theirs.index > sharedIndex
+  if (isLater && !known.some((last) => isOfLog(theirs.previous.index, last))) return -Infinity
+  const forks = [own, theirs].flatMap((one) => (one !== undefined && one.index > sharedIndex ? one.previous.time : []))
+  return Math.min(stateOf(yielded).applied.time, ...forks)
+}
+
+/** Often only its time suggests that an entry is older than the fork, so a person confirms each removal by repeating it. */
 function* listRemovals(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
-  const forks = [yielded, kept].flatMap((tree) => generationOf(tree) ?? []).filter(({ index }) => index > sharedIndex)
-  const forkMs = Math.min(stateOf(yielded).applied.time, ...forks.map(({ previous }) => previous.time))
+  const forkMs = findForkMs(yielded, kept, sharedIndex)
   for (const [name, [newest]] of agreedNames.entries(kept)) {
     const isRemoved = newest![2] <= forkMs && agreedNames.get(yielded, name) === undefined
     yield isRemoved ? { type: 'manual', what: `the removal of the name ${name}` } : undefined
   }
   for (const pin of pins(kept)) {
-    const isGone = pin.created <= forkMs && pin.metadata['kind'] !== 'epochs' && pinOf(yielded, pin.cid) === undefined
+    const wasShared = pin.created <= forkMs || versionOfPin(kept, pin.cid)! <= sharedIndex
+    const isGone = wasShared && pin.metadata['kind'] !== 'epochs' && pinOf(yielded, pin.cid) === undefined
     const isRemoved = isGone && !isMemoryPin(pin) && claimsOn(kept, pin).some(({ by }) => OF_PEOPLE.test(by))
     yield isRemoved ? { type: 'manual', what: `the removal of the pin ${pin.cid}` } : undefined
   }

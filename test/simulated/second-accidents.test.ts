@@ -1,0 +1,85 @@
+import { existsSync } from 'node:fs'
+import { expect } from 'chai'
+import { Household } from '../helpers/cell/household.ts'
+import { kairosHere } from '../helpers/here.ts'
+import { eventually } from '../helpers/processes.ts'
+
+describe('a household with a second accident', function () {
+  this.timeout(300_000)
+  let mesh: Household
+  beforeEach(async () => {
+    mesh = await Household.open()
+    await mesh.found('desk')
+  })
+  afterEach(() => mesh.close())
+
+  it('exports no removal of a pin that a twice recovered laptop has made without the desktop', async () => {
+    await mesh.join('laptop', 'desk', '--sleeps')
+    await mesh.succeeds('laptop', 'kv', 'put', 'shared', '1')
+    for (const name of ['desk', 'laptop']) await mesh.end(name)
+    await mesh.did('laptop', 'cell', 'recover', '--yes')
+    await mesh.run('laptop')
+    await mesh.succeeds('laptop', 'kv', 'put', 'shared', '2')
+    const cid = (await mesh.stage.did('laptop', ['add', '-', '-Q', '--pin'], { input: 'new work' })).trim()
+    await mesh.end('laptop')
+    await mesh.run('desk')
+    await mesh.succeeds('desk', 'kv', 'put', 'meanwhile', '1')
+    await mesh.end('desk')
+    await mesh.did('laptop', 'cell', 'recover', '--yes')
+    await mesh.did('desk', 'cell', 'rejoin', '--yes')
+    for (const name of ['laptop', 'desk']) await mesh.run(name)
+    await eventually('the desktop has its export', async () =>
+      (await mesh.kairos('desk', 'doctor')).stdout.includes('.jsonl'),
+    )
+    const { problems, losses } = await mesh.json('desk', 'recover', '--import', '--dry-run')
+    expect(problems[0]).to.match(/lacks: \d keys?\./)
+    expect(losses.join()).not.to.include(cid)
+  })
+
+  it('lets a returning node vote only after its trial, so that an interruption does not stop the cell', async () => {
+    const countVoters = async () =>
+      (await mesh.json('desk', 'members', '--stale')).members.filter(({ status }) => status === 'voter').length
+    await mesh.join('nas', 'desk')
+    await eventually('both vote', async () => (await countVoters()) === 2)
+    for (const name of ['nas', 'desk']) await mesh.end(name)
+    await mesh.did('desk', 'cell', 'recover', '--yes')
+    await mesh.run('desk')
+    await mesh.succeeds('desk', 'kv', 'put', 'before', '1')
+    const interrupt = new AbortController()
+    let hasEnded = false
+    const recovery = kairosHere(['--path', mesh.stage.path('nas'), 'recover', '--yes'], {}, interrupt.signal)
+    void recovery.finally(() => (hasEnded = true))
+    await eventually('the cell counts on the vote', async () => hasEnded || (await countVoters()) === 2)
+    expect(existsSync(mesh.stage.path('nas', 'cell.trial'))).to.equal(false)
+    interrupt.abort()
+    await recovery
+    await mesh.run('nas')
+    await mesh.succeeds('desk', 'kv', 'put', 'after', '1')
+    await eventually('both vote again', async () => (await countVoters()) === 2)
+  })
+
+  for (const [how, lines] of [
+    ['in one command', [['--backup', 'FILE', '--stolen', 'desk']]],
+    [
+      'after a restore',
+      [
+        ['--backup', 'FILE'],
+        ['--stolen', 'desk'],
+      ],
+    ],
+  ] as const)
+    it(`continues its stolen only node under a new key ${how}`, async () => {
+      await mesh.succeeds('desk', 'kv', 'put', 'work', 'kept')
+      const [stolen, file] = [await mesh.peerId('desk'), mesh.stage.path('backup')]
+      await mesh.did('desk', 'backup', '--secrets', '--content', '-o', file)
+      await mesh.end('desk')
+      for (const line of lines)
+        await mesh.did('spare', 'recover', '--yes', ...line.map((one) => one.replace('FILE', file)))
+      await mesh.run('spare')
+      expect(await mesh.peerId('spare')).not.to.equal(stolen)
+      await mesh.succeeds('spare', 'kv', 'put', 'more', '1')
+      expect(await mesh.did('spare', 'kv', 'get', 'work')).to.include('kept')
+      await mesh.run('desk')
+      expect(await mesh.dial('desk', 'spare')).to.include('E_CERT_REVOKED')
+    })
+})
