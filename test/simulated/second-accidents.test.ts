@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { Household } from '../helpers/cell/household.ts'
 import { kairosHere } from '../helpers/here.ts'
@@ -49,8 +50,12 @@ describe('a household with a second accident', function () {
     let hasEnded = false
     const recovery = kairosHere(['--path', mesh.stage.path('nas'), 'recover', '--yes'], {}, interrupt.signal)
     void recovery.finally(() => (hasEnded = true))
-    await eventually('the cell counts on the vote', async () => hasEnded || (await countVoters()) === 2)
-    expect(existsSync(mesh.stage.path('nas', 'cell.trial'))).to.equal(false)
+    const isOnTrial = () => existsSync(mesh.stage.path('nas', 'cell.trial'))
+    // The vote follows the admission within milliseconds, so the usual pace of looks would miss that moment.
+    const isDue = async () => hasEnded || (await countVoters()) === 2
+    while (!isOnTrial() && !hasEnded) await delay(10)
+    while (!(await isDue())) await delay(10)
+    expect(isOnTrial()).to.equal(false)
     interrupt.abort()
     await recovery
     await mesh.run('nas')

@@ -23,12 +23,13 @@ const MAX_IN_LINE = 4
 const LOW_POWER = 0.9
 
 /** The chain in one line of `status`. */
-export function chainText(chain: ChainSummary): string {
+/** @param hasNoSensors - leaves out the value of the sensors, so that it is not taken for that of the clocks */
+export function chainText(chain: ChainSummary, hasNoSensors = false): string {
   const { height, finalizedMs, magnitudeSquared, behind, problem } = chain
   const head =
     height === 0 || magnitudeSquared === null
       ? 'no epoch is final yet'
-      : `epoch ${height} of ${chain.time}, T_global agreed ${formatAgreed(chain, magnitudeSquared)}`
+      : `epoch ${height} of ${chain.time}${hasNoSensors && chain.clocks === undefined ? '' : `, T_global agreed ${formatAgreed(chain, magnitudeSquared)}`}`
   const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
   const late = behind === 0 ? '' : `, ${behind} behind`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`

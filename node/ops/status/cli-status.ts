@@ -11,6 +11,7 @@ import { pinSummaryText } from '../../files/pins/index.ts'
 import { examples, limitArgument, type Register } from '../../base/cli/program.ts'
 import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
 import { forThisNode, widthOf } from '../../base/cli/io.ts'
+import { describeMeshSync, describeOwnSync } from './sync-text.ts'
 import { watch } from '../../base/cli/watch.ts'
 
 export const register: Register = (program, io) => {
@@ -37,7 +38,9 @@ export const register: Register = (program, io) => {
 }
 
 function describe(status: StatusDocument, width: number | undefined): string {
-  const { peers, operators, coherence } = status
+  const { peers, operators, coherence, overview } = status
+  // The lines about sensors are released, so they stay where there are none, and say so.
+  const ofSensors = overview?.source === 'clocks' ? '; this is of sensors, and none feeds the chain' : ''
   return list(
     [
       ['node', `${status.name}, ${status.role} of cell ${status.cell}, version ${status.version}`],
@@ -47,16 +50,25 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ...reachRows(status),
       ...status.cells.map((cell): [string, string] => ['cell', summaryText(cell)]),
       ...(status.pins === null ? [] : [['pins', pinSummaryText(status.pins)] as [string, string]]),
-      ['chain', chainText(status.chain)],
+      ['chain', chainText(status.chain, overview?.source === 'clocks')],
       ['operators', `${operators.total}, of which ${operators.toleratedFaults} may fail or lie`],
-      ['coherence', coherence === null ? 'none: no signal, or not in this role' : coherenceText(coherence)],
-      ['mesh coherence', globalText(status.global)],
+      ...syncRows(status),
+      ['coherence', coherence === null ? 'no sensor of this node feeds the chain' : coherenceText(coherence)],
+      ['mesh coherence', `${globalText(status.global)}${ofSensors}`],
       ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
       ['memory', `${humanSize(status.memory.rssBytes)} of RAM`],
       ...status.warnings.map((warning): [string, string] => ['warning', warning]),
     ],
     width,
   )
+}
+
+function syncRows({ overview }: StatusDocument): [string, string][] {
+  if (overview === undefined) return []
+  return [
+    ['T_sync', describeOwnSync(overview)],
+    ['T_global', describeMeshSync(overview)],
+  ]
 }
 
 /** A node of an older release does not tell how it is reached. */

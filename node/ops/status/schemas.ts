@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { cellSummary } from '../../mesh/cell/index.ts'
 import { chainSummary } from '../../mesh/chain/index.ts'
-import { coherenceValue, globalCoherence } from '../../sensing/coherence/index.ts'
+import { coherenceValue, globalCoherence, syncOverview } from '../../sensing/coherence/index.ts'
 import { count } from '../../base/http/shapes.ts'
 import { reachSummary } from '../../mesh/network/index.ts'
 import { pinSummary } from '../../files/pins/index.ts'
@@ -26,6 +26,9 @@ export const statusDocument = nodeDocument
     operators: z.object({ total: count, toleratedFaults: count }),
     coherence: coherenceValue.nullable().describe('null on a node that runs no transducer (witness, relay)'),
     global: globalCoherence,
+    overview: syncOverview
+      .exactOptional()
+      .describe('T_sync and T_global as people are shown them. Its `nodes` are a few of those that are not in step'),
     cells: z.array(cellSummary).describe('The cell in which this node agrees with others; empty in roles that do not'),
     pins: pinSummary.nullable().describe('null in roles that keep none'),
     chain: chainSummary,

@@ -6,12 +6,12 @@ import { counted, folded, printable } from '../../base/cli/text.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { listMembers } from '../../mesh/cell/index.ts'
 import { formatAddress, formatSeen, showPeerOverview } from '../../mesh/network/index.ts'
-import { describeGlobal, describeRow, formatT, type SyncOverview } from '../../sensing/coherence/index.ts'
+import { formatT, showOverview, type SyncOverview } from '../../sensing/coherence/index.ts'
 import { HEALTH_WORDS, titleOfCheck, type Health } from './health.ts'
 import { showHealth } from './routes.ts'
 import type { StatusDocument } from './schemas.ts'
+import { describeMeshSync } from './sync-text.ts'
 
-const OVERVIEW = { method: 'GET', path: '/api/v1/coherence/overview', accepts: [] } as const
 const MAX_PEERS = 15
 const MAX_PROBLEMS = 3
 const ROLES = { full: 'a full node', light: 'a light node', witness: 'a witness', relay: 'a relay' } as const
@@ -34,7 +34,7 @@ export async function loadMeshView(client: Client): Promise<MeshView> {
   const [health, peers, sync, listed] = await Promise.all([
     ifKnown(client.ask(showHealth)),
     ifKnown(client.ask(showPeerOverview, { limit: MAX_PEERS })),
-    ifKnown(client.ask(OVERVIEW) as Promise<SyncOverview>),
+    ifKnown(client.ask(showOverview)),
     ifKnown(client.ask(listMembers, { stale: true })),
   ])
   return { health, peers, sync, members: listed?.members }
@@ -44,7 +44,7 @@ export function formatShortStatus(status: StatusDocument, view: MeshView, width:
   const labelled = (label: string, text: string): string[] =>
     folded(printable(text), Math.max(20, width - 10)).map((line, at) => `${(at === 0 ? label : '').padEnd(10)}${line}`)
   const below = [
-    ...(view.sync === undefined ? [] : labelled('T_global', describeSync(view.sync))),
+    ...(status.overview === undefined ? [] : labelled('T_global', describeMeshSync(status.overview))),
     ...(status.pins === null || status.role === 'witness' ? [] : labelled('Pins', describePins(status.pins))),
     ...status.warnings.filter((text) => !status.caveats?.includes(text)).flatMap((text) => labelled('Note', text)),
   ]
@@ -95,15 +95,6 @@ function describeRest(peers: MeshView['peers']): string[] {
   const more = peers.total - peers.peers.length
   if (peers.isLarge) return [`and at least ${counted(more, 'more node')}; \`kairos peers\` sums up those known here`]
   return more > 0 ? [`and ${counted(more, 'more node')}; \`kairos peers\` lists them`] : []
-}
-
-function describeSync(sync: SyncOverview): string {
-  const source = sync.source === 'clocks' ? 'the machines’ clocks' : `the signal${sync.signal ? ` ${sync.signal}` : ''}`
-  const [first, ...others] = sync.nodes.filter(({ state }) => state === 'out-of-step' || state === 'silent')
-  const more = others.length === 0 ? '' : ` (\`kairos coherence\` names ${others.length} more)`
-  const named = first === undefined ? '' : `; ${first.name} is ${describeRow(first)}${more}`
-  const value = sync.signed === null ? '' : `${formatT(sync.signed.tGlobal)}, `
-  return `${value}from ${source}: ${describeGlobal(sync)}${named}`
 }
 
 function describePins({ agreed, pinned, underWay, failed, isChecking }: NonNullable<StatusDocument['pins']>): string {

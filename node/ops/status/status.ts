@@ -3,7 +3,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
 import { cellReasons, cellSummaries, namesOf } from '../../mesh/cell/index.ts'
 import { chainReasons } from '../../mesh/chain/index.ts'
-import type { CoherenceValue } from '../../sensing/coherence/index.ts'
+import type { CoherenceValue, SyncOverview } from '../../sensing/coherence/index.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import type { Refusal } from '../../mesh/network/index.ts'
 import { expectsPeers } from './expects-peers.ts'
@@ -12,6 +12,7 @@ import { twinTexts } from './twin-text.ts'
 
 /** A mesh needs this many operators to tolerate a Byzantine one. */
 const OPERATORS_FOR_ONE_FAULT = 4
+const MAX_OUT_OF_STEP = 3
 const RECOVER_WARNING = 'if machines are lost for good, `kairos recover` finds the way out'
 
 type Features = readonly RunningFeature<unknown>[]
@@ -49,6 +50,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
     coherence: sync === null ? (emissary ?? master) : valueOf(sync),
     global: pool.global(),
+    overview: briefOf(parts.overviewNow()),
     cells: cellSummaries(parts),
     pins: (await parts.pins?.summary()) ?? null,
     chain,
@@ -63,6 +65,12 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     caveats: listCaveats(chain.operators),
     ...(lines.length > 0 && { lines }),
   }
+}
+
+/** Thousands of nodes may answer a query with their status, so it has no row for a node that is in step. */
+function briefOf({ nodes, moreNodes, ...overview }: SyncOverview): SyncOverview {
+  const named = nodes.filter(({ state }) => state === 'out-of-step' || state === 'silent').slice(0, MAX_OUT_OF_STEP)
+  return { ...overview, nodes: named, moreNodes: moreNodes + nodes.length - named.length }
 }
 
 /** The value alone, without what only the sync layer has. */

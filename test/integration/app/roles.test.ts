@@ -51,9 +51,9 @@ describe('a mesh with a node of each role', () => {
     it(`gets a short status and no warning from ${node}, with one verdict`, async () => {
       const status = await eventually('all is well, and all nodes have their rows', async () => {
         const text = await onTerminal(node, 'status')
-        return /: all is well\n/.test(text) && text.match(/ now\n/g)?.length === 4 && text
+        return /: all is well\n/.test(text) && text.match(/ now\n/g)?.length === 4 && /signed in/.test(text) && text
       })
-      expect(status).to.match(/^NODE +ROLE +ADDRESS/m)
+      expect(status).to.match(/^NODE +ROLE +ADDRESS +T_SYNC/m)
       expect(status).to.match(new RegExp(`^${node} +\\w+ +this machine`, 'm'))
       expect(status).to.match(/^\w+ +full +127\.0\.0\.1 /m)
       expect(status.trimEnd().split('\n').length - 6, status).to.be.at.most(6)
@@ -120,6 +120,7 @@ describe('a mesh with a node of each role', () => {
       expect(stderr).to.match(/witness node has only its own \w+, and cannot know those of its cell/)
       expect(stdout + stderr).not.to.match(/no such glyph|alert to/)
     }
+    expect(await stage.did('witness', ['coherence', '-l'])).not.to.match(/no site sends/)
   })
 
   it('does not call the chain well on a light node whose only validator is off', async () => {

@@ -61,7 +61,9 @@ describe('the chain on the command line, with real nodes', () => {
     expect(chain).to.include({ role: 'validator', operators: 1, toleratedFaults: 0, trust: 'genesis', problem: null })
     expect(chain.t).to.have.length(2)
     await atHeight('one', chain.height + 1)
-    expect(await stage.did('one', ['status'])).to.match(/^chain: +epoch \d+ of 20\S+, T_global agreed .*validator/m)
+    expect(await stage.did('one', ['status'])).to.match(
+      /^chain: +epoch \d+ of 20\S+, .*validator[^]*^T_global: .*clocks/m,
+    )
     for (const name of ['light', 'relay']) expect((await chainOf(name))!.role).to.equal('follower')
   })
 
