@@ -43,9 +43,11 @@ function registerLive(coherence: Command, io: Io): void {
         const together = signal?.together ?? null
         const overview = await askOverview(client, flags.clocks)
         const text = (width: number | undefined): string => {
-          const hasDetails = overview === undefined || (io.isLong === true && overview.source === 'sensors')
+          // The labelled lines and their table are released, so a pipe still gets them, and finds their rows first.
+          const isPipe = io.stdout.isTTY !== true && flags.clocks === undefined
+          const hasDetails = overview === undefined || isPipe || (io.isLong === true && overview.source === 'sensors')
           const parts = [overview && formatOverview(overview, width), hasDetails && describe(document, signal, width)]
-          return parts.filter(Boolean).join('\n')
+          return (isPipe && document.reports.length > 0 ? parts.reverse() : parts).filter(Boolean).join('\n')
         }
         return { document: { ...document, together, overview }, text }
       })
@@ -72,7 +74,7 @@ async function comparisonOf(client: Client, name = 'default'): Promise<SignalCom
 function describe(document: CoherenceDocument, signal: SignalComparison | undefined, width?: number): string {
   const { emissary, master, sync, standing, global, outlook, reports, cells = [] } = document
   const own = (value: CoherenceValue | null) =>
-    value === null ? 'none: no signal, or not in this role' : coherenceText(value)
+    value === null ? (emissary ? 'does not run in this role' : 'has no sensor on this node') : coherenceText(value)
   const facts = list(
     [
       ['emissary', own(emissary)],
@@ -82,9 +84,9 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
         sync === null ? own(emissary ?? master) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`,
       ],
       ...(standing ? [['this node', lockStatusText(standing, document.reference)] as [string, string]] : []),
-      ['mesh', globalText(global)],
+      ['mesh', `${globalText(global)}${reports.length + cells.length === 0 ? '; this is of sensors only' : ''}`],
       ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),
-      ['together', signal === undefined ? 'unknown (no site sends slots)' : togetherText(signal)],
+      ['together', signal === undefined ? 'unknown (this node has no slots of two sites)' : togetherText(signal)],
     ],
     width,
   )
