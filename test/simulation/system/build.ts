@@ -31,6 +31,17 @@ const ADAPTATIONS: Change[] = [
     'transport.publish(height, effect.bytes)',
     'globalThis.withholdsVote?.(process.env.HOME, effect.bytes) || $&',
   ],
+  // The liar of world/features/clocks.ts calls its own clock perfect, and votes the opposite of what it hears.
+  [
+    '/node/sensing/clocks/meter.ts',
+    'get value(): number {',
+    '$& if (globalThis.liesAboutClocks?.(process.env.HOME)) return 203;',
+  ],
+  [
+    '/node/sensing/clocks/voucher.ts',
+    'return this.#board.vouch(state.operators, reportersAfter(state))',
+    '$&?.map((value) => (globalThis.liesAboutClocks?.(process.env.HOME) ? 203 - value : value))',
+  ],
 ]
 
 /**

@@ -74,6 +74,10 @@ export const MUTANTS: Record<string, Mutant> = {
     ],
     check: /an expired token is admitted/,
   },
+  'one-validator-vouches-for-clocks': {
+    changes: [['consensus/chain/clocks.ts', 'isOneHonest((power += weight), total)', '(power += weight) > 0']],
+    check: /no epoch signs the clocks as they are/,
+  },
   'checkpoint-in-doubt': {
     changes: [['node/files/folders/home/upkeep.ts', ' || isUnconfirmed', '']],
     check: /a version leaves the history early/,
