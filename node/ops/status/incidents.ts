@@ -1,7 +1,20 @@
+import { optionalService } from '../../base/host/feature.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { alerts } from '../alerts/index.ts'
 import { isProblem } from './health.ts'
+
+interface Alert {
+  id: string
+  text: string
+  action: string
+  state: string
+  severity: string
+  isSilenced: boolean
+  /** The alert that explains this one. */
+  cause: string | null
+}
+
+const alerts = optionalService<{ alerts(): Alert[] }>('watch')
 
 /**
  * Lists what is wrong although no check says so: a node that is not ready, and the alerts that fire. They stay apart
