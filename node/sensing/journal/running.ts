@@ -358,11 +358,9 @@ export class RunningJournal {
     const { membership, privateKey, fatal } = this.#node
     const store = await JournalStore.open(this.#database.sublevel(`journal-${generation}`))
     const origin = originOf(membership.meshId, membership.self.peerId, generation)
-    this.#generation = generation
-    this.#sizeAtStart = store.size
     const keptFrom = this.#keptFrom
     const onWritten = (): void => this.#rest?.noteWritten(store)
-    this.#journal = new Journal({
+    const journal = new Journal({
       store,
       privateKey,
       origin,
@@ -373,7 +371,11 @@ export class RunningJournal {
     })
     const asked = this.#config.witnesses.map(({ key }) => key)
     const signed = this.#database.sublevel(`cosigned-${generation}`)
-    this.#cosignatures = await Cosignatures.open(signed, this.#journal, asked)
+    // All change at once, so that no head pairs the new journal with the witnesses of the old one.
+    this.#cosignatures = await Cosignatures.open(signed, journal, asked)
+    this.#journal = journal
+    this.#generation = generation
+    this.#sizeAtStart = store.size
     this.#announced = undefined
   }
 
