@@ -27,7 +27,7 @@ export const register: Register = (program, io) => {
     text({ peers, total, next }, width) {
       if (total === undefined && peers.length > MAX_LISTED_PEERS) return peerSumsText(peers, width)
       const more = next === undefined ? '' : `\n${peers.length} of ${total}; more: --after ${printable(next)}`
-      return `${peersText(peers, width).trimEnd()}${more}`
+      return `${peersText(io, peers, width).trimEnd()}${more}`
     },
     cut({ peers, total, next }) {
       // The text says this too, so a person at a terminal has read it already.
@@ -43,7 +43,7 @@ export const register: Register = (program, io) => {
     arguments: ['address'],
     description: 'connect to a member by its multiaddr, peer id or name',
     examples: ['kairos peer connect /ip4/127.0.0.1/tcp/18790'],
-    text: (peer, width) => peersText([peer], width),
+    text: (peer, width) => peersText(io, [peer], width),
   })
   routeVerb(peers, io, removePeer, {
     name: 'rm',
@@ -91,11 +91,13 @@ const HEADER = [
 
 const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'REACH', 'RTT ms', 'KIND', 'IN', 'OUT'] }
 
-function peersText(peers: PeerRow[], width: number | undefined): string {
+function peersText({ stdout }: Io, peers: PeerRow[], width: number | undefined): string {
   const limits = peers.flatMap(({ name, allow }) =>
     allow ? printable(`${name} is limited to ${allow.join(' ')}`) : [],
   )
-  return [narrowTable(HEADER, peers.map(columns), width, NARROW), ...limits].join('\n')
+  // Programs take the rest of a line for SEEN, which has spaces, so only a terminal gets the address after it.
+  const shown = (cells: string[]): string[] => (stdout.isTTY ? cells : cells.slice(0, -1))
+  return [narrowTable(shown(HEADER), peers.map(columns).map(shown), width, NARROW), ...limits].join('\n')
 }
 
 function columns(peer: PeerRow): string[] {

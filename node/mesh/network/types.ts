@@ -106,8 +106,6 @@ type LinkKind = z.output<typeof linkKind>
 export interface Link {
   kind: LinkKind
   /** Null until the first ping is answered. */
-  /** The IP address at the other end of its direct connection. */
-  host?: string
   roundTripMs: number | null
   /** What the peer says of itself. */
   reachability: Reachability

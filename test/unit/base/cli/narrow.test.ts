@@ -51,6 +51,12 @@ describe('tables on a narrow terminal', () => {
 
   describe('of the verbs', () => {
     const start = verbStarter()
+    it('peers gives a terminal the addresses, and a pipe the released columns', async () => {
+      const { run } = await start()
+      expect((await run('peers', { terminal: true })).stdout).to.match(/ SEEN +ADDRESS\n/)
+      expect((await run('peers')).stdout).to.match(/ SEEN\n/)
+    })
+
     for (const line of [
       'coherence',
       'status',
