@@ -3,8 +3,8 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 /** @returns undefined for a node that is not known */
 export type NameOf = (peerId: string) => string | undefined
 
-/** The id of an ed25519 key, unless it is part of an address, a path or a command. */
-const PEER_ID = /`[^`]*`|(?<![\w/])12D3KooW[1-9A-HJ-NP-Za-km-z]{44}(?![\w/])/g
+/** The id of an ed25519 key, unless it is part of an address, a path or a command, or stands for the key and not its node. */
+const PEER_ID = /`[^`]*`|(?<![\w/]|\bkey )12D3KooW[1-9A-HJ-NP-Za-km-z]{44}(?![\w/])/g
 
 /**
  * Replaces the peer ids in an error's message with the names of their nodes. The protocols know only ids, so this is done
