@@ -100,7 +100,10 @@ describe('kairos up', function () {
     const { code, stdout, stderr } = await up('nas', '--no-service')
     expect(code, stderr).to.equal(0)
     expect(stdout).to.match(/^Joined the mesh "desk" as nas, a light node\.\n.*background.*\nNext: kairos .*status\n$/)
+    // This is what a kill at the very end of the join leaves.
+    await writeFile(stage.path('nas', 'joining'), JSON.stringify({ ticket, flags: {} }))
     expect((await upHere('nas', ticket)).stdout).to.include('is already in the mesh')
+    expect(existsSync(stage.path('nas', 'joining'))).to.equal(false)
   })
 
   it('stops a node that has crashed and is about to be restarted', async () => {

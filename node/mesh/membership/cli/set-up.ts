@@ -53,6 +53,8 @@ export async function setUp(io: Io, pasted: string | undefined, flags: SetUpFlag
   if (ticket !== undefined) parseTicket(ticket)
   const files = await readMembership(here.paths)
   if (files === undefined) return atWorkplace(io, (place) => makeNode(io, place, ticket, flags))
+  // A join that was killed at its very end has left its ticket, which may admit further nodes.
+  await rm(join(here.paths.root, UNFINISHED_JOIN), { force: true })
   await requireSame(here, files, ticket, flags)
   await adjustSettings(io, here, files, flags)
   const unused = typed.filter((option) => !CHECKED_FLAGS.has(option.attributeName())).map(({ long }) => long)
