@@ -1,6 +1,7 @@
 # The mesh of `npm start`, with each node in a container of its own (docs/operate/deploy.md).
 #
 #   docker compose up -d                            # or docker-compose; KAIROS_BASE=kairos-base without a registry
+#   docker compose logs -f story                    # what happens in the mesh, with commands to try
 #   docker compose exec alpha-1 kairos status
 #   docker compose --profile monitoring up -d       # with Prometheus and Grafana
 #   docker compose down                             # the data stay; --volumes removes them
@@ -72,6 +73,28 @@ services:
     depends_on:
       alpha-1:
         condition: service_started
+
+  # The sensors of the seven sites, which it reaches through the sockets in their volumes.
+  story:
+    <<: *image
+    entrypoint: [node, /kairos/bootstrap/local-mesh/volumes.ts, story]
+    user: root
+    restart: unless-stopped
+    healthcheck:
+      disable: true
+    network_mode: service:alpha-1
+    volumes:
+      - alpha-1:/mesh/alpha-1
+      - alpha-2:/mesh/alpha-2
+      - alpha-3:/mesh/alpha-3
+      - beta-1:/mesh/beta-1
+      - gamma-1:/mesh/gamma-1
+      - delta-1:/mesh/delta-1
+      - light:/mesh/light
+    tmpfs: [/data]
+    depends_on:
+      guests:
+        condition: service_completed_successfully
 
   alpha-1:
     <<: *founder

@@ -4,9 +4,9 @@ import { messageOf } from '../../protocols/shared/errors.ts'
 import { kairos } from './cli.ts'
 import { documentAt } from './client.ts'
 import type { PlacedNode } from './prepare.ts'
-import { say } from './watch.ts'
+import { say } from './say.ts'
 
-const SIGNAL = 'memory'
+const SIGNAL = 'ram'
 const ALERT = `stalled/${SIGNAL}`
 const FIRST_READINGS = 4
 /** The alert is left firing for this many seconds, so that there is time to see it. */
@@ -28,17 +28,17 @@ export async function raiseAlert(
     )
   const wait = (seconds: number) => delay(1000 * seconds, undefined, { signal })
   try {
-    // A mesh that was stopped half-way still has the signal.
-    await kairos(path, ['signal', 'rm', SIGNAL], signal).catch(() => undefined)
+    // A mesh that was stopped half-way still has the signal, which earlier releases called `memory`.
+    for (const name of [SIGNAL, 'memory']) await kairos(path, ['signal', 'rm', name], signal).catch(() => undefined)
     await kairos(path, ['signal', 'add', SIGNAL, '--push', '--level'], signal)
     for (let count = 0; count < FIRST_READINGS; count++) await push().then(() => wait(1))
     let alert: Alert | undefined
     while ((alert = await firing()) === undefined) await wait(2)
-    tell(`alert: ${alert.text} (the sensor was paused on purpose; see kairos alerts)`)
+    tell(`Alert: ${alert.text}, on purpose. See kairos alerts.`)
     await wait(SHOWN_S)
     do await push().then(() => wait(1))
     while ((await firing()) !== undefined)
-    tell(`alert resolved: readings of ${SIGNAL} arrive again (see kairos alert history)`)
+    tell(`The alert about ${SIGNAL} has ended. See kairos alert history.`)
     await kairos(path, ['signal', 'rm', SIGNAL], signal)
   } catch (error) {
     if (!signal.aborted) say(`the example of an alert failed: ${messageOf(error)}`)

@@ -4,25 +4,43 @@ import { text } from 'node:stream/consumers'
 
 const REQUEST_TIMEOUT_MS = 3000
 
+export interface Access {
+  api: string
+  token: string
+  /** The request goes to this Unix socket instead of the port. */
+  socketPath?: string | undefined
+}
+
+export interface Asking {
+  method?: string
+  /** It takes the place of the usual time limit. */
+  signal?: AbortSignal
+}
+
 /**
  * Asks a node of the local mesh directly. `fetch` would hand the token to the proxy that the environment names.
  *
- * @param body - JSON for a POST
+ * @param body - JSON
  * @returns the body of the answer
  */
 export async function ask(
-  { api, token }: { api: string; token: string },
+  { api, token, socketPath }: Access,
   route: string,
   body?: string,
+  { method = body === undefined ? 'GET' : 'POST', signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS) }: Asking = {},
 ): Promise<string> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-  const method = body === undefined ? 'GET' : 'POST'
-  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-  const sent = request(`${api}/api/v1/${route}`, { method, headers, signal, agent: false }).end(body)
+  const sent = request(`${api}/api/v1/${route}`, {
+    method,
+    headers,
+    signal,
+    agent: false,
+    ...(socketPath && { socketPath }),
+  }).end(body)
   // A later error also ends the reading of the answer.
   sent.on('error', () => undefined)
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   const answer = await text(response)
-  if (response.statusCode !== 200) throw new Error(`${route}: ${response.statusCode}`)
+  if (response.statusCode !== 200) throw new Error(`${route}: ${response.statusCode} ${answer}`)
   return answer
 }

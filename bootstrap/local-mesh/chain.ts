@@ -21,7 +21,7 @@ const votes = ({ role }: PlannedNode): boolean => role === 'full'
 const VALIDATORS = NODES.filter(votes).length
 
 /** Describes the chain as the most advanced validator sees it; undefined while none knows of an epoch. */
-export function furthestOf(running: readonly Seen[]): ChainSummary | undefined {
+function furthestOf(running: readonly Seen[]): ChainSummary | undefined {
   const summaries = running.flatMap(({ node, view }) => (view !== undefined && votes(node) ? [view.status.chain] : []))
   const [furthest] = summaries.sort((a, b) => b.height - a.height)
   return furthest?.height === 0 ? undefined : furthest
@@ -46,14 +46,4 @@ export function chainLacks(node: PlannedNode, chain: ChainSummary): string[] {
   if (chain.role !== 'validator') return [`${node.name} does not vote on epochs yet`]
   // The stored epochs may be from an earlier run.
   return chain.finalizedMs === null ? [`${node.name} has decided no epoch since its start`] : []
-}
-
-/** One line: `CHAIN   epoch 41, final in 38 ms, signed by …`; empty before the first epoch. */
-export function chainLine(running: readonly Seen[]): string {
-  const chain = chainOf(running)
-  if (chain === undefined) return ''
-  const { height, finalizedMs, magnitudeSquared, collapsed, validators } = chain
-  const pace = finalizedMs === null ? '' : `, final in ${Math.round(finalizedMs.p50)} ms`
-  const agreed = `|T|² ${magnitudeSquared?.toFixed(3) ?? '-'} ${collapsed === true ? 'LOCKED' : 'unlocked'}`
-  return `CHAIN   epoch ${height}${pace}, signed by ${validators} validators: ${agreed}`
 }

@@ -2,11 +2,16 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
+import { rest } from '../../protocols/shared/pause.ts'
+import { cellLacks } from './cells.ts'
 import { kairos } from './cli.ts'
 import { viewOf } from './client.ts'
-import { NODES, type PlannedNode } from './plan.ts'
+import { DAYS_PER_SECOND, NODES, type PlannedNode } from './plan.ts'
 import { configure, foundMesh, isMember, prepareGuests, type PlacedNode, type PrepareOptions } from './prepare.ts'
-import { say } from './watch.ts'
+import { say } from './say.ts'
+import { runSensors } from './sensors.ts'
+import { Story } from './story.ts'
+import { introductionOf, sightLine } from './view.ts'
 
 const PORT = 18_789
 const POLL_MS = 500
@@ -35,7 +40,7 @@ export async function prepareFounderVolumes(nodes: PlacedNode[], options: Prepar
   const member = founders.find(isMember)
   if (member === undefined) await foundMesh(founders, options)
   else await Promise.all(founders.filter((node) => !isMember(node)).map((node) => adopt(node, member, options)))
-  await Promise.all(founders.filter(isMember).map((node) => configure(node, options)))
+  await Promise.all(founders.filter(isMember).map(configure))
 }
 
 /** Completes the setup of a founder that was stopped between the creation of the genesis and its own `init`. */
@@ -65,4 +70,20 @@ export async function prepareGuestVolumes(nodes: PlacedNode[], options: PrepareO
       say(`  kairos member rm ${guest.name} on ${issuer.name}, if it was a member; then start the mesh again`)
     })
   }
+}
+
+/** Replays the recording at all sites until it is stopped, and logs the story of `npm start` as it happens. */
+export async function tellStory(nodes: PlacedNode[], { signal }: PrepareOptions): Promise<void> {
+  const first = nodes[0]!
+  const sensing = runSensors(nodes, DAYS_PER_SECOND, signal)
+  say(introductionOf(DAYS_PER_SECOND).join('\n'))
+  // A pin should find all three voters of its cell.
+  const isWhole = async (): Promise<boolean> => {
+    const status = (await viewOf(first.path))?.status
+    return status?.ready === true && cellLacks(first, status.cells).length === 0
+  }
+  while (!signal.aborted && !(await isWhole())) await rest(POLL_MS, signal)
+  const command = `docker compose exec ${first.name} kairos`
+  const story = new Story(first, signal, (sight) => say(sightLine(sight, command)))
+  await Promise.all([sensing, story.pin(), story.witness()])
 }

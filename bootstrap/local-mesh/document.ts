@@ -1,11 +1,10 @@
 import { cellsOf } from './cells.ts'
 import { chainOf } from './chain.ts'
 import type { LocalMesh } from './mesh.ts'
-import { globalOf } from './view.ts'
 
 /** What `--once --json` prints. */
 export function documentOf(mesh: Pick<LocalMesh, 'running' | 'shared'>, readyMs: number) {
-  const global = globalOf(mesh)
+  const global = mesh.running.find(({ view }) => view !== undefined)?.view?.coherence.global
   return {
     meshId: mesh.running[0]?.view?.status.meshId,
     readyMs,

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { kairos } from './cli.ts'
 import type { PlacedNode } from './prepare.ts'
-import { say } from './watch.ts'
+import { say } from './say.ts'
 
 const SCRIPT = fileURLToPath(new URL('../examples/functions/breath.ts', import.meta.url))
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { kairos } from './cli.ts'
 import type { PlacedNode } from './prepare.ts'
-import { say } from './watch.ts'
+import { say } from './say.ts'
 
 const PAGE = `<!DOCTYPE html>
 <html lang="en">

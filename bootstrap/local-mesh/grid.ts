@@ -18,7 +18,7 @@ import type { GridSource } from './grid-source.ts'
 import { stopNodes, throwIfDead, type RunningNode } from './mesh.ts'
 import { choosePorts } from './ports.ts'
 import { foundMesh, genesisFile, makeRoot, removeOld, writeConfig, type PlacedNode } from './prepare.ts'
-import { say } from './watch.ts'
+import { say } from './say.ts'
 
 const SITES = ['north', 'east', 'south', 'west']
 /** With `--once`, the replay ends so long after the greatest deviation. */
@@ -60,7 +60,7 @@ export async function runGrid(options: GridOptions, stop: AbortSignal): Promise<
   say(`Four operators replay ${source.title}.\n${notice}`)
   const replay = new Replay(options, stop)
   try {
-    await foundMesh(nodes, { root, signal: stop }, 2 * Math.PI * source.curve.nominalHz)
+    await foundMesh(nodes, { root, signal: stop }, ['--omega', String(2 * Math.PI * source.curve.nominalHz)])
     await replay.start(nodes)
     const { event, height } = await replay.play()
     if (event === null) say('The mesh has signed no event, so the proof is that of its latest epoch.')
@@ -90,7 +90,7 @@ async function placeSites({ root, firstPorts }: GridOptions): Promise<PlacedNode
     cell: name,
     role: 'full',
     founder: true,
-    column: null,
+    sensor: null,
     path: join(root, name),
     listen: addresses[at]!,
     bootstrap: addresses.slice(0, at),

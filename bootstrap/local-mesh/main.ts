@@ -1,5 +1,4 @@
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { parseDuration } from '../../node/base/config/units.ts'
@@ -14,19 +13,20 @@ import { keepExampleFolder } from './example-folder.ts'
 import { deployExampleFunction } from './example-function.ts'
 import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
-import { pinGlyphs } from './glyphs.ts'
 import { chooseSource } from './grid-source.ts'
 import { runGrid } from './grid.ts'
 import { LocalMesh } from './mesh.ts'
 import { startOscillators } from './oscillator.ts'
-import { NODES } from './plan.ts'
+import { DAYS_PER_SECOND, NODES } from './plan.ts'
 import { choosePorts } from './ports.ts'
 import { makeRoot, place, removeOld } from './prepare.ts'
-import { LEGEND, table } from './view.ts'
-import { say, watch } from './watch.ts'
+import { showProgress } from './progress.ts'
+import { say } from './say.ts'
+import { Story } from './story.ts'
+import { table } from './view.ts'
+import { tellInLog, watch } from './watch.ts'
 import { keepWeather } from './weather.ts'
 
-const RECORDING = fileURLToPath(new URL('../recording/seattle-weather-hourly-normals.csv', import.meta.url))
 /** npm runs a script in the package's root, wherever the user typed the command. */
 const TYPED_IN = (process.env['npm_lifecycle_event'] === 'start' && process.env['INIT_CWD']) || '.'
 const FIRST_P2P_PORT = 18_789
@@ -34,8 +34,6 @@ const FIRST_API_PORT = 3333
 const GATEWAY_PORT = 8080
 /** A terminal and npm both pass on the same Ctrl-C. */
 const SAME_SIGNAL_MS = 500
-/** How often a slow start reports what it is waiting for. */
-const TELL_MS = 15_000
 
 interface Options {
   grid?: true | string
@@ -64,7 +62,7 @@ const program = new Command('npm start --')
   .option('--json', 'with --once or --grid, print one JSON document', false)
   .option('--fresh', 'remove the directories of an earlier run first', false)
   .option('--path <dir>', 'the directory that holds the nine nodes', join('.kairos', 'local-mesh'))
-  .option('--speed <days>', 'playback speed, in days of the recording per second', positive, 30)
+  .option('--speed <days>', 'playback speed, in days of the recording per second', positive, DAYS_PER_SECOND)
   .option('--for <duration>', 'stop after this long (90s, 5m)', seconds)
   .option('--timeout <duration>', 'give up if the mesh is not ready after this long (90s, 5m)', seconds, 300)
 
@@ -100,30 +98,31 @@ async function run(options: Options, stop: AbortController): Promise<number> {
   const started = performance.now()
   const deadline = AbortSignal.timeout(options.timeout * 1000)
   const signal = anySignal([stop.signal, deadline])
-  const mesh = new LocalMesh(nodes, { root, recording: RECORDING, daysPerSecond: options.speed, signal })
+  const mesh = new LocalMesh(nodes, { root, daysPerSecond: options.speed, signal })
   let isReady = false
   try {
     await mesh.start(say)
-    const waiting = setInterval(() => say(`still waiting: ${mesh.unready()[0] ?? 'nearly there'}`), TELL_MS)
-    await mesh.ready().finally(() => clearInterval(waiting))
+    await mesh.ready().finally(showProgress(mesh))
     isReady = true
     const readyMs = Math.round(performance.now() - started)
-    if (options.once) print(mesh, readyMs, options.json)
+    if (options.once) await print(mesh, readyMs, options.json)
     else {
       say(`ready after ${(readyMs / 1000).toFixed(1)} s`)
       const over = new AbortController()
       const either = anySignal([stop.signal, over.signal])
-      const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
+      const story = new Story(nodes[0]!, either, (sight) => tellInLog(sight, nodes[0]!))
+      const witnessed = story.witness()
+      const pinned = story.pin().then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
       const submitted = pinned
         .then(() => runExampleJob(nodes[0]!, either))
         .then(() => deployExampleFunction(nodes[0]!, either))
       const kept = pinned.then(() => keepExampleFolder(nodes[0]!, nodes[1]!, root, either))
-      const recorded = keepWeather([nodes[2]!, nodes[3]!], RECORDING, either)
+      const recorded = pinned.then(() => keepWeather({ temperature: nodes[2]!, pressure: nodes[3]! }, either))
       const pulsing = startOscillators(nodes, either)
-      await watch(mesh, options.for, stop.signal)
+      await watch(mesh, story, options.for, stop.signal)
       over.abort()
-      await Promise.all([submitted, alerted, kept, recorded, pulsing])
+      await Promise.all([witnessed, submitted, alerted, kept, recorded, pulsing])
     }
     return 0
   } catch (error) {
@@ -139,10 +138,11 @@ async function run(options: Options, stop: AbortController): Promise<number> {
 }
 
 /** What `--once` prints: a table, or with `--json` one document. */
-function print(mesh: LocalMesh, readyMs: number, json: boolean): void {
+async function print(mesh: LocalMesh, readyMs: number, json: boolean): Promise<void> {
+  if (json) await mesh.askShared()
   const text = json
     ? JSON.stringify(documentOf(mesh, readyMs))
-    : `${table(mesh)}\n\n${LEGEND.join('\n')}\nready after ${(readyMs / 1000).toFixed(1)} s`
+    : `${table(mesh)}\nready after ${(readyMs / 1000).toFixed(1)} s`
   process.stdout.write(`${text}\n`)
 }
 

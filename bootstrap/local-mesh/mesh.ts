@@ -1,12 +1,14 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { SyncOverview } from '../../node/sensing/coherence/overview/schema.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { cellLacks } from './cells.ts'
 import { chainLacks } from './chain.ts'
 import { startNode } from './cli.ts'
-import { viewOf, type NodeView } from './client.ts'
+import { documentAt, viewOf, type NodeView } from './client.ts'
 import { prepare, type PlacedNode, type PrepareOptions } from './prepare.ts'
+import { runSensors } from './sensors.ts'
 import { sharedOf, type Shared } from './shared.ts'
 import { askToStop } from '../../node/base/system/signals.ts'
 
@@ -14,8 +16,6 @@ const POLL_MS = 100
 /** Constant polling slows a node's start, so the pause between polls is this many times the last response time. */
 const POLL_REST = 10
 const LONGEST_POLL_MS = 500
-/** Signals and the clock change slowly, so they are asked for less often than the rest. */
-const SHARED_EVERY_MS = 5000
 /** A node that has not stopped by then is killed. */
 const STOP_TIMEOUT_MS = 10_000
 
@@ -24,6 +24,7 @@ export interface RunningNode {
   child: ChildProcess
   stderr: () => string
   view: (NodeView & { api: string }) | undefined
+  hasAnswered?: true
 }
 
 /** @returns the exit code or the signal that ended it; undefined while it runs */
@@ -31,20 +32,42 @@ export function endOf({ child }: RunningNode): number | string | undefined {
   return child.exitCode ?? child.signalCode ?? undefined
 }
 
-/** The nine processes and their statuses. */
+interface MeshOptions extends PrepareOptions {
+  daysPerSecond: number
+}
+
+/** The steps of a node's start, in their order. A node is busy if it has answered before, but not this time. */
+type Stage =
+  | 'starting'
+  | 'connecting'
+  | 'forming its cell'
+  | 'waiting for epochs'
+  | 'waiting for reports'
+  | 'ready'
+  | 'busy'
+
+/** The nine processes, their sensors and their statuses. */
 export class LocalMesh {
   readonly running: RunningNode[] = []
   shared: Shared | undefined
+  /** T_sync and T_global, as the first node that answers sees them. */
+  sync: SyncOverview | undefined
   /** The latest news of the example alert. */
   alertNews: string | undefined
-  #sharedAt = -Infinity
-  readonly #options: PrepareOptions
+  readonly #options: MeshOptions
   readonly #nodes: PlacedNode[]
   #stopping = false
+  #isLooking = false
+  #sensing: Promise<void> | undefined
+  readonly #over = new AbortController()
 
-  constructor(nodes: PlacedNode[], options: PrepareOptions) {
+  constructor(nodes: PlacedNode[], options: MeshOptions) {
     this.#nodes = nodes
     this.#options = options
+  }
+
+  get daysPerSecond(): number {
+    return this.#options.daysPerSecond
   }
 
   /** @throws {CodedError} E_LOCAL_MESH when a command fails or a node dies at its start, E_STORAGE_UNWRITABLE */
@@ -52,7 +75,7 @@ export class LocalMesh {
     progress('preparing four operators')
     await prepare(this.#nodes, this.#options)
     for (const node of this.#nodes) this.running.push({ node, ...startNode(node.path), view: undefined })
-    progress('waiting until all are connected, hear each other and agree on epochs')
+    progress('starting nine nodes')
   }
 
   /**
@@ -60,16 +83,24 @@ export class LocalMesh {
    * are final. Polls only the first node that lacks something: nine that are polled at once start late.
    */
   async ready(): Promise<void> {
+    await this.#until(['waiting for reports', 'ready'])
+    // The sensors begin in the past, and a site that is not connected yet would miss those slots of the others.
+    this.#sensing = runSensors(this.#nodes, this.#options.daysPerSecond, this.#over.signal)
+    await this.#until(['ready'])
+  }
+
+  async #until(stages: readonly Stage[]): Promise<void> {
+    const isBehind = (running: RunningNode): boolean => !stages.includes(this.#stageOf(running)[0])
     for (;;) {
       this.#options.signal.throwIfAborted()
       if (!this.#stopping) throwIfDead(this.running)
-      const next = this.running.find((running) => this.#lacks(running) !== undefined)
+      const next = this.running.find(isBehind)
       const asked = performance.now()
       if (next !== undefined) await refresh(next)
-      if (next === undefined || this.#lacks(next) === undefined) {
+      if (next === undefined || !isBehind(next)) {
         // When one node is ready, the others usually are too, and their last statuses may be outdated.
         await this.refresh()
-        if (this.unready().length === 0) return
+        if (!this.running.some(isBehind)) return
         continue
       }
       const restMs = Math.min(POLL_REST * (performance.now() - asked), LONGEST_POLL_MS)
@@ -79,34 +110,53 @@ export class LocalMesh {
 
   /** @returns why the mesh is not ready, as its nodes last said; empty when it is */
   unready(): string[] {
-    return this.running.flatMap((running) => this.#lacks(running) ?? [])
+    return this.running.flatMap((running) => this.#stageOf(running)[1] ?? [])
   }
 
-  #lacks({ node, view }: RunningNode): string | undefined {
-    if (view === undefined) return `${node.name} does not answer`
-    if (!view.status.ready) return `${node.name}: ${view.status.reasons.join(', ')}`
+  stages(): { name: string; stage: Stage }[] {
+    return this.running.map((running) => ({ name: running.node.name, stage: this.#stageOf(running)[0] }))
+  }
+
+  #stageOf({ node, view, hasAnswered }: RunningNode): [stage: Stage, lack?: string] {
+    if (view === undefined)
+      return hasAnswered ? ['busy', `${node.name} does not answer`] : ['starting', `${node.name} is still starting`]
+    const { peers, cells, chain, ready, reasons } = view.status
     const needed = node.role === 'light' ? 1 : this.#nodes.filter((other) => other.role !== 'light').length - 1
-    if (view.status.peers.connected < needed) return `${node.name}: ${view.status.peers.connected} of ${needed} peers`
-    const fresh = view.coherence.reports.filter((report) => report.state === 'fresh')
-    const heard = new Set(fresh.map((report) => report.name))
-    const reporters = this.#nodes.filter(({ column }) => column !== null).map(({ name }) => name)
-    const missing = reporters.filter((name) => !heard.has(name))
-    if (missing.length > 0) return `${node.name} does not hear ${missing.join(', ')}`
-    return [...cellLacks(node, view.status.cells), ...chainLacks(node, view.status.chain)][0]
+    if (peers.connected < needed) return ['connecting', `${node.name}: ${peers.connected} of ${needed} peers`]
+    const [[cellLack], [chainLack]] = [cellLacks(node, cells), chainLacks(node, chain)]
+    if (cellLack !== undefined) return ['forming its cell', cellLack]
+    if (chainLack !== undefined) return ['waiting for epochs', chainLack]
+    if (!ready) return ['waiting for epochs', `${node.name}: ${reasons.join(', ')}`]
+    const heard = new Set(view.coherence.reports.filter(({ state }) => state === 'fresh').map(({ name }) => name))
+    const missing = this.#nodes.filter(({ name, sensor }) => sensor !== null && !heard.has(name))
+    if (missing.length === 0) return ['ready']
+    return ['waiting for reports', `${node.name} does not hear ${missing.map(({ name }) => name).join(', ')}`]
   }
 
   async refresh(): Promise<void> {
     await Promise.all(this.running.map(refresh))
-    if (performance.now() - this.#sharedAt < SHARED_EVERY_MS) return
-    this.#sharedAt = performance.now()
-    const asked = this.running.find(({ node, view }) => view !== undefined && node.column !== null)
+    const asked = this.running.find(({ view }) => view !== undefined)
+    this.sync = asked && (await documentAt<SyncOverview>(asked.node.path, 'coherence/overview?source=sensors'))
+  }
+
+  /** Asks the nodes that are not ready for their progress, unless they are still answering the last such question. */
+  lookAround(): void {
+    if (this.#isLooking) return
+    this.#isLooking = true
+    const behind = this.running.filter((running) => this.#stageOf(running)[0] !== 'ready')
+    void Promise.all(behind.map(refresh)).finally(() => (this.#isLooking = false))
+  }
+
+  async askShared(): Promise<void> {
+    const asked = this.running.find(({ node, view }) => view !== undefined && node.sensor !== null)
     this.shared = asked && (await sharedOf(asked.node))
   }
 
   /** Ends every process that this mesh started, and no other. Safe to call twice. */
   async stop(): Promise<void> {
     this.#stopping = true
-    await stopNodes(this.running)
+    this.#over.abort()
+    await Promise.all([stopNodes(this.running), this.#sensing])
   }
 
   /** Reports each node that exits without having been stopped. */
@@ -141,4 +191,5 @@ export function throwIfDead(nodes: readonly RunningNode[], when = 'at its start'
 
 async function refresh(running: RunningNode): Promise<void> {
   running.view = endOf(running) === undefined ? await viewOf(running.node.path) : undefined
+  if (running.view !== undefined) running.hasAnswered = true
 }

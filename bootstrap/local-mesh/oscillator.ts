@@ -2,7 +2,7 @@ import { messageOf } from '../../protocols/shared/errors.ts'
 import { kairos } from './cli.ts'
 import { documentAt } from './client.ts'
 import type { PlacedNode } from './prepare.ts'
-import { say } from './watch.ts'
+import { say } from './say.ts'
 
 const NAME = 'pulse'
 /** One node of each operator, and the light node. Each starts at another phase, so that they have to meet. */

@@ -1,5 +1,8 @@
 import type { Role } from '../../protocols/admission/index.ts'
 
+/** How a site replays the recording. A late one stays in step with the steady ones, and a fast one does not. */
+export type Sensor = 'steady' | 'late' | 'fast'
+
 /** One of the nine nodes of the local mesh (docs/operate/operations.md, "The local mesh"). */
 export interface PlannedNode {
   name: string
@@ -7,68 +10,37 @@ export interface PlannedNode {
   role: Role
   /** In containers, where founders make the genesis together, and `alpha-1` invites the others. */
   founder: boolean
-  /** Column of the recording; none for roles without a transducer. */
-  column: 'temperature' | 'pressure' | null
+  /** Null for a role that has no signal. */
+  sensor: Sensor | null
 }
 
 export const OPERATOR_WEIGHT = 3
 
-/** Four operators. delta reads another rhythm than the rest: the honest dissenter. */
+/** Four operators. The site of delta has another rhythm than the rest, so it dissents without lying. */
 export const NODES: readonly PlannedNode[] = [
-  { name: 'alpha-1', cell: 'alpha', role: 'full', founder: true, column: 'temperature' },
-  { name: 'beta-1', cell: 'beta', role: 'full', founder: true, column: 'temperature' },
-  { name: 'gamma-1', cell: 'gamma', role: 'full', founder: true, column: 'temperature' },
-  { name: 'delta-1', cell: 'delta', role: 'full', founder: true, column: 'pressure' },
-  { name: 'alpha-2', cell: 'alpha', role: 'full', founder: false, column: 'temperature' },
-  { name: 'alpha-3', cell: 'alpha', role: 'full', founder: false, column: 'temperature' },
-  { name: 'light', cell: 'alpha', role: 'light', founder: false, column: 'temperature' },
-  { name: 'witness', cell: 'alpha', role: 'witness', founder: false, column: null },
-  { name: 'relay', cell: 'alpha', role: 'relay', founder: false, column: null },
+  { name: 'alpha-1', cell: 'alpha', role: 'full', founder: true, sensor: 'steady' },
+  { name: 'beta-1', cell: 'beta', role: 'full', founder: true, sensor: 'steady' },
+  { name: 'gamma-1', cell: 'gamma', role: 'full', founder: true, sensor: 'steady' },
+  { name: 'delta-1', cell: 'delta', role: 'full', founder: true, sensor: 'fast' },
+  { name: 'alpha-2', cell: 'alpha', role: 'full', founder: false, sensor: 'steady' },
+  { name: 'alpha-3', cell: 'alpha', role: 'full', founder: false, sensor: 'steady' },
+  { name: 'light', cell: 'alpha', role: 'light', founder: false, sensor: 'late' },
+  { name: 'witness', cell: 'alpha', role: 'witness', founder: false, sensor: null },
+  { name: 'relay', cell: 'alpha', role: 'relay', founder: false, sensor: null },
 ]
 
-export const DAY_S = 86_400
-const HOUR_S = 3600
-/** τ = τ_max / 3.676138 (docs/internals/coherence.md §5): 10 and 30 days. */
-const TAU_MAX_PER_TAU = 3.676138347
-const EMISSARY_TAU_DAYS = 10
-const MASTER_TAU_DAYS = 30
-/**
- * Sensor noise in °C and hPa, and lost readings. With this much the days of summer stay coherent and
- * the small days of winter do not: each node gains and loses its lock once a year.
- */
-const SENSOR_NOISE = { temperature: 1, pressure: 0.05 }
-const GAP_RATE = 0.002
-
-/** ω of the mesh: one cycle a day, rad/s. */
-export const OMEGA = (2 * Math.PI) / DAY_S
+/** The signal that feeds the chain at every site. */
+export const SIGNAL = 'weather'
+export const DAYS_PER_SECOND = 1
 
 /** The part of a node's configuration that the local mesh decides, as dotted keys. */
-export function plannedConfig(node: PlannedNode, recording: string, daysPerSecond: number) {
-  const signal =
-    node.column === null
-      ? { 'signal.source': 'none' }
-      : {
-          'signal.source': 'recording',
-          'signal.path': recording,
-          'signal.column': node.column,
-          'signal.rate_hz': 1 / HOUR_S,
-          'signal.period_s': DAY_S,
-          'signal.block': 24,
-          'signal.loop': true,
-          'signal.speed': daysPerSecond * DAY_S,
-          'signal.noise': SENSOR_NOISE[node.column],
-          'signal.gap_rate': GAP_RATE,
-          'signal.seed': NODES.findIndex(({ name }) => name === node.name) + 1,
-        }
-  return {
-    ...signal,
-    'emissary.tau_max': EMISSARY_TAU_DAYS * TAU_MAX_PER_TAU * DAY_S,
-    'master.tau_max': MASTER_TAU_DAYS * TAU_MAX_PER_TAU * DAY_S,
-    // A visitor should see an alert and a forecast within a minute or two.
-    'watch.for_s': 20,
-    'watch.step_s': 5,
-    // A year of the recording passes in seconds, and its sites fall out of step each winter.
-    'watch.ignore': 'out-of-step/default,in-step/default,unusual,filling',
-    'logging.level': 'warn',
-  }
+export const PLANNED_CONFIG = {
+  // The directories of earlier releases have a signal here, which would take the place of ours.
+  'signal.source': 'none',
+  // A visitor should see an alert and a forecast within a minute or two.
+  'watch.for_s': 20,
+  'watch.step_s': 5,
+  // The dissenter is meant to be there, and the hour of a day's warmth moves with the seasons.
+  'watch.ignore': `island,frequency,out-of-step/${SIGNAL},in-step/${SIGNAL},unusual,filling`,
+  'logging.level': 'warn',
 }

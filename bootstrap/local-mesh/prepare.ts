@@ -7,7 +7,7 @@ import { lockHolder } from '../../node/base/storage/lock.ts'
 import { storageError } from '../../node/base/storage/storage-error.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { sleep } from '../../protocols/shared/pause.ts'
-import { NODES, OMEGA, OPERATOR_WEIGHT, plannedConfig, type PlannedNode } from './plan.ts'
+import { DAYS_PER_SECOND, NODES, OPERATOR_WEIGHT, PLANNED_CONFIG, type PlannedNode } from './plan.ts'
 import { kairos } from './cli.ts'
 
 export interface PlacedNode extends PlannedNode {
@@ -26,13 +26,11 @@ export interface PlacedNode extends PlannedNode {
 export interface PrepareOptions {
   /** For the genesis and the founders' entries. */
   root: string
-  recording: string
-  daysPerSecond: number
   signal: AbortSignal
 }
 
-type Founding = Pick<PrepareOptions, 'root' | 'signal'>
-
+/** A quiet chain would show a visitor no new epoch for five minutes. */
+const WEATHER_GENESIS = ['--omega', String(2 * Math.PI * DAYS_PER_SECOND), '--idle-epoch', '5s']
 const JOIN_ATTEMPTS = 6
 const JOIN_PAUSE_MS = 1_000
 
@@ -92,7 +90,7 @@ export async function prepare(nodes: PlacedNode[], options: PrepareOptions): Pro
     await removeOld(options.root, nodes)
     await foundMesh(nodes, options)
   }
-  await all(nodes.map((node) => configure(node, options)))
+  await all(nodes.map(configure))
 }
 
 /**
@@ -100,10 +98,14 @@ export async function prepare(nodes: PlacedNode[], options: PrepareOptions): Pro
  *
  * @throws {CodedError} E_LOCAL_MESH when one of them belongs to a mesh already
  */
-export async function foundMesh(founders: PlacedNode[], options: Founding, omega = OMEGA): Promise<void> {
+export async function foundMesh(
+  founders: PlacedNode[],
+  options: PrepareOptions,
+  flags = WEATHER_GENESIS,
+): Promise<void> {
   const entries = await all(founders.map((node) => writeEntry(node, options)))
   const genesis = genesisFile(options.root)
-  const shape = ['--name', 'local', '--weight', String(OPERATOR_WEIGHT), '--omega', String(omega)]
+  const shape = ['--name', 'local', '--weight', String(OPERATOR_WEIGHT), ...flags]
   const create = ['genesis', 'create', ...shape, ...entries]
   await writeFile(genesis, await kairos(founders[0]!.path, create, options.signal))
   await all(founders.map((node) => kairos(node.path, ['init', '--genesis', genesis], options.signal)))
@@ -119,7 +121,7 @@ export async function prepareGuests(nodes: PlacedNode[], options: PrepareOptions
         const ticket = await kairos(issuer.path, ['invite', '--role', node.role, '-q'], options.signal)
         await joinMesh(node, ticket.trim(), options.signal)
       }
-      await configure(node, options)
+      await configure(node)
     }),
   )
 }
@@ -142,7 +144,7 @@ async function all<T>(work: Promise<T>[]): Promise<T[]> {
   return Promise.all(work)
 }
 
-async function writeEntry(node: PlacedNode, options: Founding): Promise<string> {
+async function writeEntry(node: PlacedNode, options: PrepareOptions): Promise<string> {
   const entry = entryFile(options.root, node)
   const args = ['init', '--founder', '--name', node.name, '--role', node.role, '--cell', node.cell]
   await writeFile(entry, await kairos(node.path, args, options.signal))
@@ -150,8 +152,8 @@ async function writeEntry(node: PlacedNode, options: Founding): Promise<string> 
 }
 
 /** Sets the keys that the plan decides, and leaves the rest of the configuration as the user set it. */
-export async function configure(node: PlacedNode, options: PrepareOptions): Promise<void> {
-  await writeConfig(node, plannedConfig(node, options.recording, options.daysPerSecond))
+export async function configure(node: PlacedNode): Promise<void> {
+  await writeConfig(node, PLANNED_CONFIG)
 }
 
 export async function writeConfig(node: PlacedNode, planned: object): Promise<void> {

@@ -35,13 +35,14 @@ describe('local mesh', () => {
   })
   after(() => stage.close())
 
-  const launch = (...args: string[]): RunningProcess & { stderr: () => string } => {
+  const launch = (...args: string[]): RunningProcess & { stderr: () => string; stdout: () => string } => {
     const command = [LAUNCHER, '--path', mesh, '--timeout', String(READY_S), ...args]
     const child = spawn(process.execPath, command, { cwd: ROOT, env: cleanEnv(), detached: true })
     child.stdin.end()
-    let stderr = ''
+    let [stdout, stderr] = ['', '']
+    child.stdout.on('data', (chunk) => (stdout += String(chunk)))
     child.stderr.on('data', (chunk) => (stderr += String(chunk)))
-    return { ...stage.watch(child), stderr: () => stderr }
+    return { ...stage.watch(child), stderr: () => stderr, stdout: () => stdout }
   }
   const pids = async (): Promise<number[]> => {
     const held = await Promise.all(NODES.map(({ name }) => pidOf(join(mesh, name))))
@@ -67,10 +68,29 @@ describe('local mesh', () => {
       await mkdir(join(mesh, 'alpha-1', 'old'), { recursive: true, mode: 0o700 })
       await writeFile(join(mesh, 'mine.txt'), 'mine')
       const held = await Promise.all([holdPort(3333), holdPort(18_789)])
-      launcher = launch('--fresh', '--speed', '400')
+      launcher = launch('--fresh')
       await launcher.until('ready', () => launcher.stderr().includes('ready after'), READY_S * 1000)
       await Promise.all(held.map(({ release }) => release()))
       running = await pids()
+    })
+
+    it('tells the progress of its nodes, and then its story, with commands that work', async () => {
+      expect(launcher.stderr())
+        .to.match(/\d of 9 nodes are ready/)
+        .and.include('delta-1 replays 10 % faster')
+      const sights = [
+        [/has signed the lock\./, /phase-locked/],
+        [/names the dissenter delta-1\./, /^delta-1 .* 6[56][.\d]* a minute/m],
+        [/The recording has [23] copies\./, /alpha-2/],
+        [/keeps 12 glyphs\./, /Four sides of four seconds/],
+        [/A memory snapshot keeps the lock\./, /^verified: +yes/m],
+      ]
+      for (const [text, shown] of sights) {
+        const told = new RegExp(`${text.source}\\s+npx kairos --path \\S+ (.+)\\n`)
+        const [, command] = await launcher.until(text.source, () => told.exec(launcher.stdout()))
+        await eventually(command, async () => shown.test((await stage.kairos('m/alpha-1', command.split(' '))).stdout))
+      }
+      await launcher.until('the count', () => /^T_global 0\.7\d locked.* 3 of 4 operators/m.test(launcher.stdout()))
     })
 
     it('is nine nodes of four operators; taken ports are replaced, and what is not its own stays', async () => {
@@ -225,11 +245,14 @@ describe('local mesh', () => {
       expect(await allGone(running)()).to.equal(true)
     })
 
-    // Only at the default speed does a site send every slot. At 400 days a second, two sites share slots by chance.
-    it('compares the signal between its seven sites', async () => {
-      const launcher = launch()
-      const compared = async () => (await document(join(mesh, 'alpha-1'), 'signals/default'))?.compared
-      await launcher.until('all are compared', async () => (await compared()) === 7, READY_S * 1000)
+    it('compares its seven sites at another speed, and is locked again without delta-1', async () => {
+      const launcher = launch('--speed', '400')
+      const isCompared = async () => {
+        const signal = await document(join(mesh, 'alpha-1'), 'signals/weather')
+        return signal?.compared === 7 && Math.round(signal.rhythmHz) === 30
+      }
+      await launcher.until('all are compared', isCompared, READY_S * 1000)
+      await launcher.until('the lock', () => /^T_global .* locked, with 3 of 4 operators/m.test(launcher.stdout()))
       launcher.child.kill('SIGINT')
       expect((await launcher.end).code).to.be.oneOf([0, 130])
     })
@@ -249,7 +272,7 @@ describe('local mesh', () => {
     it('5, with the reasons, when it is not ready in time', async () => {
       const { code, stdout, stderr } = await cut(['--once', '--json', '--fresh', '--timeout', '0.1'])
       expect([code, stdout]).to.deep.equal([5, ''])
-      expect(stderr).to.match(/not ready after 0\.1 s: alpha-1 does not answer/)
+      expect(stderr).to.match(/not ready after 0\.1 s: alpha-1 is still starting/)
     })
 
     it('130 when it is interrupted before it is ready', async () => {

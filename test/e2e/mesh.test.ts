@@ -81,6 +81,13 @@ describe('the mesh of docker-compose.yml', () => {
     expect(new Set((await Promise.all(epochs)).map(({ cid }) => cid)).size).to.equal(1)
   })
 
+  it('tells the story of npm start: a signed lock, the dissenter, a pin, a glyph and a snapshot', async () => {
+    const sights = [/signed the lock/, /names the dissenter delta-1/, /has \d copies/, /12 glyphs/, /memory bafy/]
+    const logs = () => compose('logs', '--no-color', 'story')
+    for (const sight of sights) await eventually(String(sight), async () => sight.test(await logs()), READY_MS)
+    await eventually('the light site is in step', async () => (await statusOf('light'))?.coherence?.collapsed, READY_MS)
+  })
+
   it('puts out a validator that contradicts itself, and goes on', async () => {
     await eventually('delta is ready', async () => (await statusOf('delta-1'))?.ready, READY_MS)
     const directory = await mkdtemp(join(tmpdir(), 'kairos-liar-'))

@@ -22,7 +22,7 @@ const CPU_MS = 8000
 /** Shorter windows of one settled mesh differ by a quarter. */
 const SETTLED_CPU_MS = 80_000
 const READY_MS = 280_000
-const SITES = NODES.filter(({ column }) => column !== null).length
+const SITES = NODES.filter(({ sensor }) => sensor !== null).length
 /** The unit of the CPU times in /proc. */
 const TICK_MS = 10
 

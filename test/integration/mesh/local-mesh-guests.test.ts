@@ -17,7 +17,7 @@ describe('a guest of the local mesh', () => {
     inviter.child.stderr!.on('data', (chunk) => (log += chunk))
     const nodes = place(stage.path(), Array(19).fill(0))
     const relay = nodes.find(({ role }) => role === 'relay')!
-    const options = { root: stage.path(), recording: '', daysPerSecond: 1, signal: new AbortController().signal }
+    const options = { root: stage.path(), signal: new AbortController().signal }
     await Promise.all([
       prepareGuests([{ ...nodes[0]!, path: stage.path('a') }, relay], options),
       eventually('the refusal', () => log.includes('E_ADMISSION_UNAVAILABLE')).then(() => cell.run('b')),

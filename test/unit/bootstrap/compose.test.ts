@@ -32,6 +32,11 @@ describe('docker-compose.yml', () => {
       expect(services[step]?.volumes, step).to.have.members(names.map((name) => `${name}:/mesh/${name}`))
   })
 
+  it('gives the story the volumes of the sites, and no others', () => {
+    const sites = NODES.filter(({ sensor }) => sensor !== null)
+    expect(services['story']?.volumes).to.have.members(sites.map(({ name }) => `${name}:/mesh/${name}`))
+  })
+
   it('puts each node on a network with those that it is told to dial, and the light node with the relay alone', () => {
     const networksOf = Object.fromEntries(nodes.map(([name, { networks = [] }]) => [name, networks]))
     for (const { name, bootstrap } of placeInContainers('/mesh')) {

@@ -1,13 +1,16 @@
 import { expect } from 'chai'
 import { EventEmitter } from 'node:events'
 import { mock } from 'node:test'
-import { DAY_S, NODES, plannedConfig } from '../../../bootstrap/local-mesh/plan.ts'
+import { NODES } from '../../../bootstrap/local-mesh/plan.ts'
 import { choosePorts } from '../../../bootstrap/local-mesh/ports.ts'
 import { cellLacks, cellsLine, cellsOf } from '../../../bootstrap/local-mesh/cells.ts'
-import { chainLacks, chainLine, chainOf } from '../../../bootstrap/local-mesh/chain.ts'
+import { chainLacks, chainOf } from '../../../bootstrap/local-mesh/chain.ts'
 import type { LocalMesh, RunningNode } from '../../../bootstrap/local-mesh/mesh.ts'
-import { Changes, Screen, table } from '../../../bootstrap/local-mesh/view.ts'
-import { watch } from '../../../bootstrap/local-mesh/watch.ts'
+import { progressLine } from '../../../bootstrap/local-mesh/progress.ts'
+import { readingsOf, readTemperatures } from '../../../bootstrap/local-mesh/replay.ts'
+import { Screen } from '../../../bootstrap/local-mesh/screen.ts'
+import { Changes, table } from '../../../bootstrap/local-mesh/view.ts'
+import { pictureOf, watch } from '../../../bootstrap/local-mesh/watch.ts'
 import type { CellSummary, ChainSummary } from '../../../node/app/start/operations.ts'
 import { CHAIN } from '../../helpers/chain/fake-chain-operations.ts'
 import { holdPort } from '../../helpers/ports.ts'
@@ -16,16 +19,49 @@ describe('local mesh, without processes', () => {
   it('is four operators in the four roles, with one that reads another rhythm', () => {
     expect(new Set(NODES.map(({ cell }) => cell)).size).to.equal(4)
     expect(new Set(NODES.map(({ role }) => role)).size).to.equal(4)
-    expect(NODES.filter(({ column }) => column === 'pressure').map(({ name }) => name)).to.deep.equal(['delta-1'])
-    for (const { role, column } of NODES) expect(column === null).to.equal(role === 'witness' || role === 'relay')
+    expect(NODES.filter(({ sensor }) => sensor === 'fast').map(({ name }) => name)).to.deep.equal(['delta-1'])
+    for (const { role, sensor } of NODES) expect(sensor === null).to.equal(role === 'witness' || role === 'relay')
   })
 
-  it('gives each node its own noise on the same recording, at the speed asked for', () => {
-    const configs = NODES.map((node) => plannedConfig(node, '/r.csv', 30) as Record<string, unknown>)
-    const seeds = configs.map((config) => config['signal.seed']).filter((seed) => seed !== undefined)
-    expect(new Set(seeds).size).to.equal(seeds.length)
-    expect(configs[0]).to.include({ 'signal.speed': 30 * DAY_S, 'signal.path': '/r.csv', 'signal.loop': true })
-    expect(configs.at(-1)).to.include({ 'signal.source': 'none' })
+  describe('a replay', () => {
+    const temperatures = readTemperatures()
+    /** Day 200 of the recording begins at this time. */
+    const startMs = (365 * 4_000_000 + 200) * 1000
+    const replay = (sensor: string, daysPerSecond = 1, fromMs = startMs, toMs = fromMs + 1000) =>
+      readingsOf(temperatures, { sensor, daysPerSecond }, fromMs, toMs)
+
+    it('plays the hours of a day in a second, and the late sensor plays them six hours later', () => {
+      for (const [sensor, lateHours] of [
+        ['steady', 0],
+        ['late', 6],
+      ] as const) {
+        const { values } = replay(sensor, 1, startMs - 1)
+        expect(values).to.have.length(24)
+        for (const [hour, value] of values.entries())
+          expect(value).to.be.closeTo(temperatures[200 * 24 + hour - lateHours], 0.21)
+      }
+    })
+
+    it('gains a day in ten seconds at the fast sensor', () => {
+      expect(replay('fast', 1, startMs, startMs + 10_000).values.length).to.be.closeTo(11 * 24, 1)
+    })
+
+    it('neither repeats nor drops a reading between two batches', () => {
+      const parts = [replay('fast', 1, startMs, startMs + 333), replay('fast', 1, startMs + 333, startMs + 1000)]
+      expect(parts.flatMap(({ times }) => times)).to.deep.equal(replay('fast').times)
+    })
+
+    it('skips days at any higher speed, so that a site is not flooded', () => {
+      const { values } = replay('steady', 1e6)
+      expect(values.length).to.be.closeTo(30 * 24, 1)
+      expect(values.every(Number.isFinite)).to.equal(true)
+    })
+  })
+
+  it('tells the progress of every node in one line', () => {
+    const stages = { a: 'ready', b: 'starting', c: 'connecting', d: 'starting' }
+    const line = progressLine(Object.entries(stages).map(([name, stage]) => ({ name, stage })))
+    expect(line).to.equal('1 of 4 nodes are ready; starting: b, d; connecting: c')
   })
 
   it('replaces ports that are taken, and gives none twice', async () => {
@@ -104,129 +140,97 @@ describe('local mesh, without processes', () => {
     const { height, finalizedMs, t, magnitudeSquared, validators, operators } = { ...CHAIN, height: 9 }
     const shown = { height, finalizedMs, t, magnitudeSquared, collapsed: true, validators, operators }
     expect(chainOf([...seen, ...recording(['witness', { height: 12 }])])).to.deep.equal(shown)
-    expect(chainLine(seen)).to.equal('CHAIN   epoch 9, final in 52 ms, signed by 6 validators: |T|² 0.850 LOCKED')
-    expect([chainOf(recording(['alpha-1', { height: 0 }])), chainLine([])]).to.deep.equal([undefined, ''])
-  })
-
-  it('says when the validators agree that the mesh has gained or lost its lock, and not when they do first', () => {
-    const changes = new Changes()
-    const news = (chain: Partial<ChainSummary>) => [
-      ...changes.since({ running: recording(['alpha-1', chain]) } as unknown as LocalMesh),
-    ]
-    const lines = [
-      { height: 0 },
-      {},
-      { collapsed: true, weightAgreeing: 0.75 },
-      { height: 1235, collapsed: true },
-      { weightAgreeing: 0.5 },
-    ].map(news)
-    expect(lines).to.deep.equal([
-      [],
-      [],
-      [
-        'epoch 1234: the validators signed that the mesh is phase-locked: 75 % of the weight agrees, and two thirds are enough',
-      ],
-      [],
-      [
-        'epoch 1234: the validators signed that the mesh has lost its lock until the next summer: 50 % of the weight agrees, and it needs two thirds',
-      ],
-    ])
+    expect(chainOf(recording(['alpha-1', { height: 0 }]))).to.equal(undefined)
   })
 
   interface Shown {
-    collapsed?: boolean
-    dissenters?: string[]
+    inStep?: number
+    reference?: string
     end?: NodeJS.Signals
     silent?: true
   }
-  /** A mesh as the view sees it: two nodes, of which the second is `shown`. */
-  const mesh = ({ collapsed = false, dissenters = [], end, silent }: Shown): LocalMesh => {
-    const value = { t: [1, 0], magnitudeSquared: 0.97, collapsed, nEff: 20, falseAlarm: 1e-7 }
-    const global = { ...value, weightAgreeing: 0.75, dissenters }
-    const view = {
-      status: { peers: { connected: 8 }, coherence: value, cells: [], pins: { pinned: 1207 } },
-      coherence: { global },
+  /** The nine nodes as the view sees them. `end` and `silent` apply to delta-1, which is out of step. */
+  const mesh = ({ inStep = 3, reference = 'sites', end, silent }: Shown): LocalMesh => {
+    const running = NODES.map((node) => ({
+      node,
+      child: { exitCode: null, signalCode: node.name === 'delta-1' ? (end ?? null) : null },
+      view: node.name === 'delta-1' && (end ?? silent) ? undefined : { status: { cells: [], pins: { pinned: 1207 } } },
+    }))
+    const nodes = NODES.filter(({ sensor }) => sensor !== null).map(({ name, sensor }) =>
+      sensor === 'fast'
+        ? { name, tSync: 0, state: 'out-of-step', reason: 'frequency', frequencyHz: 1.1, leftS: null }
+        : { name, tSync: 1, state: 'in-step', reason: null, leftS: null },
+    )
+    const count = { inStep, of: 4, unit: 'operators' }
+    const share = inStep / 4
+    const signed = {
+      tGlobal: share,
+      isLocked: inStep > 2,
+      weightInStep: share,
+      count,
+      frequencyHz: 0.9998,
+      epoch: 1234,
     }
-    const running = (name: string) => ({
-      node: NODES.find((node) => node.name === name)!,
-      child: { exitCode: null, signalCode: name === 'delta-1' ? (end ?? null) : null },
-      view: name === 'delta-1' && (end !== undefined || silent) ? undefined : view,
-    })
-    return { running: [running('alpha-1'), running('delta-1')] } as unknown as LocalMesh
+    return { running, daysPerSecond: 1, sync: { reference, nodes, signed } } as unknown as LocalMesh
   }
+  const rowOf = (shown: Shown, start = 'delta-1') =>
+    table(mesh(shown))
+      .split('\n')
+      .find((line) => line.startsWith(start))
 
   it('tells a node that was killed from one that does not answer', () => {
-    const rowOf = (shown: Shown) =>
-      table(mesh(shown))
-        .split('\n')
-        .find((line) => line.startsWith('delta-1'))
     expect(rowOf({ end: 'SIGKILL' })).to.contain('ended (SIGKILL)')
     expect(rowOf({ silent: true })).to.contain('does not answer')
   })
 
-  it('shows no coherence without its false-alarm rate, and names the dissenter', () => {
-    const lines = table(mesh({ collapsed: true, dissenters: ['delta-1'] })).split('\n')
-    for (const line of lines.slice(1, -1)) expect(line).to.match(/LOCKED +1\.0e-7/)
-    expect(lines.at(-2)).to.match(/^MESH /)
-    expect(lines.at(-1)).to.equal('        75 % of the weight agrees; delta-1 dissents')
+  it('says why the dissenter is out of step, and explains the lock by its count', () => {
+    expect(rowOf({})).to.match(/ 1207 +0\.00 +out of step: it runs at 66 a minute$/)
+    expect(rowOf({}, 'T_global')).to.match(/^T_global 0\.75 locked.* 3 of 4 operators in step/)
   })
 
-  it('shows how far the sites are together, which is furthest off, and the clock', () => {
-    const sites = [
-      { name: 'alpha-1', lag: null },
-      { name: 'beta-1', lag: { ms: 9 } },
-      { name: 'delta-1', lag: { ms: -18e6 } },
-    ]
-    const signal = { together: 0.9812, compared: 3, reference: 'alpha-1', sites }
-    const shared = { seenBy: 'alpha-1', signal, time: { state: 'in step', boundMs: 0.314 } }
-    expect(
-      table({ ...mesh({}), shared })
-        .split('\n')
-        .slice(-2),
-    ).to.deep.equal([
-      'SIGNAL  together 0.981 at 3 of 3 sites; delta-1 leads alpha-1 by 5.0 h',
-      'CLOCK   alpha-1: in step, within 0.31 ms of the mesh',
-    ])
+  it('says when the sites are compared with the fixed oscillator', () => {
+    expect(table(mesh({ reference: 'oscillator' }))).to.include('fixed oscillator')
+    expect(table(mesh({}))).not.to.include('oscillator')
   })
 
-  it('shows how many pins each node holds, in the columns of the head', () => {
-    const [head, first, , last] = table(mesh({})).split('\n')
-    for (const line of table(mesh({})).split('\n')) expect(line.length).to.be.at.most(80)
-    const end = head!.indexOf('PINS') + 'PINS'.length
-    expect(first!.slice(0, end)).to.match(/ 8 +1207$/)
-    expect(last!.indexOf('0.970')).to.equal(first!.indexOf('0.970'))
+  it('fits the table, the ways in and all five sights on a terminal of 80 by 24', () => {
+    const sight = { text: 'Epoch 1234 names the dissenter delta-1.', command: 'pin status weather.csv' }
+    const memory = { text: 'A memory snapshot keeps the lock.', command: `memory ${'b'.repeat(59)}` }
+    const sights = { lock: sight, dissent: sight, pin: sight, glyph: sight, memory }
+    const lines = pictureOf(mesh({}), { sights }, ['open', 'type', 'export']).split('\n')
+    expect(lines.length).to.be.below(24)
+    expect(lines.filter((line) => line.length > 80)).to.deep.equal([])
+    expect(lines[1]).to.include('delta-1 replays 10 % faster')
   })
 
-  it('says what changed, once, and of agreement only where there is something to agree with', () => {
+  it('logs each change once', () => {
     const changes = new Changes()
-    const news = (shown: Shown) =>
-      [...changes.since(mesh(shown))].map((line) => line.replace(/( to| for| until|[:,]) .*/, ''))
+    const news = (shown: Shown) => [...changes.since(mesh(shown))]
+    expect(news({})).to.have.length(8).and.include('delta-1 is out of step: it runs at 66 a minute')
     expect(news({})).to.deep.equal([])
-    const all = ['alpha-1', 'delta-1', 'MESH'].map((name) => `${name} is phase-locked`)
-    expect(news({ collapsed: true, dissenters: ['delta-1'] })).to.deep.equal([...all, 'delta-1 dissents'])
-    expect(news({ collapsed: true, dissenters: ['delta-1'] })).to.deep.equal([])
-    expect(news({ collapsed: true })).to.deep.equal(['delta-1 agrees again'])
-    news({ collapsed: true, dissenters: ['delta-1'] })
-    expect(news({})).to.deep.equal(['alpha-1', 'delta-1', 'MESH'].map((name) => `${name} has lost its lock`))
-  })
-
-  it('does not blame the season when too few nodes report', () => {
-    const [changes, silent] = [new Changes(), mesh({})]
-    Object.assign(silent.running[0]!.view!.coherence.global, { weightReporting: 0.5 })
-    const lines = [mesh({ collapsed: true }), silent].flatMap((one) => [...changes.since(one)])
-    expect(lines.at(-1)).to.match(/^MESH has lost its lock because too few nodes report: /)
+    expect(news({ inStep: 2 }).join()).to.match(/^T_global 0\.50 not locked, with 2 of 4 operators in step/)
   })
 
   it('is watched until so many seconds are over, though nobody stops it', async () => {
     let looks = 0
-    const quiet = { running: [], onDeath: () => undefined, refresh: async () => void looks++ } as unknown as LocalMesh
-    await watch(quiet, 0.01, new AbortController().signal)
+    const quiet = {
+      running: [],
+      daysPerSecond: 1,
+      onDeath: () => undefined,
+      refresh: async () => void looks++,
+    } as unknown as LocalMesh
+    await watch(quiet, { sights: {} }, 0.01, new AbortController().signal)
     expect(looks).to.be.at.least(1)
   })
 
   it('reports no node that ends after Ctrl-C', async () => {
     const onDeath = mock.fn()
-    await watch({ running: [], onDeath } as unknown as LocalMesh, undefined, AbortSignal.abort())
+    await watch(
+      { running: [], daysPerSecond: 1, onDeath } as unknown as LocalMesh,
+      { sights: {} },
+      undefined,
+      AbortSignal.abort(),
+    )
     const written = mock.method(process.stderr, 'write').mock
     onDeath.mock.calls[0].arguments[0]({ node: { name: 'alpha-1' }, child: { exitCode: 0 }, stderr: () => '' })
     written.restore()
@@ -238,7 +242,12 @@ describe('local mesh, without processes', () => {
     const out = Object.assign(new EventEmitter(), { columns: 10, rows: 4, write: (text: string) => written.push(text) })
     const screen = new Screen(out as unknown as NodeJS.WriteStream)
     screen.draw(`${'x'.repeat(25)}\n\ny\nno room`)
-    screen.draw('z')
-    expect(written).to.deep.equal([`\u001B[0J${'x'.repeat(10)}\n\ny\n`, '\u001B[3A\r\u001B[0Jz\n'])
+    screen.draw(`${'x'.repeat(25)}\nz`)
+    screen.draw(`${'x'.repeat(25)}\nz`)
+    const [erase, below] = ['\u001B[2K', '\u001B[0J']
+    expect(written).to.deep.equal([
+      `${erase}${'x'.repeat(10)}\n${erase}\n${erase}y\n${below}`,
+      `\u001B[3A\r\n${erase}z\n${below}`,
+    ])
   })
 })

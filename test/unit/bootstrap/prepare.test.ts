@@ -17,7 +17,7 @@ describe('the local mesh, started again', () => {
         await mkdir(join(path, 'db'), { recursive: true })
         await writeFile(join(path, 'genesis'), '')
       }
-      const options = { root, recording: '', daysPerSecond: 1, signal: new AbortController().signal }
+      const options = { root, signal: new AbortController().signal }
       const error = await prepare(nodes, options).catch((thrown: unknown) => thrown)
       expect(error).to.include({ code: 'E_LOCAL_MESH' })
       expect((error as { hint: string }).hint)
