@@ -23,7 +23,7 @@ describe('the page: mesh time', () => {
 
   it('shows the clock with its state', async () => {
     await looking.page.getByRole('link', { name: 'Node', exact: true }).click()
-    await looking.page.locator('mesh-clock').getByText('in step').waitFor()
+    await looking.page.locator('mesh-clock').getByText('knows mesh time').waitFor()
     await looking.inspect('node-clock')
   })
 

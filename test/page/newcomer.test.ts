@@ -66,11 +66,12 @@ describe('the page of a new mesh (short)', function () {
     const { page } = looking
     await enter('Coherence')
     await sees('This mesh has no signals yet')
+    await sees('Comparing the machines’ clocks, because no node has a sensor.')
     assert.equal(await page.locator('canvas').count(), 0)
     await looking.check('laptop', 'dark')
     await enter('Chain')
     await page.locator('chain-room th button').first().waitFor()
-    assert.notMatch(await page.locator('main').innerText(), /phase-locked/i)
+    assert.notMatch(await page.locator('main').innerText(), /locked/i)
   })
 
   it('adds a signal, and gives the command that feeds it', async () => {

@@ -57,6 +57,7 @@ describe('the page, on a mesh of two nodes', function () {
   it('says who is there, and that the newest epoch is verified here', async () => {
     await sees(/^2 nodes of 1 operator/)
     await sees('Verified here')
+    await sees(/with \d of \d \w+ in step.*; signed in epoch/)
     await looking.inspect('mesh')
   })
 
@@ -73,10 +74,12 @@ describe('the page, on a mesh of two nodes', function () {
 
   it('shows coherence over time, and what a moment says', async () => {
     await enter('Coherence')
+    await sees(/with a fixed oscillator/)
+    await looking.page.locator('mesh-chart canvas').waitFor()
     await looking.page.locator('coherence-chart canvas').waitFor()
     await looking.page.locator('.moment input:not([max="0"])').waitFor()
     await looking.page.getByRole('slider').press('End')
-    await sees(/\|T\|² [01]\.\d+, N_eff \d+\.\d, by chance: /)
+    await sees(/T_sync [01]\.\d+, N_eff \d+\.\d, by chance: /)
     await looking.inspect('coherence')
   })
 

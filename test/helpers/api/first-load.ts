@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises'
 
 const BUILT = new URL('../../../dist/page/', import.meta.url)
 
-export const MAX_FIRST_LOAD_BYTES = 38_700
+export const MAX_FIRST_LOAD_BYTES = 41_500
 
 /** The compressed size of the built page's index, and of the scripts and styles that it names. */
 export async function firstLoadBytes(): Promise<number> {

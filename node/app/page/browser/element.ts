@@ -3,7 +3,7 @@ import { LitElement } from 'lit'
 import './format.ts'
 import './icons.ts'
 import './live.ts'
-import './lock-status.ts'
+import './sync.ts'
 import './save.ts'
 import './table.ts'
 

@@ -16,6 +16,7 @@ const TYPES = [
   'peer.banned',
   'peer.revoked',
   'coherence',
+  'clocks',
   'collapse',
   'signal',
   'cell',

@@ -7,11 +7,13 @@ import { clipped } from '../../../base/cli/narrow.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { list, printable } from '../../../base/cli/text.ts'
+import { showPeerOverview } from '../../../mesh/network/index.ts'
 import { registerProve } from './cli-prove.ts'
 import { registerExport, registerVerify } from './cli-verify.ts'
 import { describeGap } from '../gaps.ts'
 import { journalStatus, listJournal, orderEntries, renewJournal } from '../routes.ts'
 import type { JournalHead, JournalRow, OrderDocument } from '../schemas.ts'
+import { describeEntry } from '../sentences.ts'
 import { timeArgument } from '../../../base/cli/time-argument.ts'
 
 const PEER = ['--peer <peer>', 'use the local copy of another node’s journal (name or peer id)'] as const
@@ -76,11 +78,12 @@ function registerList(journal: Command, io: Io): void {
     .option(...PEER)
     .action(async (flags: ListFlags) => {
       requireKind(flags.kind)
+      const names = await askNames(io)
       const indexes: number[] = []
       let [last, hasEarlier] = ['', false]
       for await (const row of listRows(io, flags)) {
         ;[last, hasEarlier] = [row.time, hasEarlier || row.origin !== undefined]
-        await io.row(row, (width) => rowText(row, width))
+        await io.row(row, (width) => rowText(row, width, names))
         indexes.push(row.index)
       }
       if (indexes.length === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
@@ -115,8 +118,9 @@ function registerTail(journal: Command, io: Io): void {
     .option(...PEER)
     .action(async (flags: Pick<ListFlags, 'kind' | 'limit' | 'peer'>) => {
       requireKind(flags.kind)
+      const names = await askNames(io)
       for await (const row of createClient(io).rows(listJournal, { ...flags, follow: true }))
-        await io.row(row, (width) => rowText(row, width))
+        await io.row(row, (width) => rowText(row, width, names))
     })
   examples(command, 'kairos journal tail --kind event', 'kairos journal tail --peer one --json')
 }
@@ -126,10 +130,23 @@ function requireKind(kind: string | undefined): void {
   throw new CodedError('E_USAGE', `there is no kind "${kind}"`, { hint: `kinds: ${KINDS.join(', ')}` })
 }
 
-function rowText({ index, time, kind, type, data, origin }: JournalRow, width: number | undefined): string {
-  const what = type === kind ? '' : `${printable(type)} `
-  const line = `${String(index).padStart(8)}${origin === undefined ? ' ' : '*'} ${time}  ${kind.padEnd(5)}  ${what}${printable(JSON.stringify(data))}`
-  return `${width === undefined ? line : clipped(line, width)}\n`
+/** The names of the peers by their ids. It is empty for a pipe, and for a token that may not list the peers. */
+async function askNames(io: Io): Promise<Map<string, string>> {
+  if (io.stdout.isTTY !== true) return new Map()
+  const overview = await createClient(io)
+    .ask(showPeerOverview, { limit: 1000 })
+    .catch(() => undefined)
+  return new Map(overview?.peers.map(({ peerId, name }) => [peerId, name || peerId]))
+}
+
+/** A terminal gets a sentence, and a pipe gets the entry's data, which scripts read. */
+function rowText(row: JournalRow, width: number | undefined, names: ReadonlyMap<string, string>): string {
+  const { index, time, kind, type, data, origin } = row
+  const head = `${String(index).padStart(8)}${origin === undefined ? ' ' : '*'} ${time}  `
+  if (width === undefined)
+    return `${head}${kind.padEnd(5)}  ${type === kind ? '' : `${printable(type)} `}${printable(JSON.stringify(data))}\n`
+  const sentence = describeEntry(row).replace(/\w{40,}/g, (id) => names.get(id) ?? id)
+  return `${clipped(`${head}${printable(sentence)}`, width)}\n`
 }
 
 function orderText({ first, second, order, steps, epoch }: OrderDocument): string {

@@ -4,8 +4,6 @@ export const deChain = {
   'Holds from epoch': 'Gilt ab Epoche',
   'Epoch {0}': 'Epoche {0}',
   Final: 'Endgültig',
-  'phase-locked': 'phasenstarr',
-  'no confirmed phase lock': 'nicht nachweislich phasenstarr',
   'Signed by': 'Unterschrieben von',
   '{0}: {1} of the voting power': '{0}: {1} der Stimmen',
   'Reports of': 'Meldungen von',
@@ -26,11 +24,9 @@ export const deChain = {
   'No epoch is final yet.': 'Noch ist keine Epoche endgültig.',
   Epoch: 'Epoche',
   'Agreed frequency': 'Vereinbarte Frequenz',
-  'Outside the lock': 'Nicht im Gleichtakt',
   '{0} (an island)': '{0} (eine Insel)',
   '{0} without a name': '{0} ohne Namen',
   'Proposed by': 'Vorgeschlagen von',
-  Reports: 'Meldungen',
   'Passed, takes effect at epoch {0}': 'Angenommen, gilt ab Epoche {0}',
   'Open until epoch {0}': 'Offen bis Epoche {0}',
   'Vote for it': 'Dafür stimmen',
@@ -54,5 +50,4 @@ export const deChain = {
     'Mit weniger als vier Betreibern ist die Kette auf jeden von ihnen angewiesen.',
   'Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.':
     'Epoche {0} des Mesh {1}, {2}. Unterschrieben von {3} der Stimmen.',
-  'The signals were {0}, |T|² {1}.': 'Die Signale waren {0}, |T|² {1}.',
 } as const

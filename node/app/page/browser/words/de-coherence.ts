@@ -20,7 +20,7 @@ export const deCoherence = {
   Moment: 'Zeitpunkt',
   'no data': 'nichts notiert',
   '{0}, N_eff {1}, by chance: {2}': '{0}, N_eff {1}, durch Zufall: {2}',
-  'mean {0}, phase-locked {1} % of the time': 'im Mittel {0}, {1} % der Zeit phasenstarr',
+  'mean {0}, above the threshold {1} % of the time': 'im Mittel {0}, {1} % der Zeit über der Schwelle',
   '10 minutes': '10 Minuten',
   '1 hour': '1 Stunde',
   '1 day': '1 Tag',
@@ -35,7 +35,7 @@ export const deCoherence = {
   'Epochs are marked in shorter ranges.': 'Epochen sind in kürzeren Zeiträumen markiert.',
   'Each tick at the bottom is an epoch.': 'Ein Strich unten ist eine Epoche.',
   'Signal “{0}” by site': 'Signal „{0}“ nach Standort',
-  '{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.':
+  '{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly and 0 is not at all.':
     '{0} von {1} Standorten werden verglichen. Ihr Gleichtakt beträgt {2}; 1 ist vollkommen, 0 ist ohne Zusammenhang.',
   'There are not yet two sites to compare.': 'Es gibt noch keine zwei Standorte zum Vergleichen.',
   'Own frequency': 'Eigene Frequenz',
@@ -43,9 +43,8 @@ export const deCoherence = {
   'The rhythm at {0} is {1}.': 'Der Rhythmus bei {0} ist {1}.',
   Site: 'Standort',
   'Behind {0}': 'Hinter {0}',
-  'In step': 'Im Gleichtakt',
+  'Moves with {0}': 'Gleichlauf mit {0}',
   Sensor: 'Sensor',
-  'In the chain': 'In der Kette',
   'Report this rhythm to the chain': 'Diesen Rhythmus an die Kette melden',
   reference: 'Bezug',
   'unknown: clocks too coarse': 'unbekannt: Uhren zu ungenau',
@@ -78,6 +77,6 @@ export const deCoherence = {
   'A signal is something that your sites measure, such as a temperature. This room then shows whether the sites move together.':
     'Ein Signal ist etwas, das die Standorte messen, etwa eine Temperatur. Dieser Raum zeigt dann, ob sie sich gemeinsam bewegen.',
   'Nothing was recorded in this range.': 'In diesem Zeitraum wurde nichts aufgezeichnet.',
-  '|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was phase-locked. {0} Drag across the chart to zoom in.':
-    '|T|² ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann ein Knoten stetig war. {0} Ziehen im Diagramm vergrößert.',
+  'T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was above the threshold. {0} Drag across the chart to zoom in.':
+    'T_sync ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann es über der Schwelle lag. {0} Ziehen im Diagramm vergrößert.',
 } as const

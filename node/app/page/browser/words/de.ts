@@ -15,6 +15,7 @@ import { dePrograms } from './de-programs.ts'
 import { deReadings } from './de-readings.ts'
 import { deSearch } from './de-search.ts'
 import { deState } from './de-state.ts'
+import { deSync } from './de-sync.ts'
 import { deTokens } from './de-tokens.ts'
 import { deUpdate } from './de-update.ts'
 
@@ -23,6 +24,7 @@ export const de = {
   ...deAlerts,
   ...deClock,
   ...deState,
+  ...deSync,
   ...deSearch,
   ...dePalace,
   ...dePhone,
@@ -122,7 +124,7 @@ export const de = {
   'The light node could not be loaded.': 'Der leichte Knoten konnte nicht geladen werden.',
 
   // Node
-  'Role {0}, cell {1}, version {2}, up for {3}, {4} of memory':
+  'Role {0}, cell {1}, version {2}, up for {3}, {4} of RAM':
     'Rolle {0}, Zelle {1}, Version {2}, läuft seit {3}, {4} Speicher',
   Addresses: 'Adressen',
   Health: 'Zustand',

@@ -1,13 +1,16 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { exportEpoch, showEpoch } from '../../../../../mesh/chain/routes.ts'
 import type { EpochDocument } from '../../../../../mesh/chain/schemas.ts'
+import { describeCount, formatSyncState } from '../../../../../sensing/coherence/overview/words.ts'
 import { bytes, get } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { clock, count, date, decimal, duration, list, rhythm } from '../../format.ts'
 import { Action } from '../../live.ts'
 import { missing, problem } from '../../room.ts'
 import { save } from '../../save.ts'
+import { LANGUAGE } from '../../sync.ts'
 import { t } from '../../words.ts'
+import { describeSigned, signedIn, sourceOf, titleOf } from './signed.ts'
 
 /** One epoch: what the operators agreed on, and who signed it. */
 class EpochDialog extends Dialog {
@@ -31,19 +34,14 @@ class EpochDialog extends Dialog {
   content(): TemplateResult {
     const epoch = this.#epoch
     if (epoch === undefined) return html`${missing(this.#asking.error)}`
-    const { cid, time, magnitudeSquared, collapsed, certificate, reportRows, governanceRows, evidenceRows } = epoch
+    const { cid, time, certificate, reportRows, governanceRows, evidenceRows } = epoch
     const names = (rows: readonly { name: string }[]) => list(rows.map(({ name }) => name)) || t('nobody')
     const unnamed = (epoch.summaries ?? [])
       .filter(({ cell }) => !reportRows.some((row) => row.cell === cell))
       .map(({ cell, reports, sites }) => ({ name: `${cell} (${count(reports)}/${count(sites)})` }))
     const facts: [string, unknown][] = [
       [t('Final'), date(time)],
-      [
-        t('Signals'),
-        magnitudeSquared === 0
-          ? t('none')
-          : `${phaseOf({ collapsed, magnitudeSquared })}, |T|² ${decimal(magnitudeSquared, 3)}`,
-      ],
+      ...signedFacts(epoch),
       ...verdictFacts(epoch),
       ...listEventFacts(epoch),
       [
@@ -89,15 +87,25 @@ class EpochDialog extends Dialog {
   }
 }
 
+/** Each lock is explained by its count. */
+function signedFacts(epoch: EpochDocument): [string, string][] {
+  const { clocks, decision } = epoch
+  const facts: [string, string][] = []
+  if (sourceOf([epoch]) === 'sensors') {
+    const why = describeCount({ count: epoch.inStep ?? null, weightInStep: decision.agreeing }, LANGUAGE)
+    facts.push([titleOf('sensors'), `${describeSigned(signedIn(epoch, 'sensors')!)}; ${why}`])
+  }
+  if (clocks === undefined) return facts
+  const named = clocks.named.map((clock) => `${clock.name}: ${formatSyncState(clock, LANGUAGE)}`)
+  return [...facts, [titleOf('clocks'), [describeSigned(clocks), describeCount(clocks, LANGUAGE), ...named].join('; ')]]
+}
+
 function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][] {
   const facts: [string, string][] = frequency ? [[t('Agreed frequency'), rhythm(frequency.hz)]] : []
   if (dissent === undefined) return facts
   const names = dissent.named.map(({ name, isIsland }) => (isIsland ? t('{0} (an island)', name) : name))
   const unnamed = dissent.sites - names.length
-  return [
-    ...facts,
-    [t('Outside the lock'), list(unnamed > 0 ? [...names, t('{0} without a name', count(unnamed))] : names)],
-  ]
+  return [...facts, [t('Out of step'), list(unnamed > 0 ? [...names, t('{0} without a name', count(unnamed))] : names)]]
 }
 
 function listEventFacts({ event, split = [] }: EpochDocument): [string, string][] {
@@ -131,11 +139,6 @@ function part(title: string, lines: readonly string[]): TemplateResult {
 }
 
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
-
-/** |T|² is exactly zero if no node has reported a signal. An epoch does not say why the mesh is not phase-locked. */
-export function phaseOf({ collapsed, magnitudeSquared }: { collapsed: boolean; magnitudeSquared: number }): string {
-  return magnitudeSquared === 0 ? t('none') : collapsed ? t('phase-locked') : t('no confirmed phase lock')
-}
 
 customElements.define('epoch-dialog', EpochDialog)
 export type { EpochDialog }

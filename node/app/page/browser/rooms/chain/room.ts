@@ -3,13 +3,14 @@ import type { listEpochs, listMotions, showValidators, voteOnMotion } from '../.
 import type { EpochRow, ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import { get, list, post } from '../../api.ts'
-import { clock, count, date, decimal, shortCid } from '../../format.ts'
+import { clock, count, date, shortCid } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
 import { hrefOf, placeAt } from '../content/places.ts'
-import { percent, phaseOf, type EpochDialog } from './epoch.ts'
+import { percent, type EpochDialog } from './epoch.ts'
+import { describeSigned, signedIn, sourceOf, titleOf } from './signed.ts'
 import { t } from '../../words.ts'
 
 type Motion = DocumentOf<typeof listMotions>['motions'][number]
@@ -74,7 +75,9 @@ export default class ChainRoom extends Room {
 
   #table(epochs: readonly EpochRow[]): TemplateResult {
     if (epochs.length === 0) return html`<p class="quiet">${t('No epoch is final yet.')}</p>`
-    const hasSignals = epochs.some(({ magnitudeSquared }) => magnitudeSquared > 0)
+    const source = sourceOf(epochs)
+    const values = epochs.map((epoch) => signedIn(epoch, source))
+    const hasValues = values.some(Boolean)
     const more = () => {
       this.#limit = Math.min(MOST, this.#limit * 3)
       this.#epochs.refresh()
@@ -84,30 +87,18 @@ export default class ChainRoom extends Room {
           <tr>
             <th>${t('Epoch')}</th>
             <th>${t('Final')}</th>
-            <th class=${hasSignals ? 'wide' : ''}>${t('Proposed by')}</th>
-            ${
-              hasSignals
-                ? html`<th>${t('Signals')}</th>
-                    <th class="number">|T|²</th>
-                    <th class="number wide">${t('Reports')}</th>`
-                : nothing
-            }
+            <th class=${hasValues ? 'wide' : ''}>${t('Proposed by')}</th>
+            ${hasValues ? html`<th>${titleOf(source)}</th>` : nothing}
           </tr>
         </thead>
         <tbody>
           ${epochs.map(
-            ({ height, time, collapsed, magnitudeSquared, proposerName, reports }) =>
+            ({ height, time, proposerName }, at) =>
               html`<tr>
                 <th scope="row"><button class="link" @click=${() => this.#open(height)}>${count(height)}</button></th>
                 <td>${Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time)}</td>
-                <td class=${hasSignals ? 'wide' : ''}>${proposerName}</td>
-                ${
-                  hasSignals
-                    ? html`<td>${phaseOf({ collapsed, magnitudeSquared })}</td>
-                        <td class="number">${magnitudeSquared === 0 ? '' : decimal(magnitudeSquared, 2)}</td>
-                        <td class="number wide">${reports}</td>`
-                    : nothing
-                }
+                <td class=${hasValues ? 'wide' : ''}>${proposerName}</td>
+                ${hasValues ? html`<td>${values[at] && describeSigned(values[at])}</td>` : nothing}
               </tr>`,
           )}
         </tbody>
@@ -214,7 +205,7 @@ function checked({
   return html`<p>
     <span class="good">${t('The file is genuine.')}</span>
     ${t('Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.', count(height), mesh, date(time), percent(signed))}
-    ${magnitudeSquared === 0 ? nothing : t('The signals were {0}, |T|² {1}.', phaseOf({ collapsed, magnitudeSquared }), decimal(magnitudeSquared, 3))}
+    ${magnitudeSquared === 0 ? nothing : `${titleOf('sensors')}: ${describeSigned({ tGlobal: Math.sqrt(magnitudeSquared), isLocked: collapsed })}.`}
     ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
     ${byNode ? reason : nothing}
   </p>`

@@ -10,7 +10,7 @@ import { PlotElement } from './plot-element.ts'
 const HEIGHT = 0.42
 
 /**
- * Plots |T|² of several nodes over time, with bands where each was phase-locked, and describes the selected moment in words.
+ * Plots the T_sync of several nodes over time, with bands where each had reached the threshold, and describes the selected moment in words.
  */
 class CoherenceChart extends PlotElement {
   static override properties = {
@@ -131,7 +131,7 @@ class CoherenceChart extends PlotElement {
       cursor: { y: false, drag: { setScale: false, x: true, y: false } },
       hooks: {
         drawClear: [(plot) => this.#behind(plot)],
-        draw: [(plot) => this.forecast && drawBand(plot, this.forecast, colourOf(this, 0))],
+        draw: [(plot) => this.forecast && drawBand(plot, rootOf(this.forecast), colourOf(this, 0))],
         setCursor: [({ cursor }) => (this.at = cursor.idx ?? undefined)],
         setSelect: [(plot) => this.#selected(plot)],
       },
@@ -152,7 +152,7 @@ class CoherenceChart extends PlotElement {
     }))
   }
 
-  /** Bands where nodes were phase-locked, each node in its own lane, and a mark at the foot for each epoch. */
+  /** Bands where nodes had reached the threshold, each node in its own lane, and a mark at the foot for each epoch. */
   #behind({ ctx, bbox, valToPos }: uPlot): void {
     const at = (ms: number) => Math.min(Math.max(valToPos(ms / 1000, 'x', true), bbox.left), bbox.left + bbox.width)
     const lane = bbox.height / this.#stretches.length
@@ -182,11 +182,17 @@ class CoherenceChart extends PlotElement {
   }
 }
 
+/** The node forecasts the square of T_sync. */
+function rootOf(forecast: Forecast): Forecast {
+  const root = (squares: number[]): number[] => squares.map((square) => Math.sqrt(Math.max(0, square)))
+  return { ...forecast, point: root(forecast.point), lower: root(forecast.lower), upper: root(forecast.upper) }
+}
+
 /** Builds one column of times for all nodes, because their stretches begin at different times. */
 function dataOf(all: readonly Stretch[][]): AlignedData {
   if (all.length === 0) return [[]]
   const tables = all.map((stretches): AlignedData => {
-    return [stretches.map(({ from }) => from / 1000), stretches.map(({ row }) => row?.mean ?? null)]
+    return [stretches.map(({ from }) => from / 1000), stretches.map(({ row }) => (row ? Math.sqrt(row.mean) : null))]
   })
   return tables.length === 1 ? tables[0]! : uPlot.join(tables)
 }
@@ -196,7 +202,7 @@ function valueAt(stretches: readonly Stretch[], time: number): string {
   const row = stretches.findLast(({ from }) => from <= time)?.row
   if (row === undefined) return t('no data')
   const { mean, nEff, falseAlarm } = row
-  const value = `|T|² ${decimal(mean, 3)}`
+  const value = `T_sync ${decimal(Math.sqrt(mean), 2)}`
   return nEff === null ? value : t('{0}, N_eff {1}, by chance: {2}', value, decimal(nEff, 1), chance(falseAlarm!))
 }
 
@@ -206,9 +212,9 @@ function summary(rows: Past['rows']): string {
   const part = (of: (row: Past['rows'][number]) => number) =>
     rows.reduce((sum, row) => sum + of(row) * row.count, 0) / values
   return t(
-    'mean {0}, phase-locked {1} % of the time',
+    'mean {0}, above the threshold {1} % of the time',
     decimal(
-      part(({ mean }) => mean),
+      part(({ mean }) => Math.sqrt(mean)),
       2,
     ),
     Math.round(part(({ collapsed }) => collapsed) * 100),

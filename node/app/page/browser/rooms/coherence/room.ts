@@ -4,18 +4,20 @@ import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { listSignals } from '../../../../../sensing/signals/routes.ts'
 import type { showId, showStatus } from '../../../../../ops/status/routes.ts'
 import type { journalHistory } from '../../../../../sensing/journal/routes.ts'
-import { get, list } from '../../api.ts'
+import { get, list, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
 import { icon } from '../../icons.ts'
 import { save } from '../../save.ts'
 import { Action, Live } from '../../live.ts'
 import { isExcluded, missing, problem, problemOfPart, Room } from '../../room.ts'
+import { followSync } from '../../sync.ts'
 import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
 import './forecast.ts'
 import './frequency.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
+import { meshView } from './now.ts'
 import './readings.ts'
 import { recordedPart } from './recorded.ts'
 import { signalView } from './signals.ts'
@@ -37,7 +39,7 @@ interface Shown {
   epochs: EpochMark[] | undefined
 }
 
-/** How steady the signals were, over any range that a journal here knows. */
+/** How well the mesh keeps step now, and how steady its sensors were in any range that a journal here knows. */
 export default class CoherenceRoom extends Room {
   /** The length of a range that ends now; undefined if the user has chosen a fixed range. */
   #span: number | undefined = SPANS[0][1]
@@ -71,6 +73,7 @@ export default class CoherenceRoom extends Room {
     },
     { kept: 'has rhythm', everyMs: 15_000 },
   )
+  readonly #sync = followSync(this)
   readonly #adding = new Action(this)
 
   async #load(signal: AbortSignal): Promise<Shown> {
@@ -92,7 +95,7 @@ export default class CoherenceRoom extends Room {
   }
 
   override render(): TemplateResult {
-    const shown = this.#shown.value
+    const [shown, sync] = [this.#shown.value, this.#sync.value]
     const error = this.#names.error ?? this.#shown.error
     if (this.#nodes.length === 0) this.#nodes = shown?.pasts.map(({ name }) => name) ?? []
     const signals = this.#signals.value?.signals
@@ -103,18 +106,29 @@ export default class CoherenceRoom extends Room {
         <h1>${t('Coherence')}</h1>
         <div class="actions">
           ${this.canChange && !isExcluded(this.#signals.error) ? html`<button class=${signals?.length === 0 && !hasRhythm ? 'main' : ''} @click=${add}>${t('Add a signal')}</button>` : nothing}
-          ${hasRows ? html`<button @click=${this.#saveTable}>${t('Save as CSV')}</button> <button @click=${this.#savePicture}>${t('Save the picture')}</button>` : nothing}
         </div>
       </header>
-      ${problem(this.#adding.error)} ${hasRhythm ? this.#choices() : nothing}
-      ${shown === undefined ? missing(error) : html`${problem(error)} ${hasRhythm ? this.#chart(shown) : this.#withoutRhythm()}`}
-      ${problemOfPart(this.#signals.error)} ${signals?.map(signalView)}
+      ${problem(this.#adding.error)}
+      ${sync === undefined ? missing(this.#sync.error) : html`${problem(this.#sync.error)} ${meshView(sync)}`}
+      ${hasRhythm ? this.#history(shown, hasRows, error) : this.#withoutRhythm()} ${problemOfPart(this.#signals.error)}
+      ${signals?.map(signalView)}
       <readings-section></readings-section>
       <forecast-chart .isOptional=${!hasRhythm && !signals?.length}></forecast-chart>`
   }
 
+  #history(shown: Shown | undefined, hasRows: boolean, error: ApiError | undefined): TemplateResult | typeof nothing {
+    // A role without a journal has no history to show.
+    if (isExcluded(this.#hasRhythm.error)) return nothing
+    return html`<section>
+      <header class="head">
+        <h2>${t('T_sync of the sensors over time')}</h2>
+        ${hasRows ? html`<div class="actions"><button @click=${this.#saveTable}>${t('Save as CSV')}</button> <button @click=${this.#savePicture}>${t('Save the picture')}</button></div>` : nothing}
+      </header>
+      ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}
+    </section>`
+  }
+
   #withoutRhythm(): TemplateResult | typeof nothing {
-    if (isExcluded(this.#signals.error)) return missing(this.#signals.error)
     if (this.#hasRhythm.value === undefined || this.#signals.value?.signals.length !== 0) return nothing
     return html`<div class="empty">
       ${icon('signal')}
@@ -174,7 +188,7 @@ export default class CoherenceRoom extends Room {
         ></coherence-chart>
       </div>
       <p class="quiet">
-        ${t('|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was phase-locked. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
+        ${t('T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was above the threshold. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
         ${forecast === undefined ? '' : coverageText(forecast)}
       </p>`
   }

@@ -3,7 +3,6 @@ import { keyed } from 'lit/directives/keyed.js'
 import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
 import { lagText } from '../../../../../sensing/signals/text.ts'
 import { decimal, rhythm } from '../../format.ts'
-import { lockStatusOf } from '../../lock-status.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
 
@@ -19,15 +18,13 @@ export function signalView(signal: SignalComparison): TemplateResult {
   const { name, kind, together, compared, sites, reference, frequencyHz } = signal
   const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
   const feedsChain = sites.some(({ chain }) => chain !== undefined)
-  const ofChain = <T>(cell: T): T[] => (feedsChain ? [cell] : [])
   const ofFrequency = <T>(cell: T): T[] => (sites.some(({ frequency }) => frequency) ? [cell] : [])
   const titles = [
     t('Site'),
     ...ofRhythm(t('Behind {0}', reference)),
-    t('In step'),
+    t('Moves with {0}', reference),
     ...ofFrequency(t('Own frequency')),
     t('Sensor'),
-    ...ofChain(t('In the chain')),
   ]
   const rows = sites.map((site, at) => [
     site.name,
@@ -35,15 +32,14 @@ export function signalView(signal: SignalComparison): TemplateResult {
     site.inStep === null ? '' : decimal(site.inStep, 3),
     ...ofFrequency(frequencyOf(site)),
     STATES[site.state],
-    ...ofChain(site.chain === undefined ? '' : lockStatusOf(site.chain, signal.chainReference)),
   ])
   return html`<section>
     <h2>${t('Signal “{0}” by site', name)}</h2>
     <p class="quiet">
-      ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.', compared, sites.length, decimal(together, 3))}
+      ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly and 0 is not at all.', compared, sites.length, decimal(together, 3))}
       ${frequencyHz === null ? nothing : t('The rhythm at {0} is {1}.', reference, rhythm(frequencyHz))}
     </p>
-    ${tableOf(titles, rows)}
+    ${tableOf(titles, rows, [t('Own frequency')])}
     ${ofRhythm(keyed(name, html`<frequency-plot .name=${name} .feedsChain=${feedsChain}></frequency-plot>`))}
   </section>`
 }

@@ -1,6 +1,7 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { journalStatus, listJournal } from '../../../../../sensing/journal/routes.ts'
 import type { JournalHead, JournalRow } from '../../../../../sensing/journal/schemas.ts'
+import { describeEntry } from '../../../../../sensing/journal/sentences.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { showId } from '../../../../../ops/status/routes.ts'
 import { ApiError, get, list } from '../../api.ts'
@@ -9,7 +10,6 @@ import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, ended } from '../../room.ts'
 import { signedBy, type EntryDialog } from './entry.ts'
 import type { Proven } from './proof.ts'
-import { wordsFor } from './words.ts'
 import { t } from '../../words.ts'
 
 const KINDS = [
@@ -109,8 +109,8 @@ export default class JournalRoom extends Room {
   #told(proven: Proven): TemplateResult {
     const { row, meshId } = proven
     return html`<p>
-        <span class="good">${t('The entry is genuine.')}</span> ${date(row.time)}: ${ended(wordsFor(row, this.#named))}
-        ${signedBy(proven, this.#named)}
+        <span class="good">${t('The entry is genuine.')}</span> ${date(row.time)}:
+        ${ended(this.#named(describeEntry(row, t)))} ${signedBy(proven, this.#named)}
       </p>
       <p class="quiet">${t('Entry {0}, of the mesh', count(row.index))} <code>${meshId}</code></p>`
   }
@@ -119,7 +119,7 @@ export default class JournalRoom extends Room {
     const oldest = rows.at(-1)
     const older = () => this.#show(this.#kind, Date.parse(oldest!.time) - 1)
     return html`<ol class="log">
-        ${rows.map((row) => this.#entry(row))}
+        ${withPinNames(rows).map((row) => this.#entry(row))}
       </ol>
       ${oldest === undefined ? html`<p class="quiet">${t('There are no entries of this kind.')}</p>` : nothing}
       <div class="line">
@@ -136,7 +136,7 @@ export default class JournalRoom extends Room {
       <button class="link" aria-label=${t('{0}, entry {1}', date(row.time), row.index)} @click=${open}>
         ${date(row.time)}
       </button>
-      ${ended(wordsFor(row, this.#named))}
+      ${ended(this.#named(describeEntry(row, t)))}
     </li>`
   }
 
@@ -171,6 +171,15 @@ export default class JournalRoom extends Room {
     this.#to = to
     this.#rows.refresh()
   }
+}
+
+/** Only the entry that adds a pin has its name, so it lends the name to the others. */
+function withPinNames(rows: readonly JournalRow[]): JournalRow[] {
+  const named = rows.filter(({ type, data }) => type === 'pin' && data['name'])
+  const names = new Map(named.map(({ data }) => [data['cid'], data['name']]))
+  return rows.map((row) =>
+    row.type === 'pin' ? { ...row, data: { name: names.get(row.data['cid']), ...row.data } } : row,
+  )
 }
 
 function checkedBy({ size, from, witnesses }: JournalHead): TemplateResult {

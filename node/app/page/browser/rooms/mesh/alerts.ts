@@ -7,6 +7,8 @@ import { problem, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
 
 const SILENCE_S = 7200
+/** Only the first clause of an alert is bold, and only if it is short. */
+const TITLE = /^.{1,60}?(?=[,;] | \(|$)|^.{1,60}?(?=: )/
 
 /** The alerts that fire, with what to do. It shows nothing while there are none. */
 class AlertList extends Room {
@@ -25,8 +27,9 @@ class AlertList extends Room {
   #item({ id, text, action, severity, sinceMs, isSilenced }: Alert): TemplateResult {
     const silence = () =>
       this.#silencing.run(() => post<typeof silenceAlert>('/api/v1/alerts/silence', { id, forSeconds: SILENCE_S }))
+    const title = TITLE.exec(text)?.[0] ?? ''
     return html`<div class="problem alert ${isSilenced ? 'info' : severity}">
-      <p><strong>${text}</strong></p>
+      <p><strong>${title}</strong>${text.slice(title.length)}</p>
       <p class="quiet">
         ${t('Since {0}.', date(sinceMs))} ${isSilenced ? t('It is silenced.') : nothing}
         ${withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}

@@ -1,11 +1,13 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { drainMember, labelMember, removePeer } from '../../../../../mesh/cell/routes.ts'
 import type { CellMemberRow } from '../../../../../mesh/cell/schemas.ts'
+import { describeRow, formatT } from '../../../../../sensing/coherence/overview/words.ts'
 import { post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { count, decimal, milliseconds } from '../../format.ts'
+import { count, milliseconds } from '../../format.ts'
 import { Action } from '../../live.ts'
 import { problem } from '../../room.ts'
+import { LANGUAGE } from '../../sync.ts'
 import type { MeshNode } from './overview.ts'
 import { t } from '../../words.ts'
 
@@ -40,7 +42,7 @@ class NodeDialog extends Dialog {
       [t('Version'), node.version ?? t('not known')],
       [t('Connection'), connectionOf(node)],
       [t('Reachability'), reachabilityOf(node)],
-      [t('Signal |T|²'), node.t === null ? t('no signal') : decimal(node.magnitudeSquared, 3)],
+      ['T_sync', node.sync ? `${formatT(node.sync.tSync, LANGUAGE)}, ${describeRow(node.sync, LANGUAGE)}` : '-'],
       [t('Peer id'), html`<code>${node.peerId}</code>`],
     ]
     if (node.allow !== undefined)

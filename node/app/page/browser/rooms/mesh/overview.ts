@@ -1,11 +1,14 @@
 import type { Alert } from '../../../../../ops/alerts/routes.ts'
 import type { ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
-import type { CoherenceDocument, LockStatus } from '../../../../../sensing/coherence/schemas.ts'
+import type { SyncOverview, SyncRow } from '../../../../../sensing/coherence/overview/schema.ts'
+import { describeRow } from '../../../../../sensing/coherence/overview/words.ts'
+import type { CoherenceDocument } from '../../../../../sensing/coherence/schemas.ts'
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
 import { titleOfCheck, type Health } from '../../../../../ops/status/health.ts'
 import { count, date, list, plural } from '../../format.ts'
+import { LANGUAGE } from '../../sync.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
 
@@ -13,6 +16,7 @@ import { t } from '../../words.ts'
 export interface OverviewData {
   status: StatusDocument
   coherence: CoherenceDocument | undefined
+  sync: SyncOverview | undefined
   peers: readonly PeerRow[] | undefined
   /** The number of known peers in each cell, of which `peers` may have only some. */
   cells?: readonly { cell: string; peers: number }[] | undefined
@@ -46,23 +50,30 @@ export interface MeshNode {
   link: PeerRow['link']
   reachability: PeerRow['reachability']
   roundTripMs: number | null
-  /** null while nothing is heard of its signal */
+  /** The node's hand in the picture; null if it has none. */
   t: readonly [number, number] | null
-  magnitudeSquared: number
-  collapsed: boolean
-  dissents: boolean
-  standing?: LockStatus | undefined
+  /** The colour of that hand. */
+  state: SyncRow['state']
+  /** Undefined if the node has no T_sync, or is not among those that the overview lists. */
+  sync: SyncRow | undefined
+}
+
+/** The phase of a clock turns once in this time. */
+const CLOCK_CYCLE_MS = 10_000
+
+function handOf({ tSync, offsetMs }: SyncRow): MeshNode['t'] {
+  const angle = (2 * Math.PI * (offsetMs ?? 0)) / CLOCK_CYCLE_MS
+  return tSync === null ? null : [tSync * Math.cos(angle), tSync * Math.sin(angle)]
 }
 
 /** Every node that is known here, this one first, then by operator and name. */
-export function nodesOf({ status, coherence, peers = [] }: OverviewData): MeshNode[] {
+export function nodesOf({ status, coherence, sync, peers = [] }: OverviewData): MeshNode[] {
   const reports = new Map(coherence?.reports.filter(({ state }) => state === 'fresh').map((row) => [row.peerId, row]))
-  const heard = (peerId: string) => {
-    const report = reports.get(peerId)
-    const { t = null, magnitudeSquared = 0, collapsed = false, dissents = false } = report ?? {}
-    // The chain counts a site that is still warming up as a dissenter, although it may well agree.
-    const standing = report?.standing
-    return { t, magnitudeSquared, collapsed, dissents: dissents && standing?.state !== 'warming', standing }
+  const rows = new Map(sync?.nodes.map((row) => [row.peerId, row]))
+  const heard = (peerId: string): Pick<MeshNode, 't' | 'state' | 'sync'> => {
+    const [report, row] = [reports.get(peerId), rows.get(peerId)]
+    const state = row?.state ?? (report?.collapsed && !report.dissents ? 'in-step' : 'unknown')
+    return { t: report?.t ?? (row ? handOf(row) : null), state, sync: row }
   }
   const { peerId, name, role, allow, cell, version } = status
   const here = { version, isSelf: true, isConnected: true, link: null, roundTripMs: null }
@@ -97,6 +108,7 @@ export function sizesOf({ status, coherence, cells = [] }: OverviewData): Map<st
 export const sumOf = (sizes: Map<string, number>): number => [...sizes.values()].reduce((sum, size) => sum + size, 0)
 
 const MAX_NAMED = 10
+const MAX_EXPLAINED = 3
 const TONES = ['bad', 'watch', 'quiet'] as const
 const ALERT_TONES = { critical: 'bad', warning: 'watch', info: 'quiet' } as const
 
@@ -121,7 +133,7 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
     ...(health === undefined ? problemsOf(known) : findingsOf(known, health)),
     // No note may sound worse than the verdict.
     ...seen.map((note): Note => (health?.state === 'good' ? { ...note, tone: 'quiet' } : note)),
-    ...outOfPhase(nodes),
+    ...outOfStep(known),
     ...beliefOf(known),
   ]
   notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
@@ -198,11 +210,14 @@ function pinNotes({ lacking = [] }: OverviewData): Note[] {
   return names.length === 0 ? [] : [{ tone: 'watch', text: t('Pins with too few copies: {0}', list(names)) }]
 }
 
-/** A node that is out of phase reports what it measures, so this is a note and not a fault. */
-function outOfPhase(nodes: readonly MeshNode[]): Note[] {
-  const others = nodes.filter(({ dissents }) => dissents).map(({ name }) => name)
-  if (others.length === 0) return []
-  return [{ tone: 'quiet', text: t('Not phase-locked with the mesh: {0}', someOf(others)) }]
+/** A node that is out of step reports what it measures, so this is a note and not a fault. */
+function outOfStep({ sync }: OverviewData): Note[] {
+  const rows = sync?.nodes.filter(({ state, reason }) => state === 'out-of-step' || reason === 'stalled') ?? []
+  const others = rows.slice(MAX_EXPLAINED).map(({ name }) => name)
+  return [
+    ...rows.slice(0, MAX_EXPLAINED).map((row) => t('The node {0} is {1}', row.name, describeRow(row, LANGUAGE))),
+    ...(others.length === 0 ? [] : [t('Also not in step: {0}', someOf(others))]),
+  ].map((text) => ({ tone: 'quiet', text }))
 }
 
 function beliefOf({ believed, recovery }: OverviewData): Note[] {

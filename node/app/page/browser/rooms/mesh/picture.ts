@@ -107,10 +107,10 @@ const STATES = ['open', 'steady', 'apart'] as const
 type Signal = Omit<Hand, 'colour'> & { state: (typeof STATES)[number] }
 
 function signalOf({ x, y, node }: Place & { node: MeshNode }): Signal[] {
-  const { peerId, t, magnitudeSquared, isConnected, isHeard, dissents, collapsed } = node
+  const { peerId, t, isConnected, isHeard } = node
   if (t === null || !(isConnected || isHeard)) return []
-  const length = Math.sqrt(magnitudeSquared) * LONGEST_HAND
-  const state = dissents ? 'apart' : collapsed ? 'steady' : 'open'
+  const length = Math.hypot(...t) * LONGEST_HAND
+  const state = node.state === 'out-of-step' ? 'apart' : node.state === 'in-step' ? 'steady' : 'open'
   return [{ peerId, x, y, length, state, angle: Math.atan2(t[1], t[0]) }]
 }
 
@@ -129,7 +129,6 @@ function operatorsOf({ nodes, sizes, summaries }: MeshPicture): MeshNode[] {
       cell,
       isHeard: summary !== undefined,
       t: heard.length === 0 && !summary ? null : common,
-      magnitudeSquared: common[0] ** 2 + common[1] ** 2,
     }
   })
 }

@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { listAlerts } from '../../../../../ops/alerts/routes.ts'
 import type { listMembers } from '../../../../../mesh/cell/routes.ts'
 import type { showValidators } from '../../../../../mesh/chain/routes.ts'
+import { describeSource, formatSyncState, formatT } from '../../../../../sensing/coherence/overview/words.ts'
 import type { showCoherence } from '../../../../../sensing/coherence/routes.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
@@ -9,10 +10,11 @@ import type { PinStatus } from '../../../../../files/pins/schemas.ts'
 import type { showHealth, showStatus } from '../../../../../ops/status/routes.ts'
 import { get, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
-import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
+import { count, milliseconds } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { outlookOf, lockStatusOf } from '../../lock-status.ts'
 import { isExcluded, missing, problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
+import { figure, syncFigures } from '../../sync-figures.ts'
+import { followSync, LANGUAGE, toneOf } from '../../sync.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
 import './ask.ts'
@@ -31,10 +33,8 @@ const MAX_LACKING = 100
 const MAX_PEERS = 400
 /** The limit on rows in the table. Other nodes can be found by a search. */
 const MAX_ROWS = 50
-/** Part of the weight that must agree for the mesh to be phase-locked. */
-const NEEDED = 2 / 3
 
-/** The overview: whether all is well, which nodes are present and phase-locked, and whether all pins are held. */
+/** The overview: whether all is well, which nodes are present and in step, and whether all pins are held. */
 export default class MeshRoom extends Room {
   readonly #status = new Live(this, (signal) => get<typeof showStatus>('/api/v1/status', {}, signal), {
     kept: 'status',
@@ -45,6 +45,7 @@ export default class MeshRoom extends Room {
     kept: 'coherence',
     on: ['coherence'],
   })
+  readonly #sync = followSync(this)
   readonly #peers = new Live(this, (signal) => peersMatching('', signal), {
     kept: 'peer overview',
     on: PEERS,
@@ -102,6 +103,7 @@ export default class MeshRoom extends Room {
     const known: OverviewData = {
       status,
       coherence: this.#coherence.value,
+      sync: this.#sync.value,
       peers: this.#peers.value?.peers,
       cells: this.#peers.value?.cells,
       isLarge: this.#peers.value?.isLarge,
@@ -124,7 +126,8 @@ export default class MeshRoom extends Room {
         ${this.#steps(known, nodes)}
         ${nodes.length === 1 && nodes[0]!.t === null ? nothing : html`<mesh-picture .nodes=${nodes} .sizes=${sizesOf(known)} .summaries=${known.coherence?.cells}></mesh-picture>`}
         <dl class="figures">
-          ${phase(known)} ${held(known, this.#lacking.error)} ${this.#newest(status.chain.height)}
+          ${known.sync && syncFigures(known.sync)} ${held(known, this.#lacking.error)}
+          ${this.#newest(status.chain.height)}
         </dl>
       </div>
       <section>
@@ -132,7 +135,9 @@ export default class MeshRoom extends Room {
           <h2>${t('Nodes')}</h2>
           ${this.canChange && status.allow === undefined ? html`<button @click=${this.#invite}>${t('Invite a machine')}</button>` : nothing}
         </header>
-        ${problem(this.#inviting.error)} ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
+        ${known.sync && html`<p class="quiet">T_sync: ${describeSource(known.sync, LANGUAGE)}</p>`}
+        ${problemOfPart(this.#sync.error)} ${problem(this.#inviting.error)}
+        ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
         <mesh-question></mesh-question>
       </section>
       <light-panel .canChange=${this.canChange}></light-panel>
@@ -167,7 +172,6 @@ export default class MeshRoom extends Room {
   #table(nodes: readonly MeshNode[], unlisted: number): TemplateResult {
     const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.includes(this.#search))
     const shown = found.slice(0, MAX_ROWS)
-    const hasSignals = nodes.some((node) => node.t !== null)
     return html`${nodes.length > MAX_ROWS || this.#search !== '' ? this.#searching() : nothing}
       ${
         found.length > shown.length
@@ -178,14 +182,10 @@ export default class MeshRoom extends Room {
         <thead>
           <tr>
             <th>${t('Node')}</th>
-            <th>${t('Operator')}</th>
+            <th class="wide">${t('Operator')}</th>
             <th>${t('Role')}</th>
-            ${
-              hasSignals
-                ? html`<th>${t('Signal')}</th>
-                    <th class="number">|T|²</th>`
-                : html`<th>${t('Connection')}</th>`
-            }
+            <th class="number">T_sync</th>
+            <th>${t('State')}</th>
             <th class="number wide">${t('Round trip')}</th>
             <th class="wide">${t('Version')}</th>
           </tr>
@@ -195,10 +195,10 @@ export default class MeshRoom extends Room {
             (node) =>
               html`<tr class=${node.isConnected ? '' : 'away'}>
                 <th scope="row"><button class="link" @click=${() => this.#choose(node)}>${node.name}</button></th>
-                <td>${node.cell}</td>
+                <td class="wide">${node.cell}</td>
                 <td>${node.role}</td>
-                <td>${hasSignals ? signalOf(node, this.#coherence.value?.reference) : connectionOf(node)}</td>
-                ${hasSignals ? html`<td class="number">${node.t === null ? '' : decimal(node.magnitudeSquared, 2)}</td>` : nothing}
+                <td class="number">${formatT(node.sync?.tSync, LANGUAGE)}</td>
+                <td>${stateOf(node)}</td>
                 <td class="number wide">${node.roundTripMs === null ? '' : milliseconds(node.roundTripMs)}</td>
                 <td class="wide">${node.version}</td>
               </tr>`,
@@ -248,35 +248,6 @@ function words({ title, tone, notes }: Overview): TemplateResult {
     </ul>`
 }
 
-function figure(name: string, value: unknown, more: unknown): TemplateResult {
-  return html`<div>
-    <dt>${name}</dt>
-    <dd class="value">${value}</dd>
-    <dd class="quiet">${more}</dd>
-  </div>`
-}
-
-function phase({ status: { global }, coherence }: OverviewData): TemplateResult | typeof nothing {
-  const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
-  if (weightReporting === 0) return nothing
-  if (global.isUnknown) return figure(t('Signals'), t('Unknown'), t('This node does not hear enough of the mesh.'))
-  const agree = t(
-    '{0} % of the voting weight is phase-locked in the same direction; {1} % is needed.',
-    Math.round(weightAgreeing * 100),
-    Math.ceil(NEEDED * 100),
-  )
-  const figures = t(
-    '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}',
-    agree,
-    decimal(magnitudeSquared, 2),
-    global.isFalseAlarmUnknown ? t('not known on this node') : chance(falseAlarm),
-  )
-  const { asOf } = global
-  const since = asOf && t('As of epoch {0}, at {1}.', asOf.epoch, shortTime(Date.parse(asOf.time) / 1000, 1))
-  const [heading, reason] = collapsed ? [t('Phase-locked'), ''] : outlookOf(coherence?.outlook)
-  return figure(t('Signals'), heading, [since, reason || figures].filter(Boolean).join(' '))
-}
-
 function held(
   { status: { pins, cell }, lacking = [], isLackingCut }: OverviewData,
   error: ApiError | undefined,
@@ -299,14 +270,11 @@ function connectionOf({ isConnected, isSelf }: MeshNode): string {
   return isSelf ? t('this node') : isConnected ? t('connected') : t('not connected')
 }
 
-function signalOf(
-  { isConnected, isSelf, t: heard, dissents, collapsed, standing }: MeshNode,
-  reference: Parameters<typeof lockStatusOf>[1],
-): string {
-  if (!isConnected && !isSelf) return t('not connected')
-  if (heard === null) return t('none')
-  if (dissents && collapsed) return t('out of phase')
-  return collapsed ? t('phase-locked') : lockStatusOf(standing, reference)
+/** A node without a T_sync shows only whether it is connected. */
+function stateOf(node: MeshNode): TemplateResult | string {
+  const { sync } = node
+  if (sync === undefined || sync.state === 'none') return connectionOf(node)
+  return html`<span class=${toneOf(sync)}>${formatSyncState(sync, LANGUAGE)}</span>`
 }
 
 customElements.define('mesh-room', MeshRoom)

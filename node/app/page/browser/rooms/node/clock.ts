@@ -11,8 +11,8 @@ import { PageElement } from '../../element.ts'
 
 const REFRESH_MS = 8000
 const STATES = {
-  'in step': t('in step'),
-  listening: t('not in step yet'),
+  'in step': t('knows mesh time'),
+  listening: t('does not know mesh time yet'),
   holdover: t('without a quorum'),
   silent: t('does not answer'),
   unsupported: t('needs an upgrade'),

@@ -52,7 +52,7 @@ export default class NodeRoom extends Room {
     const { name, role, cell, version, uptimeSeconds, memory, peerId, addresses } = status
     return html`<h1>${name}</h1>
       <p class="quiet">
-        ${t('Role {0}, cell {1}, version {2}, up for {3}, {4} of memory', role, cell, version, duration(uptimeSeconds), bytes(memory.rssBytes))}
+        ${t('Role {0}, cell {1}, version {2}, up for {3}, {4} of RAM', role, cell, version, duration(uptimeSeconds), bytes(memory.rssBytes))}
       </p>
       ${status.lines?.some(({ label }) => label === 'update') ? html`<section><update-rollout></update-rollout></section>` : nothing}
       <section>${this.#health()}</section>
