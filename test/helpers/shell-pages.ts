@@ -14,6 +14,17 @@ export async function readTour(): Promise<string> {
   return script
 }
 
+/** `kairos up` starts the ordinary program, so a test of another one must start the tour's nodes itself. */
+export function withoutUp(tour: string): string {
+  return tour.replace(/^(npx kairos (?:--path \S+ )?)up (.*) --no-service$/gm, (_, kairos: string, rest: string) =>
+    [
+      `${kairos}${rest.startsWith('--') ? 'init' : 'join'} ${rest}`,
+      `${kairos}run &`,
+      `until ${kairos}status -q >/dev/null 2>&1; do sleep 0.2; done`,
+    ].join('\n'),
+  )
+}
+
 /**
  * Runs the commands of a page in bash, in a fresh project that has the command `kairos`, the libraries and the README. The
  * first command that fails ends the script. Otherwise it ends when all its background processes have ended.
@@ -29,7 +40,10 @@ export async function runAsTyped(stage: Stage, script: string, bin = BIN): Promi
   // Each poll starts a process, so frequent polls would slow down the node that they wait for.
   await writeFile(stage.path('sleep'), '#!/bin/sh\nPATH=${PATH#*:} exec sleep 1\n', { mode: 0o755 })
   const env = cleanEnv({ PATH: [stage.path(), dirname(process.execPath), process.env['PATH']].join(':') })
-  const child = spawn('bash', ['-e', '-o', 'pipefail', '-c', `${script}\nwait`], { cwd: project, env, detached: true })
+  // The nodes of `kairos up` are no children of the script, so they would outlive one that fails.
+  const stopAll = `find "${project}" -name service.lock | while read -r lock; do npx kairos --path "\${lock%/*}" stop; done`
+  const whole = `trap '[ $? = 0 ] || { ${stopAll}; } >&2' EXIT\n${script}\nwait`
+  const child = spawn('bash', ['-e', '-o', 'pipefail', '-c', whole], { cwd: project, env, detached: true })
   child.stdin.end()
   return stage.watch(child).end
 }

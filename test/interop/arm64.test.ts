@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import manifest from '../../package.json' with { type: 'json' }
 import { BIN } from '../helpers/kairos.ts'
 import { Stage } from '../helpers/processes.ts'
-import { readTour, runAsTyped } from '../helpers/shell-pages.ts'
+import { readTour, runAsTyped, withoutUp } from '../helpers/shell-pages.ts'
 import { requireProgram } from './programs.ts'
 
 const LIBRARIES = '/usr/aarch64-linux-gnu'
@@ -38,10 +38,9 @@ describe('Kairos on an emulated Cortex-A53, the processor of the Raspberry Pi Ze
   it('runs the tour with a full and a light node in the small profile', async () => {
     const emulated = `exec qemu-aarch64 -cpu cortex-a53 -L ${LIBRARIES} "${await installNode()}" "${BIN}" "$@"`
     await writeFile(stage.path('emulated'), `#!/bin/sh\n${emulated}\n`, { mode: 0o755 })
-    const tour = (await readTour())
-      .replace('--profile test', '--profile test,small')
-      .replace('invite --sleeps', 'invite --role light')
-      .replace('--name two', '--name two --profile small')
+    const tour = withoutUp(await readTour())
+      .replaceAll('--profile test', '--profile test,small')
+      .replace('invite -q', 'invite --role light -q')
     const { code, stdout, stderr } = await runAsTyped(stage, tour, stage.path('emulated'))
     expect(code, `${stdout}\n${stderr}`).to.equal(0)
     expect(stdout.split('\n')).to.include('# Kairos')

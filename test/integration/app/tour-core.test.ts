@@ -5,7 +5,7 @@ import { expect } from 'chai'
 import { bundleVariant } from '../../../bootstrap/build/bundle.js'
 import { ROOT } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
-import { readTour, runAsTyped } from '../../helpers/shell-pages.ts'
+import { readTour, runAsTyped, withoutUp } from '../../helpers/shell-pages.ts'
 import { needs } from '../../helpers/systems.ts'
 
 describe('the tour in README.md', () => {
@@ -25,7 +25,7 @@ describe('the tour in README.md', () => {
     await writeFile(stage.path('core.mjs'), program, { mode: 0o755 })
     const { code, stdout, stderr } = await runAsTyped(
       stage,
-      `npx kairos help\n${await readTour()}`,
+      `npx kairos help\n${withoutUp(await readTour())}`,
       stage.path('core.mjs'),
     )
     expect(code, `${stdout}\n${stderr}`).to.equal(0)

@@ -14,7 +14,7 @@ describe('the tutorials', () => {
   })
   afterEach(() => stage.close())
 
-  for (const file of ['t-sync.md', 'files.md', 'sensor.md', 'application.md']) {
+  for (const file of ['t-sync.md', 'glyphs-and-memory.md', 'files.md', 'sensor.md', 'application.md']) {
     it(`${file} runs as written, prints what it shows, and stops what it started`, async () => {
       const { script, shown } = partsOf(readFileSync(join(TUTORIALS, file), 'utf8'))
       const { code, stdout, stderr } = await runAsTyped(stage, script)
