@@ -1,14 +1,14 @@
 import type { StatusDocument } from '../../node/app/start/operations.ts'
-import { counted } from '../../node/base/cli/text.ts'
 import type { PinStatusDocument } from '../../node/files/pins/schemas.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { rest } from '../../protocols/shared/pause.ts'
 import { kairos } from './cli.ts'
 import { documentAt } from './client.ts'
-import { pinGlyphs } from './glyphs.ts'
+import { listGlyphs, pinGlyphs } from './glyphs.ts'
 import { SIGNAL } from './plan.ts'
 import type { PlacedNode } from './prepare.ts'
 import { RECORDING } from './replay.ts'
+import { say } from './say.ts'
 
 const PIN = 'weather.csv'
 const LOOK_MS = 1000
@@ -45,7 +45,9 @@ export class Story {
   /** Pins the recording and the glyphs. It never rejects. */
   async pin(): Promise<void> {
     await this.#tell('pin', () => this.#pinRecording())
-    await this.#tell('glyph', () => this.#pinGlyphs())
+    let adding = Promise.resolve()
+    await this.#tell('glyph', () => this.#seeGlyph((adding = pinGlyphs(this.#node, this.#stop))))
+    await adding.catch((error: unknown) => this.#stop.aborted || say(`a glyph is not pinned: ${messageOf(error)}`))
   }
 
   /** Waits for the signed lock, takes a snapshot of it, and waits for the dissenter. It never rejects. */
@@ -91,10 +93,15 @@ export class Story {
     }
   }
 
-  async #pinGlyphs(): Promise<Sight> {
-    const names = await pinGlyphs(this.#node, this.#stop)
-    const command = names.includes('Box') ? 'glyph show box' : 'glyph ls'
-    return { text: `The cell keeps ${counted(names.length, 'glyph')}.`, command }
+  /** On a busy machine, twelve glyphs take a while, so the first one is told as soon as it is pinned. */
+  async #seeGlyph(adding: Promise<void>): Promise<Sight> {
+    let isOver = false
+    const ended = adding.catch(() => undefined).then(() => (isOver = true))
+    for (; ; await Promise.race([ended, rest(LOOK_MS, this.#stop)])) {
+      const [wasOver, names] = [isOver, await listGlyphs(this.#node, this.#stop)]
+      if (names.includes('Box')) return { text: 'The glyph Box is signed and pinned.', command: 'glyph show box' }
+      if (wasOver) return adding.then(() => ({ text: 'The cell keeps glyphs of its own.', command: 'glyph ls' }))
+    }
   }
 
   async #takeSnapshot(): Promise<Sight> {

@@ -10,7 +10,8 @@ import { Screen } from './screen.ts'
 import type { Sight, Story } from './story.ts'
 import { Changes, introductionOf, sightLine, table } from './view.ts'
 
-const REFRESH_MS = 1000
+/** Each look costs all nine nodes some work, which a small machine notices. */
+const REFRESH_MS = 2000
 
 /** Shows the mesh, or tells what changes in it, until it is stopped or `seconds` are over. */
 export async function watch(

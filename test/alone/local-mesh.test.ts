@@ -75,14 +75,13 @@ describe('local mesh', () => {
     })
 
     it('tells the progress of its nodes, and then its story, with commands that work', async () => {
-      expect(launcher.stderr())
-        .to.match(/\d of 9 nodes are ready/)
-        .and.include('delta-1 replays 10 % faster')
+      expect(launcher.stderr()).to.match(/\d of 9 nodes are ready/)
+      await launcher.until('what is staged', () => launcher.stderr().includes('delta-1 replays 10 % faster'))
       const sights = [
         [/has signed the lock\./, /phase-locked/],
         [/names the dissenter delta-1\./, /^delta-1 .* 6[56][.\d]* a minute/m],
         [/The recording has [23] copies\./, /alpha-2/],
-        [/keeps 12 glyphs\./, /Four sides of four seconds/],
+        [/The glyph Box is signed and pinned\./, /Four sides of four seconds/],
         [/A memory snapshot keeps the lock\./, /^verified: +yes/m],
       ]
       for (const [text, shown] of sights) {

@@ -82,7 +82,7 @@ describe('the mesh of docker-compose.yml', () => {
   })
 
   it('tells the story of npm start: a signed lock, the dissenter, a pin, a glyph and a snapshot', async () => {
-    const sights = [/signed the lock/, /names the dissenter delta-1/, /has \d copies/, /12 glyphs/, /memory bafy/]
+    const sights = [/signed the lock/, /names the dissenter delta-1/, /has \d copies/, /glyph show box/, /memory bafy/]
     const logs = () => compose('logs', '--no-color', 'story')
     for (const sight of sights) await eventually(String(sight), async () => sight.test(await logs()), READY_MS)
     await eventually('the light site is in step', async () => (await statusOf('light'))?.coherence?.collapsed, READY_MS)
