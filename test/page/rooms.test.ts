@@ -131,7 +131,7 @@ describe('the page, on a mesh of two nodes', function () {
       await looking.inspect('invite-full')
       const asked = page.waitForRequest('**/api/v1/invite')
       await page.getByRole('button', { name: 'Make a link' }).click()
-      await sees(/^kairos join kairos:/)
+      await sees(/^kairos up kairos:/)
       await page.keyboard.press('Escape')
       return (await asked).postDataJSON().sleeps
     }

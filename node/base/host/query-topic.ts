@@ -44,6 +44,8 @@ export interface QueryDeclaration {
   moreColumns?: readonly QueryColumn[]
   /** Clearer titles for some columns. Conditions still name a column by its own title, which is released. */
   titles?: Readonly<Record<string, string>>
+  /** By title, what a column shows in place of a row's value. Conditions and JSON keep the value, which is released. */
+  shownAs?: Readonly<Record<string, (row: PeerValue) => string | undefined>>
   /**
    * For a topic with pages: the key whose value, given as `after`, continues the answer. Every row has that key, unless
    * it is `next`, which a page that is not the last has in a last row of its own.

@@ -22,6 +22,10 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     need: ['pin.read'],
     params: ['cid', 'limit', 'after'],
     cursor: 'next',
+    shownAs: {
+      NAME: (pin) =>
+        pin.at('name').value() === '' && pin.at('fileName').value() ? pin.at('fileName').text() : undefined,
+    },
     columns: [
       ['CID', 60, (pin) => pin.at('cid').text()],
       ['NAME', 20, 'name'],

@@ -86,9 +86,14 @@ const NODE: Field = {
 
 /** The first field is always `node`. */
 export function fieldsOf(topic: string): Field[] {
-  const { columns = [], moreColumns = [], titles = {} } = declaredTable('queries')[topic] ?? {}
+  const { columns = [], moreColumns = [], titles = {}, shownAs = {} } = declaredTable('queries')[topic] ?? {}
   const fields = [...columns.map((one) => fieldOf(one, true)), ...moreColumns.map((one) => fieldOf(one, false))]
-  return [NODE, ...fields.map((field) => ({ ...field, title: titles[field.title] ?? field.title }))]
+  const show = ({ title, text, ...field }: Field): Field => ({
+    ...field,
+    title: titles[title] ?? title,
+    text: (answer) => shownAs[title]?.(new UntrustedValue(answer.data)) ?? text(answer),
+  })
+  return [NODE, ...fields.map(show)]
 }
 
 /** @throws {CodedError} E_INVALID_INPUT, with the list of the topic's fields */

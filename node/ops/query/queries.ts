@@ -32,6 +32,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   },
   doctor: {
     need: ['status.read'],
+    shownAs: { VERDICT: (row) => (row.at('isAdvice').value() === true ? 'note' : undefined) },
     columns: [
       ['VERDICT', 8, 'verdict', ['ok', 'warn', 'bad']],
       ['CHECK', 18, 'check', 'words'],

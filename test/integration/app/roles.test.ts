@@ -64,6 +64,14 @@ describe('a mesh with a node of each role', () => {
       expect(await stage.did(node, ['doctor'])).not.to.match(/^(WARN|BAD)/m)
     })
 
+  it('shows no warning in a query of all doctors, whose JSON keeps the released verdict', async () => {
+    const line = ['query', 'doctor', '--all']
+    expect(await stage.did('one', line))
+      .to.match(/^one +note +backup /m)
+      .and.not.match(/^\w+ +(warn|bad) /m)
+    expect(await stage.did('one', [...line, '--where', 'verdict=warn', '--json'])).to.contain('"verdict":"warn"')
+  })
+
   it('lists the nodes without a vote among the members, beside the table that programs read', async () => {
     const { stdout, stderr } = await stage.kairos('one', ['members'])
     expect(stdout.trim().split('\n')).to.have.length(3)
@@ -79,6 +87,7 @@ describe('a mesh with a node of each role', () => {
       const added = await scene.did('add', file, '--pin', '--wait')
       expect(added.includes('on this node only')).to.equal(node === 'witness')
       expect(await scene.did('pin', 'ls')).to.match(new RegExp(`^baf\\w+ +${name} `, 'm'))
+      if (node === 'one') expect(await scene.did('query', 'pins')).to.match(new RegExp(` ${name} +pinned`))
       expect(await scene.did('cat', name)).to.equal(`the taxes of ${node}`)
       const pin = await stage.json(node, ['pin', 'ls', name])
       expect(pin).to.deep.include({ name: '', fileName: name, metadata: {} })

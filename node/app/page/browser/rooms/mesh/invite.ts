@@ -100,7 +100,7 @@ export default class InviteDialog extends Dialog {
     twoVoters,
   }: InviteDocument): TemplateResult {
     const good = uses === 1 ? t('for one node') : t('for {0} nodes', uses)
-    const command = html`<ticket-text .text=${`kairos join ${link}`}></ticket-text>`
+    const command = html`<ticket-text .text=${`kairos up ${link}`}></ticket-text>`
     return html`${advice(twoVoters)} ${advice(warning)}
       ${
         role === 'light'
