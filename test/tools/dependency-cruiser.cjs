@@ -18,7 +18,7 @@ const CORE = [
   'base/[^/]+',
   'mesh/(cell|chain|clock|membership|network)',
   'files/(content|names|pins)',
-  'sensing/(coherence|journal|signals|witness)',
+  'sensing/(clocks|coherence|journal|signals|witness)',
   'ops/(admin|query|status|tasks)',
   'app/start',
 ].join('|')

@@ -24,6 +24,11 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
       boundMs: () => time().boundMs(),
       fromHost: (hostMs) => time().fromHost(hostMs),
     },
+    meshRounds: {
+      offset: () => time().offset(),
+      hurry: () => time().hurry(),
+      listen: (onRound) => void (time().onRound = onRound),
+    },
     scheduler,
     membership,
     privateKey,

@@ -32,3 +32,21 @@ export interface KeptMeshTime extends MeshTime {
    */
   readonly keep: () => Promise<void>
 }
+
+/** Where the machine's clock stands against the estimate of mesh time. */
+export interface ClockOffset {
+  aheadMs: number
+  /** The bound of the estimate. A time that is ahead of it, because it must not go backwards, does not widen this. */
+  boundMs: number
+  /** The estimate minus the monotonic clock. It leaps when mesh time steps. */
+  meshOffsetMs: number
+}
+
+/** The rounds in which a node measures mesh time. */
+export interface MeshRounds {
+  readonly offset: () => ClockOffset
+  /** Lets the next rounds follow each other quickly. */
+  readonly hurry: () => void
+  /** Sets the one function that is called at the end of each round. */
+  readonly listen: (onRound: (() => void) | undefined) => void
+}

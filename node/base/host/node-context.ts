@@ -10,7 +10,7 @@ import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 import type { EventLog, NodeEvent } from './events.ts'
 import type { Feature } from './feature.ts'
-import type { KeptMeshTime } from './mesh-time.ts'
+import type { KeptMeshTime, MeshRounds } from './mesh-time.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /**
@@ -22,6 +22,7 @@ export interface EarlyContext {
   paths: Paths
   /** The time that the nodes of the mesh share, for comparing events between sites. */
   meshTime: KeptMeshTime
+  meshRounds: MeshRounds
   /** For periodic work that begins and ends while the node runs. Other periodic work belongs in `tasks`. */
   scheduler: Scheduler
   /** The key of this node's identity. */

@@ -1,5 +1,5 @@
 import { encodeClock, UNKNOWN_CLOCK } from '../../../consensus/chain/clocks.ts'
-import type { ClockOffset } from '../../mesh/clock/index.ts'
+import type { ClockOffset } from '../../base/host/mesh-time.ts'
 
 const CYCLE_MS = 10_000
 /** With a wider bound, a round says too little about the clock. */

@@ -11,9 +11,9 @@ import {
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { holds, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
+import type { ClockOffset } from '../../base/host/mesh-time.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ROLES } from '../../base/host/roles.ts'
-import type { ClockOffset } from '../../mesh/clock/index.ts'
 import type { ClockBoard } from './board.ts'
 import { ClockMeter, type Median } from './meter.ts'
 

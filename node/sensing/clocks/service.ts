@@ -13,7 +13,6 @@ import { ACCEPT, reject } from '../../../protocols/shared/verdict.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { TopicSpec } from '../../base/host/network-hooks.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
-import { clock } from '../../mesh/clock/index.ts'
 import { ClockBoard } from './board.ts'
 import { FirstMotion } from './first-motion.ts'
 import { ClockReporter, isNews } from './reporter.ts'
@@ -94,8 +93,8 @@ class ClocksService implements Clocks {
   }
 
   async start(): Promise<void> {
-    const { chain, network, membership } = this.#node
-    const meshClock = this.#node.use(clock)
+    const { chain, network, membership, meshRounds } = this.#node
+    const onRound = (): void => this.#update(this.#reporter.takeRound(meshRounds.offset()))
     await this.#motion.start()
     this.#isRunning = true
     chain.vouchForClocks(this.#voucher.vote)
@@ -103,16 +102,16 @@ class ClocksService implements Clocks {
     membership.addEventListener('admitted', ({ detail }) => void (this.#isRunning && this.#motion.meet(detail.peerId)))
     network.events.on('status', ({ peerId }) => this.#readStatus(peerId))
     network.events.on('disconnected', ({ peerId }) => this.#board.lose(peerId))
-    meshClock.onRound = () => this.#update(this.#reporter.takeRound(meshClock.offset()))
+    meshRounds.listen(onRound)
     this.#adjustListening()
     // Some members have connected while the node was starting.
     for (const peer of network.libp2p.getPeers()) this.#readStatus(peer.toString())
-    meshClock.onRound()
+    onRound()
   }
 
   stop(): void {
     this.#isRunning = false
-    this.#node.use(clock).onRound = undefined
+    this.#node.meshRounds.listen(undefined)
   }
 
   #readStatus(peerId: string): void {
@@ -134,7 +133,7 @@ class ClocksService implements Clocks {
 
   #update(hasTurned?: boolean): void {
     if (!this.#isRunning) return
-    if (hasTurned ?? this.#reporter.update()) this.#node.use(clock).hurry()
+    if (hasTurned ?? this.#reporter.update()) this.#node.meshRounds.hurry()
     this.#adjustListening()
     this.#voucher.look()
     this.#motion.look(this.#board.size > 0)

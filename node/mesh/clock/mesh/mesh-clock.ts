@@ -1,6 +1,6 @@
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { PROMISE_MS, type ClockState } from '../../../../protocols/time/index.ts'
-import type { KeptMeshTime } from '../../../base/host/mesh-time.ts'
+import type { ClockOffset, KeptMeshTime } from '../../../base/host/mesh-time.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { Bounds } from './course.ts'
 import { Discipline, type Moment, type Roster } from './discipline.ts'
@@ -37,15 +37,6 @@ export interface TimeQuality extends Bounds {
 
 interface TimeReading extends TimeQuality {
   time: number
-}
-
-/** Where the machine's clock stands against the estimate of mesh time. */
-export interface ClockOffset {
-  aheadMs: number
-  /** The bound of the estimate. A time that is ahead of it, because it must not go backwards, does not widen this. */
-  boundMs: number
-  /** The estimate minus the monotonic clock. It leaps when mesh time steps. */
-  meshOffsetMs: number
 }
 
 export interface SourceRow {
