@@ -37,7 +37,8 @@ describe('the clocks of a household', function () {
       await mesh.join(role, 'desk', '--role', role)
       await mesh.shows(role, /^T_sync +- +this node is not compared/m, ALL_IN_STEP, /^attic +1\.00/m)
     }
-    const answers = await mesh.did('desk', 'query', 'coherence', '--all')
+    const columns = 't_sync,step,t_global,locked,in-step,made-from'
+    const answers = await mesh.did('desk', 'query', 'coherence', '--all', '--columns', columns)
     expect(answers).to.match(/^phone +1\.00 +in-step +1\.00 +yes +3 of 3 voters +clocks$/m)
     expect(answers).to.match(/^witness +- +none +1\.00 +yes +3 of 3 voters +clocks$/m)
     for (const role of ['witness', 'relay']) await mesh.stop(role)

@@ -42,6 +42,8 @@ export interface QueryDeclaration {
   need?: Need
   /** Further fields, which the table shows only on request. */
   moreColumns?: readonly QueryColumn[]
+  /** The titles of the columns that a terminal shows instead. A pipe and a sum keep `columns`, which are released. */
+  forPeople?: readonly string[]
   /** Clearer titles for some columns. Conditions still name a column by its own title, which is released. */
   titles?: Readonly<Record<string, string>>
   /** By title, what a column shows in place of a row's value. Conditions and JSON keep the value, which is released. */

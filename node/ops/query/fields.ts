@@ -96,6 +96,11 @@ export function fieldsOf(topic: string): Field[] {
   return [NODE, ...fields.map(show)]
 }
 
+/** Returns the columns that people see, if they are not the usual ones. */
+export function fieldsForPeople(topic: string): Field[] | undefined {
+  return declaredTable('queries')[topic]?.forPeople?.map((title) => fieldNamed(topic, title))
+}
+
 /** @throws {CodedError} E_INVALID_INPUT, with the list of the topic's fields */
 export function fieldNamed(topic: string, given: string): Field {
   const fields = fieldsOf(topic)
