@@ -8,8 +8,11 @@ export function formatLockCount({ inStep, of, unit }: LockCount): string {
 }
 
 /** Gives for example `0.67 of the clocks, locked, with 2 of 3 voters in step; attic is silent`. */
-export function formatClocks({ tGlobal, isLocked, count, outOfStep, named }: SignedClocks): string {
-  const value = `${tGlobal.toFixed(2)} of the clocks, ${isLocked ? 'locked' : 'not locked'}, with ${formatLockCount(count)} in step`
+export function formatClocks({ tGlobal, isLocked, count, weightInStep, outOfStep, named }: SignedClocks): string {
+  // With unequal weights, the count alone does not explain the lock.
+  const isEven = Math.abs(count.inStep / count.of - weightInStep) < 0.01
+  const weight = isEven ? '' : ` (${Math.round(100 * weightInStep)} % of the weight)`
+  const value = `${tGlobal.toFixed(2)} of the clocks, ${isLocked ? 'locked' : 'not locked'}, with ${formatLockCount(count)} in step${weight}`
   const nodes = named.map((clock) => `${printable(clock.name)} is ${formatState(clock)}`)
   const more = outOfStep > named.length ? [`${outOfStep - named.length} more are not in step`] : []
   return outOfStep === 0 ? value : `${value}; ${[...nodes, ...more].join(', ')}`

@@ -22,8 +22,11 @@ type Pair = [label: string, value: string]
 const MAX_IN_LINE = 4
 const LOW_POWER = 0.9
 
-/** The chain in one line of `status`. */
-/** @param hasNoSensors - leaves out the value of the sensors, so that it is not taken for that of the clocks */
+/**
+ * The chain in one line of `status`.
+ *
+ * @param hasNoSensors - leaves out the value of the sensors, so that it is not taken for that of the clocks
+ */
 export function chainText(chain: ChainSummary, hasNoSensors = false): string {
   const { height, finalizedMs, magnitudeSquared, behind, problem } = chain
   const head =
@@ -97,10 +100,8 @@ const AFTER_STATE = HEADER.indexOf('STATE') + 1
 export function epochsText(rows: EpochRow[], width?: number): string {
   const drop = ['EVIDENCE', 'CHANGES', 'ROUND', 'REPORTS', 'PROPOSER']
   const ids = ['CID', 'PROPOSER']
-  if (
-    rows.some(({ clocks }) => clocks) &&
-    rows.every(({ reports, magnitudeSquared }) => reports + magnitudeSquared === 0)
-  )
+  // A program that reads the released columns from a pipe must never take the clocks for sensors.
+  if (width !== undefined && rows.some(({ clocks }) => clocks) && rows.every(lacksSensors))
     return narrowTable(
       HEADER.with(AFTER_STATE - 2, 'T_GLOBAL').with(AFTER_STATE - 1, 'CLOCKS'),
       rows.map(clockColumns),
@@ -120,6 +121,15 @@ export function epochsText(rows: EpochRow[], width?: number): string {
     return columns(row).toSpliced(AFTER_STATE, 0, frequency === undefined ? '-' : rhythmText(frequency.hz), dissenters)
   })
   return narrowTable(HEADER.toSpliced(AFTER_STATE, 0, 'FREQUENCY', 'DISSENT'), verdicts, width, { ids, drop })
+}
+
+/** A mesh that compares its sites has sensors even while they are all silent, and may sign an event then. */
+function lacksSensors({
+  reports,
+  magnitudeSquared,
+  reference,
+}: Pick<EpochRow, 'reports' | 'magnitudeSquared' | 'reference'>): boolean {
+  return reports + magnitudeSquared === 0 && reference !== 'mesh'
 }
 
 function clockColumns(row: EpochRow): string[] {
@@ -146,7 +156,7 @@ function columns(row: EpochRow): string[] {
 export function epochText(epoch: EpochDocument, width?: number): string {
   const { certificate, decision } = epoch
   const parts = [
-    list([...headPairs(epoch), ...factPairs(epoch)], width),
+    list([...headPairs(epoch, width !== undefined), ...factPairs(epoch)], width),
     `\nSigned by ${share(certificate.power, certificate.total)} of the power, in round ${certificate.round}:\n`,
     table(
       ['SIGNER', 'POWER'],
@@ -183,12 +193,12 @@ function summaryColumns(summary: NonNullable<EpochDocument['summaries']>[number]
   return [summary.cell, ...counts, (re * re + im * im).toFixed(3), printable(summary.signers.join(', '))]
 }
 
-function headPairs(epoch: EpochDocument): Pair[] {
+function headPairs(epoch: EpochDocument, isForPeople: boolean): Pair[] {
   return [
     ['epoch', `${epoch.height}, ${epoch.cid}`],
     ['time', epoch.time],
     ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
-    ...valuePairs(epoch),
+    ...valuePairs(epoch, isForPeople),
     ['previous', epoch.previous],
     ...recoveryPairs(epoch),
     ['state before', epoch.state],
@@ -197,18 +207,20 @@ function headPairs(epoch: EpochDocument): Pair[] {
   ]
 }
 
-function valuePairs(epoch: EpochDocument): Pair[] {
+/** The lines about sensors are released, so a pipe gets them even if there is no sensor. */
+function valuePairs(epoch: EpochDocument, isForPeople: boolean): Pair[] {
   const { t, magnitudeSquared, collapsed, decision, inStep, clocks } = epoch
-  if (clocks !== undefined && epoch.reports === 0) return [['T_global', formatClocks(clocks)]]
+  const hasOnlyClocks = clocks !== undefined && lacksSensors(epoch)
+  if (hasOnlyClocks && isForPeople) return [['T_global', formatClocks(clocks)]]
   return [
+    ...(clocks === undefined ? [] : [['clocks', `T_global ${formatClocks(clocks)}`] as Pair]),
     [
       'T_global',
-      `${point(t)}, ${power(magnitudeSquared, collapsed)}${whyLow(magnitudeSquared, collapsed, decision.agreeing)}`,
+      `${point(t)}, ${power(magnitudeSquared, collapsed)}${whyLow(magnitudeSquared, collapsed, decision.agreeing)}${hasOnlyClocks ? '; this is of sensors, and none reports' : ''}`,
     ],
     ...(inStep === undefined ? [] : [['in step', formatLockCount(inStep)] as Pair]),
     ['median', point(epoch.median)],
     ...verdictPairs(epoch),
-    ...(clocks === undefined ? [] : [['clocks', formatClocks(clocks)] as Pair]),
   ]
 }
 

@@ -53,7 +53,7 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ['chain', chainText(status.chain, overview?.source === 'clocks')],
       ['operators', `${operators.total}, of which ${operators.toleratedFaults} may fail or lie`],
       ...syncRows(status),
-      ['coherence', coherence === null ? 'no sensor of this node feeds the chain' : coherenceText(coherence)],
+      ['coherence', coherence === null ? 'none: no sensor of this node feeds the chain' : coherenceText(coherence)],
       ['mesh coherence', `${globalText(status.global)}${ofSensors}`],
       ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
       ['memory', `${humanSize(status.memory.rssBytes)} of RAM`],

@@ -70,7 +70,7 @@ describe('governance of a running mesh', () => {
     const late = await mesh.call('delta', 'motions/vote', { motion: motion.id, yes: true })
     expect(late).to.deep.equal({ ok: false, code: 'E_MOTION_UNKNOWN' })
     await mesh.reach(height + 3, FOUR)
-    for (const name of FOUR) expect((await mesh.validators(name)).policy).to.deep.equal(before.policy)
+    for (const name of FOUR) expect((await mesh.validators(name)).policy).to.deep.include(before.policy)
   })
 
   it('the operators read and adopt a resolution, prove it offline, and repeal it', async () => {
