@@ -4,6 +4,8 @@ import type { Need } from './member-limit.ts'
 /** A value in a peer's answer. It may be missing or have any type; every method then returns `-`. */
 export interface PeerValue {
   at(...path: string[]): PeerValue
+  /** The value as the peer sent it, or null if it is neither text, a number nor a flag. It is only for comparisons. */
+  value(): string | number | boolean | null
   /** A string or a number, made safe for a terminal. */
   text(): string
   number(digits: number): string
