@@ -156,6 +156,7 @@ function inferKind(print: (row: PeerValue) => string): FieldKind | undefined {
   const probe: PeerValue = {
     at: () => probe,
     list: () => [],
+    value: () => null,
     text: () => note(undefined),
     number: () => note('number'),
     exponential: () => note('number'),
