@@ -53,4 +53,19 @@ describe('the clocks of three machines without a sensor', function () {
     await mesh.run('attic')
     await mesh.shows('desk', ALL_IN_STEP)
   })
+
+  for (const [name, sign] of [
+    ['nas', '+'],
+    ['desk', '-'],
+  ])
+    it(`name ${name} while its clock is ${sign}1 h off`, async () => {
+      mesh.setClock(name, Number(`${sign}3600000`))
+      await mesh.shows(
+        'attic',
+        ONE_MISSING,
+        new RegExp(`^${name} +0\\.00 +\\${sign}.* out of step: set its clock`, 'm'),
+      )
+      mesh.setClock(name, 0)
+      await mesh.shows('attic', ALL_IN_STEP)
+    })
 })
