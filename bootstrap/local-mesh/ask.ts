@@ -1,8 +1,10 @@
 import { once } from 'node:events'
-import { request, type IncomingMessage } from 'node:http'
+import { Agent, request, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 
-const REQUEST_TIMEOUT_MS = 3000
+const REQUEST_TIMEOUT_MS = 10_000
+/** A busy node accepts only a few connections a second. With a new one for each request, its queue would grow without end. */
+const agent = new Agent({ keepAlive: true })
 
 export interface Access {
   api: string
@@ -34,7 +36,7 @@ export async function ask(
     method,
     headers,
     signal,
-    agent: false,
+    agent,
     ...(socketPath && { socketPath }),
   }).end(body)
   // A later error also ends the reading of the answer.

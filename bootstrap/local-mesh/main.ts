@@ -128,7 +128,6 @@ async function run(options: Options, stop: AbortController): Promise<number> {
   } catch (error) {
     if (stop.signal.aborted) return EXIT.interrupted
     if (isReady || !deadline.aborted) throw error
-    await mesh.refresh()
     say(`not ready after ${options.timeout} s: ${mesh.unready().join('; ')}`)
     say('  on a slow or busy machine, allow more time with npm start -- --timeout SECONDS; --fresh starts over')
     return EXIT.unhealthy
@@ -139,7 +138,7 @@ async function run(options: Options, stop: AbortController): Promise<number> {
 
 /** What `--once` prints: a table, or with `--json` one document. */
 async function print(mesh: LocalMesh, readyMs: number, json: boolean): Promise<void> {
-  if (json) await mesh.askShared()
+  await (json ? mesh.askShared() : mesh.refresh())
   const text = json
     ? JSON.stringify(documentOf(mesh, readyMs))
     : `${table(mesh)}\nready after ${(readyMs / 1000).toFixed(1)} s`

@@ -24,7 +24,8 @@ export interface RunningNode {
   child: ChildProcess
   stderr: () => string
   view: (NodeView & { api: string }) | undefined
-  hasAnswered?: true
+  /** While a question of the start is open, no second one is sent. */
+  asking?: Promise<void> | undefined
 }
 
 /** @returns the exit code or the signal that ended it; undefined while it runs */
@@ -36,15 +37,8 @@ interface MeshOptions extends PrepareOptions {
   daysPerSecond: number
 }
 
-/** The steps of a node's start, in their order. A node is busy if it has answered before, but not this time. */
-type Stage =
-  | 'starting'
-  | 'connecting'
-  | 'forming its cell'
-  | 'waiting for epochs'
-  | 'waiting for reports'
-  | 'ready'
-  | 'busy'
+/** The steps of a node's start, in their order. */
+type Stage = 'starting' | 'connecting' | 'forming its cell' | 'waiting for epochs' | 'waiting for reports' | 'ready'
 
 /** The nine processes, their sensors and their statuses. */
 export class LocalMesh {
@@ -57,7 +51,6 @@ export class LocalMesh {
   readonly #options: MeshOptions
   readonly #nodes: PlacedNode[]
   #stopping = false
-  #isLooking = false
   #sensing: Promise<void> | undefined
   readonly #over = new AbortController()
 
@@ -96,10 +89,10 @@ export class LocalMesh {
       if (!this.#stopping) throwIfDead(this.running)
       const next = this.running.find(isBehind)
       const asked = performance.now()
-      if (next !== undefined) await refresh(next)
+      if (next !== undefined) await learnMore(next)
       if (next === undefined || !isBehind(next)) {
         // When one node is ready, the others usually are too, and their last statuses may be outdated.
-        await this.refresh()
+        await Promise.all(this.running.map(learnMore))
         if (!this.running.some(isBehind)) return
         continue
       }
@@ -117,9 +110,8 @@ export class LocalMesh {
     return this.running.map((running) => ({ name: running.node.name, stage: this.#stageOf(running)[0] }))
   }
 
-  #stageOf({ node, view, hasAnswered }: RunningNode): [stage: Stage, lack?: string] {
-    if (view === undefined)
-      return hasAnswered ? ['busy', `${node.name} does not answer`] : ['starting', `${node.name} is still starting`]
+  #stageOf({ node, view }: RunningNode): [stage: Stage, lack?: string] {
+    if (view === undefined) return ['starting', `${node.name} is still starting`]
     const { peers, cells, chain, ready, reasons } = view.status
     const needed = node.role === 'light' ? 1 : this.#nodes.filter((other) => other.role !== 'light').length - 1
     if (peers.connected < needed) return ['connecting', `${node.name}: ${peers.connected} of ${needed} peers`]
@@ -139,12 +131,10 @@ export class LocalMesh {
     this.sync = asked && (await documentAt<SyncOverview>(asked.node.path, 'coherence/overview?source=sensors'))
   }
 
-  /** Asks the nodes that are not ready for their progress, unless they are still answering the last such question. */
+  /** Asks the nodes that are not ready for their progress. */
   lookAround(): void {
-    if (this.#isLooking) return
-    this.#isLooking = true
     const behind = this.running.filter((running) => this.#stageOf(running)[0] !== 'ready')
-    void Promise.all(behind.map(refresh)).finally(() => (this.#isLooking = false))
+    for (const running of behind) void learnMore(running)
   }
 
   async askShared(): Promise<void> {
@@ -191,5 +181,12 @@ export function throwIfDead(nodes: readonly RunningNode[], when = 'at its start'
 
 async function refresh(running: RunningNode): Promise<void> {
   running.view = endOf(running) === undefined ? await viewOf(running.node.path) : undefined
-  if (running.view !== undefined) running.hasAnswered = true
+}
+
+/** On a busy machine, some node is always late with its answer. Its last answer then stands, or the start would never end. */
+function learnMore(running: RunningNode): Promise<void> {
+  return (running.asking ??= viewOf(running.node.path).then((view) => {
+    running.view = view ?? running.view
+    running.asking = undefined
+  }))
 }

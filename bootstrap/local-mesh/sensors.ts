@@ -29,7 +29,7 @@ export async function runSensors(
       const fromMs = Math.max(sentUntilMs, Date.now() - BACKLOG_MS)
       const toMs = Math.min(Date.now(), fromMs + BATCH_MS)
       try {
-        if (!hasSignal) await addSignal(name, path, rhythmHzOf(daysPerSecond))
+        if (!hasSignal) await addSignal(name, path, rhythmHzOf(daysPerSecond), stop)
         const readings = readingsOf(temperatures, { sensor, daysPerSecond }, fromMs, toMs)
         // A busy node would still take a request that has timed out, and would then get its readings twice.
         if (readings.values.length > 0) await askNode(path, `${ROUTE}/readings`, readings, { signal: stop })
@@ -44,12 +44,12 @@ export async function runSensors(
 }
 
 /** Does what `kairos signal add weather --push --rhythm 1s --times utc --chain` does, unless an earlier run has. */
-async function addSignal(site: string, path: string, rhythmHz: number): Promise<void> {
+async function addSignal(site: string, path: string, rhythmHz: number, signal: AbortSignal): Promise<void> {
   const known = await documentAt<SignalComparison>(path, ROUTE)
   if (known?.input) {
     const own = known.sites.find(({ name }) => name === site)
     if (Math.abs((own?.rhythmHz ?? 0) / rhythmHz - 1) < 1e-6) return
-    await askNode(path, ROUTE, undefined, { method: 'DELETE' })
+    await askNode(path, ROUTE, undefined, { method: 'DELETE', signal })
   }
-  await askNode(path, ROUTE, { push: true, rhythmHz, times: 'utc', chain: true }, { method: 'PUT' })
+  await askNode(path, ROUTE, { push: true, rhythmHz, times: 'utc', chain: true }, { method: 'PUT', signal })
 }

@@ -13,7 +13,7 @@ import { say } from './say.ts'
 const PIN = 'weather.csv'
 const LOOK_MS = 1000
 /** A busy cell may refuse a change, so each step is tried this often. */
-const TRIES = 5
+const TRIES = 20
 
 /** Something that has happened in the mesh, and the command that shows it. It has no command while it is awaited. */
 export interface Sight {

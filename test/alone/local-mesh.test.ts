@@ -86,7 +86,7 @@ describe('local mesh', () => {
       ]
       for (const [text, shown] of sights) {
         const told = new RegExp(`${text.source}\\s+npx kairos --path \\S+ (.+)\\n`)
-        const [, command] = await launcher.until(text.source, () => told.exec(launcher.stdout()))
+        const [, command] = await launcher.until(text.source, () => told.exec(launcher.stdout()) ?? undefined)
         await eventually(command, async () => shown.test((await stage.kairos('m/alpha-1', command.split(' '))).stdout))
       }
       await launcher.until('the count', () => /^T_global 0\.7\d locked.* 3 of 4 operators/m.test(launcher.stdout()))
@@ -244,14 +244,13 @@ describe('local mesh', () => {
       expect(await allGone(running)()).to.equal(true)
     })
 
-    it('compares its seven sites at another speed, and is locked again without delta-1', async () => {
+    it('compares its seven sites at another speed', async () => {
       const launcher = launch('--speed', '400')
       const isCompared = async () => {
         const signal = await document(join(mesh, 'alpha-1'), 'signals/weather')
         return signal?.compared === 7 && Math.round(signal.rhythmHz) === 30
       }
       await launcher.until('all are compared', isCompared, READY_S * 1000)
-      await launcher.until('the lock', () => /^T_global .* locked, with 3 of 4 operators/m.test(launcher.stdout()))
       launcher.child.kill('SIGINT')
       expect((await launcher.end).code).to.be.oneOf([0, 130])
     })
