@@ -12,7 +12,6 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
-import { shownNameOf } from './marks/file-name.ts'
 import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
@@ -20,6 +19,9 @@ export function pinSummaryText({ agreed, pinned, underWay, failed, isChecking }:
   const here = `${pinned} pinned, ${underWay} under way, ${failed} failed${isChecking ? ', still being checked' : ''}`
   return agreed === null ? here : `${agreed} agreed; here ${here}`
 }
+
+/** What people are shown as the name of a pin. */
+const shownNameOf = ({ name, fileName = '' }: { name: string; fileName?: string }): string => name || fileName
 
 /** The limit on holders that are named in one line. */
 const MAX_SHOWN_HOLDERS = 3

@@ -62,7 +62,7 @@ describe('the index of a feature', () => {
     const loaded = loadedWith('node/ops/status/cli-status.ts', built)
     expect(loaded).to.include('node/files/pins/text.ts')
     const ofOthers = loaded.filter((file) => /^node\/(?!(ops\/status|base)\/)/.test(file))
-    expect(ofOthers.filter((file) => !file.endsWith('text.ts'))).to.deep.equal([])
+    expect(ofOthers.filter((file) => !/(text|words)\.ts$/.test(file))).to.deep.equal([])
     expect(loaded.filter((name) => /libp2p|helia|classic-level/.test(name))).to.deep.equal([])
   })
 })

@@ -12,7 +12,7 @@ import type { PinCell, PinMesh, Proofs } from '../ports.ts'
 import type { PinCopy } from '../schemas.ts'
 import type { Observer } from '../status.ts'
 import { countCopies, holdsAll, type HeldCounts } from './count.ts'
-import { fileNameIn, shownNameOf } from '../marks/file-name.ts'
+import { fileNameIn } from '../marks/file-name.ts'
 
 const MAX_PINS = 20_000
 const PAGE = 500
@@ -158,5 +158,5 @@ function tally(
   )
   const isOnlyHere = having.length === 0 ? leaving.has(cid) : having.every(({ peerId }) => peerId === mesh.self)
   if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin))
-    census.onlyHere.push(shownNameOf({ name, ...fileNameIn(metadata) }) || cid)
+    census.onlyHere.push(name || fileNameIn(metadata).fileName || cid)
 }

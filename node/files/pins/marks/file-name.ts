@@ -34,6 +34,3 @@ export function askedMetadata(
   const isPlain = before === undefined || Object.keys(before).length === 0
   return fileName !== undefined && isPlain ? { metadata: withFileName({}, fileName) } : {}
 }
-
-/** What people are shown as the name of a pin. */
-export const shownNameOf = ({ name, fileName = '' }: { name: string; fileName?: string }): string => name || fileName
