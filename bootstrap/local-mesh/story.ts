@@ -106,7 +106,7 @@ export class Story {
 
   async #takeSnapshot(): Promise<Sight> {
     const { cid } = JSON.parse(await this.#kairos('memory', 'snapshot', '--json')) as { cid: string }
-    return { text: 'A memory snapshot keeps the lock.', command: `memory ${cid}` }
+    return { text: 'A memory snapshot keeps that moment.', command: `memory ${cid}` }
   }
 }
 

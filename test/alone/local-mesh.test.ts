@@ -82,7 +82,7 @@ describe('local mesh', () => {
         [/names the dissenter delta-1\./, /^delta-1 .* 6[56][.\d]* a minute/m],
         [/The recording has [23] copies\./, /alpha-2/],
         [/The glyph Box is signed and pinned\./, /Four sides of four seconds/],
-        [/A memory snapshot keeps the lock\./, /^verified: +yes/m],
+        [/A memory snapshot keeps that moment\./, /^verified: +yes/m],
       ]
       for (const [text, shown] of sights) {
         const told = new RegExp(`${text.source}\\s+npx kairos --path \\S+ (.+)\\n`)

@@ -195,7 +195,7 @@ describe('local mesh, without processes', () => {
 
   it('fits the table, the ways in and all five sights on a terminal of 80 by 24', () => {
     const sight = { text: 'Epoch 1234 names the dissenter delta-1.', command: 'pin status weather.csv' }
-    const memory = { text: 'A memory snapshot keeps the lock.', command: `memory ${'b'.repeat(59)}` }
+    const memory = { text: 'A memory snapshot keeps that moment.', command: `memory ${'b'.repeat(59)}` }
     const sights = { lock: sight, dissent: sight, pin: sight, glyph: sight, memory }
     const lines = pictureOf(mesh({}), { sights }, ['open', 'type', 'export']).split('\n')
     expect(lines.length).to.be.below(24)
