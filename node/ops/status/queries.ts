@@ -22,7 +22,11 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['REACH', 8, 'network.reachability', ['public', 'hidden', 'local', 'unknown']],
       ['HEIGHT', 10, 'chain.height', 'number'],
       ['PINNED', 8, 'pins.pinned', 'number'],
+      ['T_SYNC', 7, (status) => status.at('overview', 'self', 'tSync').number(2)],
+      ['T_GLOBAL', 9, (status) => status.at('overview', 'signed', 'tGlobal').number(2)],
+      ['MADE FROM', 10, 'overview.source', ['clocks', 'sensors']],
       ['WHY', 0, 'reasons.0'],
     ],
+    forPeople: ['ROLE', 'CELL', 'VERSION', 'READY', 'PEERS', 'T_SYNC', 'T_GLOBAL', 'MADE FROM'],
   },
 }

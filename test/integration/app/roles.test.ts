@@ -57,6 +57,7 @@ describe('a mesh with a node of each role', () => {
       expect(status).to.match(new RegExp(`^${node} +\\w+ +this machine`, 'm'))
       expect(status).to.match(/^\w+ +full +127\.0\.0\.1 /m)
       expect(status.trimEnd().split('\n').length - 6, status).to.be.at.most(6)
+      expect(await onTerminal(node, 'query', 'status')).to.match(/T_GLOBAL +MADE FROM\n.* clocks\n/)
       expect(await onTerminal(node, 'status', '-l')).to.match(/^mesh coherence: /m)
       const doctor = await onTerminal(node, 'doctor')
       expect(doctor).to.match(/^No problems found: all is well\.\n/)
