@@ -1,6 +1,7 @@
 import type { Client } from '../../base/cli/client.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
+import { askRole } from '../../base/cli/own-view.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { FILE_NAME } from './marks/file-name.ts'
 import { listPins } from './routes.ts'
@@ -10,6 +11,13 @@ import type { PinDocument } from './schemas.ts'
 const LEAST_OF_CID = 10
 const MAX_OF_NAME = 255
 const MAX_NAMED = 3
+
+/** What to do when the pins cannot be listed, by the code of the refusal. */
+const WITHOUT_LIST: Readonly<Record<string, string>> = {
+  E_NOT_IN_ROLE: 'give the CID, or ask a full or light node',
+  E_PEER_UNREACHABLE: 'give the CID, or ask again when a full node is connected; `kairos status` shows who is away',
+  E_NO_QUORUM: 'give the CID, which `kairos pin ls --stale -l` shows, or ask again when the missing voters are back',
+}
 
 /**
  * Resolves what a user typed for a CID. It may also be a pin's name, or a prefix of a pin's CID as tables show it.
@@ -21,41 +29,63 @@ export async function contentMeant(client: Client, text: string): Promise<string
   if (isNamed(text)) return text.trimStart()
   const known = contentPath(text)
   if (known !== undefined) return known
-  // Most pins have no name: an empty variable of a script must mean none of them.
-  const mayName = text.trim() !== '' && text.length <= MAX_OF_NAME
-  const pins = mayName ? await pinsOf(client, { name: text, limit: 1000 }) : []
-  const named = pins.filter(({ name }) => name === text).map(({ cid }) => cid)
-  if (named.length > 0) return onlyOne(named, `are called ${text}`)
-  const [start = '', ...path] = text.split('/')
-  const mayBegin = start.length >= LEAST_OF_CID && start.length <= MAX_OF_NAME
-  const begun = mayBegin ? await beginning(client, start) : []
-  if (begun.length > 0) return [onlyOne(begun, `begin with ${start}`), ...path].join('/')
-  // The name of a file comes last, so that it changes nothing that a name or a prefix has meant.
-  const files = mayName ? await pinsOf(client, { metadata: { [FILE_NAME]: text }, limit: 1000 }) : []
-  const ofFile = files.filter(({ name, fileName }) => name === '' && fileName === text).map(({ cid }) => cid)
-  if (ofFile.length > 0) return onlyOne(ofFile, `were added as ${text}`)
-  throw new CodedError('E_CID_INVALID', `"${text.slice(0, MAX_OF_NAME)}" is not a CID, and no pin is called so`, {
-    hint: 'give CID, CID/path, @NAME or the name of a pin; `kairos pin ls` and `kairos name ls` list them',
+  const pinned = await pinMeant(client, text).catch((error: unknown) => {
+    const hint = WITHOUT_LIST[codeOf(error)]
+    if (hint === undefined) throw error
+    throw noCid(text, `this node cannot know whether a pin is called so: ${(error as Error).message}`, hint)
   })
+  if (pinned !== undefined) return pinned
+  if ((await askRole(client)) === 'witness')
+    throw noCid(text, 'a witness cannot know whether a pin of its cell is called so', WITHOUT_LIST['E_NOT_IN_ROLE']!)
+  const hint = 'give CID, CID/path, @NAME or the name of a pin; `kairos pin ls` and `kairos name ls` list them'
+  throw noCid(text, 'no pin is called so', hint)
 }
 
-async function beginning(client: Client, start: string): Promise<string[]> {
+function noCid(text: string, besides: string, hint: string): CodedError {
+  return new CodedError('E_CID_INVALID', `"${text.slice(0, MAX_OF_NAME)}" is not a CID, and ${besides}`, { hint })
+}
+
+async function pinMeant(client: Client, text: string): Promise<string | undefined> {
+  const named = await called(client, text)
+  if (named !== undefined) return named
+  const [start = '', ...path] = text.split('/')
+  const below = (root: string | undefined) => root && [root, ...path].join('/')
+  // The name of a file comes after these two, so that it changes nothing that a name or a prefix has meant.
+  const whole = below(await beginning(client, start)) ?? (await addedAs(client, text))
+  if (whole !== undefined || path.length === 0) return whole
+  return below((await called(client, start)) ?? (await addedAs(client, start)))
+}
+
+/** Most pins have no name: an empty variable of a script must mean none of them. */
+const mayName = (text: string): boolean => text.trim() !== '' && text.length <= MAX_OF_NAME
+
+async function called(client: Client, text: string): Promise<string | undefined> {
+  const pins = mayName(text) ? await pinsOf(client, { name: text, limit: 1000 }) : []
+  const named = pins.filter(({ name }) => name === text)
+  return onlyOne(named, `are called ${text}`)
+}
+
+async function addedAs(client: Client, text: string): Promise<string | undefined> {
+  const pins = mayName(text) ? await pinsOf(client, { metadata: { [FILE_NAME]: text }, limit: 1000 }) : []
+  const ofFile = pins.filter(({ name, fileName }) => name === '' && fileName === text)
+  return onlyOne(ofFile, `were added as ${text}`)
+}
+
+async function beginning(client: Client, start: string): Promise<string | undefined> {
+  if (start.length < LEAST_OF_CID || start.length > MAX_OF_NAME) return undefined
   const pins = await pinsOf(client, { after: start, limit: MAX_NAMED, order: 'cid' })
-  return pins.map(({ cid }) => cid).filter((cid) => cid.startsWith(start))
+  const begun = pins.filter(({ cid }) => cid.startsWith(start))
+  return onlyOne(begun, `begin with ${start}`)
 }
 
-/** Returns no pins if this node cannot list them. The error that matters then is that the text is not a CID. */
 async function pinsOf(client: Client, page: GivenParams<typeof listPins>): Promise<PinDocument[]> {
-  try {
-    return (await client.ask(listPins, page)).pins
-  } catch (error) {
-    if (/^E_(NOT_IN_ROLE|PEER_UNREACHABLE|NO_QUORUM)$/.test(codeOf(error))) return []
-    throw error
-  }
+  return (await client.ask(listPins, page)).pins
 }
 
-function onlyOne([first = '', ...others]: string[], how: string): string {
-  if (others.length === 0) return first
-  const named = [first, ...others].slice(0, MAX_NAMED).join(' or ')
-  throw new CodedError('E_INVALID_INPUT', `${others.length + 1} pins ${how}`, { hint: `give the CID: ${named}` })
+/** Pins of one name are usually versions of one file, so the refusal names the newest, with their times. */
+function onlyOne(pins: PinDocument[], how: string): string | undefined {
+  if (pins.length <= 1) return pins[0]?.cid
+  const newest = pins.toSorted((a, b) => Date.parse(b.created) - Date.parse(a.created)).slice(0, MAX_NAMED)
+  const named = newest.map(({ cid, created }) => `${cid} (pinned ${created})`).join(' or ')
+  throw new CodedError('E_INVALID_INPUT', `${pins.length} pins ${how}`, { hint: `give the CID: ${named}` })
 }

@@ -1,6 +1,7 @@
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
+import { askRole } from '../../base/cli/own-view.ts'
 import { contentMeant } from '../../files/pins/index.ts'
 import { listGlyphs, type GlyphDocument } from './routes.ts'
 import { folded } from './words.ts'
@@ -18,6 +19,10 @@ export async function glyphMeant(client: Client, text: string): Promise<string> 
       hint: `give the CID: ${first} or ${second}`,
     })
   if (first !== undefined) return first
+  if ((await askRole(client)) === 'witness')
+    throw new CodedError('E_INVALID_INPUT', `a witness cannot know whether a glyph of its cell is called ${text}`, {
+      hint: 'give the CID, or ask a full or light node',
+    })
   throw new CodedError('E_INVALID_INPUT', `no glyph is called ${text}`, {
     hint: '`kairos glyph ls` lists them, and `kairos glyph add --included` adds those that come with Kairos',
   })
