@@ -35,6 +35,18 @@ export function listIncidents(node: NodeContext, findings: readonly Finding[]): 
     ...reasons.map((reason) =>
       warning('not ready', reason, 'Wait a moment. If this lasts, look at `kairos log tail`.'),
     ),
-    ...firing.map(({ id, text, action }) => warning(`alert ${id}`, text, action)),
+    ...firing.map((alert) => describeAlert(alert, findings)),
   ]
+}
+
+/** An alert outlasts its cause for a while, and its text would then contradict the rest of the screen. */
+export function describeAlert(
+  { id, text, action }: Pick<Alert, 'id' | 'text' | 'action'>,
+  findings: readonly Finding[],
+): Finding {
+  const own = findings.filter(({ check }) => id === check.replaceAll(' ', '-') && text.startsWith(`${check}: `))
+  const hasPassed = own.length > 0 && own.every((one) => !isProblem(one) && one.isUnknown !== true)
+  if (!hasPassed) return warning(`alert ${id}`, text, action)
+  const remedy = 'Wait a few minutes. The alert ends by itself, unless its cause returns.'
+  return warning(`alert ${id}`, `its cause has passed, and it ends soon (it was: ${text})`, remedy)
 }

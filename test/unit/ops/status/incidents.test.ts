@@ -1,0 +1,20 @@
+import { expect } from 'chai'
+import { asUnknown, good } from '../../../../node/base/host/findings.ts'
+import { isProblem } from '../../../../node/ops/status/health.ts'
+import { describeAlert } from '../../../../node/ops/status/incidents.ts'
+
+describe('an alert among the problems of a node', () => {
+  const alert = { id: 'record-quorum', text: 'record quorum: desk is not connected', action: 'start it' }
+  const well = good('record quorum', 'no validator is known to be offline')
+
+  it('says that its cause has passed once its check is well again', () => {
+    const told = describeAlert(alert, [well])
+    expect(told.message).to.match(/^its cause has passed/)
+    expect(isProblem(told)).to.equal(true)
+  })
+
+  it('keeps its text while no check knows better', () => {
+    for (const findings of [[], [asUnknown(well)], [good('record', 'at epoch 5')]])
+      expect(describeAlert(alert, findings)).to.include({ message: alert.text, remedy: alert.action })
+  })
+})
