@@ -114,9 +114,12 @@ const OF_OTHERS =
 const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
 
 /** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
-export function forThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>, advice: string): string {
-  if (path === undefined || path === env['KAIROS_PATH']) return advice
-  return advice.replace(OWN_COMMAND, () => `kairos --path ${shellWord(path)}`)
+export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string): string {
+  return advice.replace(OWN_COMMAND, () => programOfThisNode(io))
+}
+
+export function programOfThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>): string {
+  return path === undefined || path === env['KAIROS_PATH'] ? 'kairos' : `kairos --path ${shellWord(path)}`
 }
 
 /** Says that a list is not whole, and how to get the rest. `-q` does not silence this, because a script must learn it too. */

@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
-import { forThisNode, type Io } from '../../base/cli/io.ts'
+import { forThisNode, programOfThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
@@ -71,7 +71,7 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
     path: place.paths.root,
   }
   if (!document.ready) io.exitCode = EXIT.unhealthy
-  const lines = describeUp(document, advice).map((line) => printable(forThisNode(io, line)))
+  const lines = describeUp(document, advice, programOfThisNode(io)).map((line) => printable(forThisNode(io, line)))
   await io.document(document, () => lines.join('\n'))
   if (io.flags.json) for (const sentence of advice) io.note(sentence)
 }

@@ -31,8 +31,11 @@ const REACH: Readonly<Record<Scope, string>> = {
   machine: 'Only nodes on this machine can join it.',
 }
 
-/** @param advice - sentences about the service, which stand before the next step */
-export function describeUp(document: UpDocument, advice: readonly string[]): string[] {
+/**
+ * @param advice - sentences about the service, which stand before the next step
+ * @param program - how a command for this node begins
+ */
+export function describeUp(document: UpDocument, advice: readonly string[], program: string): string[] {
   const { outcome, meshName, name, role, runs, wasRunning, ready, reasons, scope } = document
   const node = role === 'full' || role === 'light' ? `a ${role} node` : `a ${role}`
   const done = {
@@ -47,6 +50,6 @@ export function describeUp(document: UpDocument, advice: readonly string[]): str
     ...(isReachNews && scope !== null ? [REACH[scope]] : []),
     ...advice,
     ...(ready ? [] : [`It is not ready yet: ${reasons.join('; ')}.`]),
-    `Next: kairos ${ready ? (outcome === 'created' ? 'invite' : 'status') : 'doctor'}`,
+    `Next: ${program} ${ready ? (outcome === 'created' ? 'invite' : 'status') : 'doctor'}`,
   ]
 }
