@@ -43,9 +43,12 @@ function summary(io: Io, findings: readonly Finding[], width: number): string {
   const counts = [...(faults ? [counted(faults, 'fault')] : []), ...(warnings ? [counted(warnings, 'warning')] : [])]
   const isStopped = findings.some(({ check, isUnknown }) => check === 'node' && isUnknown)
   const found = state === 'good' ? 'No problems found' : `Found ${counts.join(' and ')}`
-  const verdict = isStopped
-    ? `${found} in the files. The node is not running, so nothing else can be checked; \`kairos up\` starts it.`
-    : `${found}: ${HEALTH_WORDS[state]}.`
+  const isBarred = problems.length === 1 && problems[0]!.check === 'token' && problems[0]!.isUnknown
+  const verdict = isBarred
+    ? 'This token may not run the checks of the node, so its health is unknown.'
+    : isStopped
+      ? `${found} in the files. The node is not running, so nothing else can be checked; \`kairos up\` starts it.`
+      : `${found}: ${HEALTH_WORDS[state]}.`
   const few = new Intl.ListFormat('en').format(tips.slice(-MAX_TIPS).reverse())
   const safer = tips.length === 0 ? [] : [`To be safer: ${few}. \`kairos doctor --all\` says how.`]
   const closing = [verdict, ...safer].flatMap((text) => folded(printable(forThisNode(io, text)), width))

@@ -1,6 +1,8 @@
+import { someOf } from '../../base/cli/text.ts'
 import { optionalService } from '../../base/host/feature.ts'
-import { warning, type Finding } from '../../base/host/findings.ts'
+import { asUnknown, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { SyncOverview } from '../../sensing/coherence/index.ts'
 import { isProblem } from './health.ts'
 
 interface Alert {
@@ -36,7 +38,17 @@ export function listIncidents(node: NodeContext, findings: readonly Finding[]): 
       warning('not ready', reason, 'Wait a moment. If this lasts, look at `kairos log tail`.'),
     ),
     ...firing.map((alert) => describeAlert(alert, findings)),
+    // A full node has checks of its own for this.
+    ...(node.cell === undefined ? describeSilence(node.overviewNow('clocks')) : []),
   ]
+}
+
+/** A node without a seat does not see the quorum of its cell, but it hears which voters have fallen silent. */
+export function describeSilence({ self, nodes }: Pick<SyncOverview, 'self' | 'nodes'>): Finding[] {
+  const names = nodes.filter(({ cell, state }) => cell === self.cell && state === 'silent').map(({ name }) => name)
+  if (names.length === 0) return []
+  const message = `this node does not hear ${someOf(names)}, and cannot know whether its cell has a quorum`
+  return [asUnknown(warning('silent voters', message, 'Start them, and run `kairos doctor` on a full node.'))]
 }
 
 /** An alert outlasts its cause for a while, and its text would then contradict the rest of the screen. */

@@ -9,7 +9,7 @@ import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/co
 import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
 import { requireDrives } from '../../../base/host/drives.ts'
-import { LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
+import { asUnknown, LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
 import { NO_NODE_REMEDY } from '../../../base/storage/key-file.ts'
 import { isMissing } from '../../../base/storage/storage-error.ts'
@@ -182,7 +182,8 @@ async function askNode(
   } catch (error) {
     if (io.signal.aborted) throw error
     // The node has answered, so the fault is not its own.
-    if (token.ok && ['E_UNAUTHORIZED', 'E_FORBIDDEN'].includes(codeOf(error))) return [badNews('token', error)]
+    if (token.ok && ['E_UNAUTHORIZED', 'E_FORBIDDEN'].includes(codeOf(error)))
+      return [asUnknown(badNews('token', error))]
     return [token, badNews('node', error)]
   }
 }

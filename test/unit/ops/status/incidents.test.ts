@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { asUnknown, good } from '../../../../node/base/host/findings.ts'
 import { isProblem } from '../../../../node/ops/status/health.ts'
-import { describeAlert } from '../../../../node/ops/status/incidents.ts'
+import { describeAlert, describeSilence } from '../../../../node/ops/status/incidents.ts'
 
 describe('an alert among the problems of a node', () => {
   const alert = { id: 'record-quorum', text: 'record quorum: desk is not connected', action: 'start it' }
@@ -16,5 +16,18 @@ describe('an alert among the problems of a node', () => {
   it('keeps its text while no check knows better', () => {
     for (const findings of [[], [asUnknown(well)], [good('record', 'at epoch 5')]])
       expect(describeAlert(alert, findings)).to.include({ message: alert.text, remedy: alert.action })
+  })
+})
+
+describe('a node without a seat', () => {
+  it('is not well while a voter of its own cell is silent', () => {
+    const rows = [
+      { name: 'desk', cell: 'home', state: 'in-step' },
+      { name: 'far', cell: 'other', state: 'silent' },
+      { name: 'nas', cell: 'home', state: 'silent' },
+    ]
+    const told = (nodes) => describeSilence({ self: { cell: 'home' }, nodes } as never).filter(isProblem)
+    expect(told(rows.slice(0, 2))).to.deep.equal([])
+    expect(told(rows)[0].message).to.match(/does not hear nas, and cannot know/)
   })
 })
