@@ -1,7 +1,12 @@
 /** This folder holds what differs between Linux, macOS and Windows (docs/operate/systems.md). It imports no other part of the node. */
-export const IS_WINDOWS = process.platform === 'win32'
-export const IS_MAC = process.platform === 'darwin'
-export const IS_LINUX = process.platform === 'linux'
+export const IS_WINDOWS = isPlatform('win32')
+export const IS_MAC = isPlatform('darwin')
+export const IS_LINUX = isPlatform('linux')
+
+/** The light node in a browser loads this file too, and has no process. */
+function isPlatform(name: NodeJS.Platform): boolean {
+  return typeof process !== 'undefined' && process.platform === name
+}
 
 /** The address of a Unix socket holds 103 bytes on macOS, and 107 on Linux. */
 export const MAX_SOCKET_BYTES = 103
