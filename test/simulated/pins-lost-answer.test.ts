@@ -21,7 +21,8 @@ describe('a pin whose outcome a light node never learns', () => {
     )
     const [voter, holder] = cell.running.filter((name) => name !== leader)
 
-    for (const name of [voter, holder]) await cell.end(name)
+    // The request must reach the leader before it has missed its quorum, so both go at once.
+    await Promise.all([voter, holder].map((name) => cell.end(name)))
     const where = ['--replication-min', '1', '--replication-max', '1', '--allocations', holder]
     const { stderr } = await cell.stage.kairos('light', ['pin', 'add', cid, ...where])
     expect(stderr).to.include('E_OUTCOME_UNKNOWN')

@@ -57,11 +57,10 @@ describe('four sites on mains that drifts, one of which may not read signals', f
       'east is phase-locked',
       async () => (await mesh.stage.json('east', ['coherence'])).emissary?.collapsed,
     )
-    await eventually('the light site shows its T_sync', async () =>
-      /^T_sync +[01]\.\d\d +this node is in step[^]*^sync: +\|T\|²/m.test(
-        await mesh.stage.did('east', ['coherence', '-l']),
-      ),
-    )
+    await eventually('the light site shows its T_sync', async () => {
+      const screen = await mesh.stage.did('east', ['coherence', '-l'])
+      return /^T_sync +[01]\.\d\d +this node is in step/m.test(screen) && /^sync: +\|T\|²/m.test(screen)
+    })
   })
 })
 
