@@ -2,6 +2,7 @@
 import './features.ts'
 import { checkConfig } from './sensing/coherence/check-config.ts'
 import { applyConfiguredPaths } from './base/config/paths.ts'
+import { optionalService, type Diagnosis } from './base/host/feature.ts'
 import type { Scheduler } from './base/host/scheduler.ts'
 import type { NodeContext } from './base/host/node-context.ts'
 import { requireNodeVersion } from './base/host/node-version.ts'
@@ -57,7 +58,12 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const content = await startContent(runtime, agreeing)
   const pins = await startPins(runtime, agreeing, early, content)
   const parts = partsOf(early, { content, pins })
-  const operations = createOperations(parts, features.running, (topic) => features.wakeForQuery(topic))
+  const operations = createOperations(
+    parts,
+    features.running,
+    (topic) => features.wakeForQuery(topic),
+    () => features.load(optionalService<Diagnosis>('recover')),
+  )
   const api = new Api(runtime)
   const context: NodeContext = { ...parts, operations, ...api.hooks, started: runtime.started.promise }
   await features.start(context)

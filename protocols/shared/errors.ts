@@ -1,3 +1,5 @@
+import type { Action, Advice } from './advice.ts'
+
 /** The cases of a code that some caller tells apart. A released code cannot be split, because programs check it. */
 export type ErrorCase =
   | 'damaged-database'
@@ -28,7 +30,7 @@ export interface ErrorDetails {
 }
 
 export interface CodedErrorOptions {
-  hint?: string | undefined
+  hint?: string | Advice | undefined
   details?: ErrorDetails | undefined
   cause?: unknown
 }
@@ -44,12 +46,16 @@ export class CodedError extends Error {
   override name = 'CodedError'
   readonly code: string
   readonly hint: string | undefined
+  /** The commands that the hint names. */
+  declare readonly actions?: Action[]
   declare readonly details?: ErrorDetails
 
   constructor(code: string, message: string, options: CodedErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.code = code
-    this.hint = options.hint
+    const { hint } = options
+    this.hint = typeof hint === 'object' ? hint.text : hint
+    if (typeof hint === 'object' && hint.actions.length > 0) this.actions = hint.actions
     if (options.details !== undefined) this.details = options.details
   }
 }

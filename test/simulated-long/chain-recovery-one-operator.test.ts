@@ -30,7 +30,7 @@ describe('the chain of one operator, through three accidents in a row', function
   it('is reported as halted by the nodes that are left, until they remove its validator', async () => {
     await mesh.kill('one')
     const { problem } = await untilState(mesh, 'two', 'halted')
-    expect(problem!.hint).to.include('kairos member rm one')
+    expect(problem!.hint).to.include('`kairos recover` finds the way out')
     expect((await mesh.stage.kairos('two', ['status'])).code).to.equal(5)
     await did('two', 'members', 'rm', 'one')
     await untilRecovered(mesh, 1, ['two', 'three', 'lamp'])

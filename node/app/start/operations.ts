@@ -2,7 +2,8 @@ import { timeOf } from '../../../consensus/cell-state/index.ts'
 import { createCellOperations } from '../../mesh/cell/operations.ts'
 import { createChainOperations } from '../../mesh/chain/operations.ts'
 import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
-import type { RunningFeature } from '../../base/host/feature.ts'
+import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
+import { withRemedy, type Finding } from '../../base/host/findings.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'
 import { peerIdNamed } from '../../mesh/membership/named-peer.ts'
@@ -96,11 +97,13 @@ export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument }
  *
  * @param features - the running features, including those that start later; `doctor` asks each of them
  * @param wakeForQuery - starts the feature of a query's topic if it is loaded on demand
+ * @param loadDiagnosis - is called only when a check has found an accident
  */
 export function createOperations(
   parts: Parts,
   features: readonly RunningFeature<unknown>[],
   wakeForQuery?: (topic: string) => Promise<void>,
+  loadDiagnosis?: () => Promise<Diagnosis>,
 ): Operations {
   const { membership, network, history, content, pins, events, log } = parts
   const started = performance.now()
@@ -111,7 +114,8 @@ export function createOperations(
     version,
     status: () => statusOf(parts, features, (performance.now() - started) / 1000),
     readiness: () => readinessOf(parts, features),
-    doctor: async () => (await Promise.all(features.map(({ checks }) => checks?.() ?? []))).flat(),
+    doctor: async () =>
+      withPlan((await Promise.all(features.map(({ checks }) => checks?.() ?? []))).flat(), loadDiagnosis),
     peers: () => peersOf(parts),
     ping: (peer, count, signal) => ping(network, meant(peer), { count, signal }),
     connect: (address, signal) => connectTo(parts, meant(address), signal),
@@ -151,4 +155,13 @@ export function createOperations(
     events: (cursor, signal) => events.watch(cursor, signal),
   }
   return operations
+}
+
+/** A damaged store can make the diagnosis fail, and each finding then keeps its own remedy. */
+async function withPlan(findings: Finding[], loadDiagnosis?: () => Promise<Diagnosis>): Promise<Finding[]> {
+  if (loadDiagnosis === undefined || !findings.some(({ isDiagnosed }) => isDiagnosed)) return findings
+  const plan = await loadDiagnosis()
+    .then((diagnosis) => diagnosis.advise())
+    .catch(() => undefined)
+  return findings.map((one) => (one.isDiagnosed && plan ? withRemedy(one, plan) : one))
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import type { ErrorBody } from '../host/errors.ts'
@@ -94,7 +95,7 @@ function errorIn(text: string): CodedError | undefined {
 }
 
 function reviveError({ error }: ErrorBody): CodedError {
-  return new CodedError(error.code, error.message, { hint: error.hint, details: readDetails(error) })
+  return new CodedError(error.code, error.message, { hint: hintOf(error), details: readDetails(error) })
 }
 
 function isLastError(row: unknown): row is ErrorBody {

@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { once } from 'node:events'
+import { formatCommand, type Advice } from '../../../protocols/shared/advice.ts'
 import { printable, shellWord } from './text.ts'
 import { Waits } from './waits.ts'
 
@@ -116,6 +117,13 @@ const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\
 /** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
 export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string): string {
   return advice.replace(OWN_COMMAND, () => programOfThisNode(io))
+}
+
+/** Like `forThisNode`, but the commands for other machines stay as they are. */
+export function asTypedHere(io: Pick<Io, 'flags' | 'env'>, { text, actions }: Advice): string {
+  const commands = actions.flatMap((one) => (one.from ? [one, one.from] : one))
+  const others = commands.filter(({ on }) => on !== 'here').map(formatCommand)
+  return text.replace(/`[^`]*`|[^`]+/g, (part) => (others.includes(part) ? part : forThisNode(io, part)))
 }
 
 export function programOfThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>): string {

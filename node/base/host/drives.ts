@@ -59,7 +59,7 @@ export async function obstacleOf(paths: Paths, env: NodeJS.ProcessEnv): Promise<
   if (link !== undefined) return `${link} is a link that leads nowhere; waiting for its drive`
   const faults = findStoreFaults(await loadSurvey(paths, env))
   if (faults.length === 0) return undefined
-  return `${faults.map(describeStoreFault).join('; ')}; waiting for its drive: ${adviseOnStoreFaults(faults)}`
+  return `${faults.map(describeStoreFault).join('; ')}; waiting for its drive: ${adviseOnStoreFaults(faults).text}`
 }
 
 /** Waits until the node's directories are there, and creates nothing. Any other fault is left for the start to report. */

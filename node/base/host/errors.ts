@@ -1,3 +1,4 @@
+import type { Action } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf, type ErrorDetails } from '../../../protocols/shared/errors.ts'
 import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import type { ErrorKind, ErrorTable, ExitCode } from './error-kinds.ts'
@@ -24,6 +25,7 @@ export interface ErrorDocument {
   code: string
   message: string
   hint?: string
+  actions?: Action[]
   details?: ErrorDetails
 }
 
@@ -43,11 +45,13 @@ export function exitCodeOf(code: string): ExitCode {
 
 /** The one shape of an error that leaves the process: the API's body, the `--json` line on stderr. */
 export function errorBody(error: unknown): ErrorBody {
-  const { hint, details: own } = error instanceof CodedError ? error : {}
+  const { hint, actions, details: own } = error instanceof CodedError ? error : {}
   const body = { code: ownCode(codeOf(error)), message: messageOf(error) }
   // A peer's refusal arrives without details.
   const details = own ?? readDetails(body)
-  return { error: { ...body, ...(hint !== undefined && { hint }), ...(details && { details }) } }
+  return {
+    error: { ...body, ...(hint !== undefined && { hint }), ...(actions && { actions }), ...(details && { details }) },
+  }
 }
 
 /** An error in a row of a stream that goes on. */

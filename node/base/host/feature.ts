@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import type { AnyDefinition, FeatureMap, Generation } from '../../../consensus/cell-state/index.ts'
 import type { Role, Ticket, TpmEvidence } from '../../../protocols/admission/types.ts'
+import type { Advice } from '../../../protocols/shared/advice.ts'
 import type { Io } from '../cli/io.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
@@ -175,6 +176,11 @@ export interface RunningFeature<Provided = never> {
   notReady?(): string[]
   /** Findings for `kairos doctor`, each with its remedy. */
   checks?(): Promise<Finding[]> | Finding[]
+}
+
+/** The service of the feature `recover`, which supplies the remedy of every finding that is `diagnosed`. */
+export interface Diagnosis {
+  advise(): Promise<Advice | undefined>
 }
 
 export function defineFeature<Provided = never>(feature: Feature<Provided>): Feature<Provided> {

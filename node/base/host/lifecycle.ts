@@ -1,3 +1,4 @@
+import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from './service.ts'
 
@@ -98,7 +99,7 @@ export class StartFailure extends CodedError {
   readonly service: string
 
   constructor(service: string, cause: unknown) {
-    const { hint, details } = cause instanceof CodedError ? cause : {}
+    const [hint, details] = cause instanceof CodedError ? [hintOf(cause), cause.details] : []
     super(codeOf(cause), `${service} did not start: ${messageOf(cause)}`, { hint, details, cause })
     this.service = service
   }

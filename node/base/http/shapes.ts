@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { ErrorCase } from '../../../protocols/shared/errors.ts'
 import type { ErrorDocument } from '../host/errors.ts'
+import { actions } from '../host/findings.ts'
 
 /** Schemas that several features share. */
 
@@ -41,6 +42,7 @@ export const errorDocument = z
     code: z.string(),
     message: z.string(),
     hint: z.string().exactOptional().describe('What to do'),
+    actions,
     details: errorDetails.exactOptional(),
   })
   .meta({ id: 'ErrorDocument' }) satisfies z.ZodType<ErrorDocument>

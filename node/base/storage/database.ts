@@ -3,6 +3,7 @@ import { chmod } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ClassicLevel, type OpenOptions } from 'classic-level'
+import type { Advice } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { declareFormat, writableVersion } from '../host/trial.ts'
 import { checkFiles } from './check-files.ts'
@@ -94,7 +95,7 @@ export interface DatabaseOptions {
   /** Configuration key that names the directory, for hints. */
   configKey?: string
   /** What the operator is to do when this database is damaged: the hint of E_STORAGE_CORRUPT. */
-  remedy?: string
+  remedy?: string | Advice
   /** The newest data version that the caller can read, if it is above DATA_VERSION (see {@link setVersion}). */
   newestVersion?: number
   /** Spends up to one more flush a second, so that a file that was cut short is noticed after a power cut too. */
@@ -318,7 +319,7 @@ function corrupt(directory: string, why: string, cause?: unknown): CodedError {
   return new CodedError('E_STORAGE_CORRUPT', `the database in ${directory} is corrupt: ${why}`, { cause })
 }
 
-function withRemedy(error: CodedError, directory: string, hint = RESTORE_HINT): CodedError {
+function withRemedy(error: CodedError, directory: string, hint: string | Advice = RESTORE_HINT): CodedError {
   return error.code === 'E_STORAGE_CORRUPT'
     ? new CodedError(error.code, error.message, {
         hint,

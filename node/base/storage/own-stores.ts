@@ -1,6 +1,7 @@
 // Keeps a node from using any store but its own, and from beginning a new one in the place of a missing disk.
 import { readlinkSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
+import { command, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import { CodedError, isCase } from '../../../protocols/shared/errors.ts'
 import { isMountPoint } from '../system/mounts.ts'
 import { listStores, readStoreList, toListed, writeOwnerMark, writeStoreList } from './store-marks.ts'
@@ -27,16 +28,16 @@ export function describeStoreFault({ name, path, state, mark }: Surveyed): strin
 export const isImmovable = ({ state, path, isLink }: Surveyed): boolean =>
   state === 'foreign' && !isLink && isMountPoint(path)
 
-export function adviseOnStoreFaults(faults: readonly Surveyed[]): string {
+export function adviseOnStoreFaults(faults: readonly Surveyed[]): Advice {
   const immovable = faults.find(isImmovable)
   if (immovable !== undefined)
-    return `mount the right drive at ${immovable.path}. If this node is to take that drive over, move the other node’s files off it, and start again`
-  const command = `\`kairos recover --new-store ${faults.map(({ name }) => name).join(' ')}\``
+    return suggest`mount the right drive at ${immovable.path}. If this node is to take that drive over, move the other node’s files off it, and start again`
+  const giveUp = command('recover', ['--new-store', ...faults.map(({ name }) => name)], { if: 'content-lost' })
   if (faults.every(({ state }) => state === 'outdated'))
-    return `mount its drive, or put the newer directory back. To continue with this copy, run ${command}`
+    return suggest`mount its drive, or put the newer directory back. To continue with this copy, run ${giveUp}`
   return faults.some(({ state }) => state === 'foreign')
-    ? `mount its drive, or give this node a directory of its own. If the other node is gone for good, run ${command}, which sets that node’s store aside`
-    : `mount its drive, or put the right directory back. If that is gone for good, run ${command}`
+    ? suggest`mount its drive, or give this node a directory of its own. If the other node is gone for good, run ${giveUp}, which sets that node’s store aside`
+    : suggest`mount its drive, or put the right directory back. If that is gone for good, run ${giveUp}`
 }
 
 /** @throws {CodedError} E_STORAGE_UNWRITABLE, E_CELL_LOG_FOREIGN or E_MESH_STORE_FOREIGN, unless there is no fault */

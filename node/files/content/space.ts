@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises'
 import { resolve } from 'node:path'
+import { suggest, configure } from '../../../protocols/shared/advice.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
@@ -72,6 +73,6 @@ function pinnedEpochs(bytes: number, { quota_bytes, epoch_share }: Parts['config
   return warning(
     'pinned epochs',
     `${message}; with mesh.keep_epochs 0 they grow until the store is full`,
-    'Raise content.quota_bytes, or set mesh.keep_epochs to a limit and let a witness keep the archive.',
+    suggest`Raise content.quota_bytes. Or let a witness keep the archive, and ${configure('mesh.keep_epochs', 'COUNT')}.`,
   )
 }

@@ -1,4 +1,5 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
+import { command, phrase, suggest, type Action, type Advice } from '../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -8,20 +9,16 @@ import { tenants } from './commands.ts'
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
-function adviseMerge(subject: string): string {
+function adviseMerge(subject: string): Advice {
   const id = subject.slice('folder:'.length).slice(0, 12)
-  return (
-    `An owner of the folder must merge the host’s version. Start its device, and join the folder there if it has not. ` +
-    `If the refusal lasts, \`kairos folder status ${id}\` there names the way out. ` +
-    'If no owner is left, remove the lost ones with `kairos member rm`, and follow the finding “folder owners”.'
-  )
+  return suggest`An owner of the folder must merge the host’s version. Start its device, and join the folder there if it has not. If the refusal lasts, ${command('folder status', [id], { on: 'nodes' })} there names the way out. If no owner is left, remove the lost ones with \`kairos member rm\`, and follow the finding “folder owners”.`
 }
 
 export interface HostProblem {
   host: string
   isBad: boolean
   message: string
-  remedy: string
+  remedy: Advice
 }
 
 export interface CheckTimes {
@@ -41,28 +38,35 @@ export function troublesOf(rows: Iterable<CopyRow>, times: CheckTimes): HostProb
 function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): HostProblem | undefined {
   const { subject, host, state, message, since, provenAt, fault } = row
   const look = isFolder(subject) ? '`kairos folder status`' : `\`kairos pin status ${subject}\``
-  const trouble = (isBad: boolean, text: string, ask: string): HostProblem => {
+  const trouble = (isBad: boolean, text: string, ask: string | Advice): HostProblem => {
     return {
       host,
       isBad,
       message: text,
-      remedy: `Ask the operator of ${host} to ${ask}, or add another host. See ${look}.`,
+      remedy: suggest`Ask the operator of ${host} to ${ask}, or add another host. See ${look}.`,
     }
   }
+  const there = (verb: string, ...args: string[]): Action => command(verb, args, { on: 'cells', names: [host] })
   const copy = `the copy of ${subject} at ${host}`
   const age = humanDuration(Math.max(0, now - since) / 1000)
-  if (state === 'full') return trouble(true, message, 'allow more space')
+  if (state === 'full')
+    return trouble(true, message, phrase('allow more space', there('host allow', 'CELL', '--space', 'SIZE')))
   if (reportsStaleHead(row)) return { host, isBad: true, message, remedy: adviseMerge(subject) }
-  if (state === 'refused') return trouble(true, message, 'check `kairos host ls`')
-  if (state === 'failed') return trouble(true, `${copy} has failed: ${message}`, 'run `kairos repo verify --repair`')
+  if (state === 'refused') return trouble(true, message, suggest`check ${there('host ls')}`)
+  if (state === 'failed')
+    return trouble(true, `${copy} has failed: ${message}`, suggest`run ${there('repo verify', '--repair')}`)
   if (fault !== null && now - fault.at < DAY_MS)
-    return trouble(state !== 'held', `at ${isoOf(fault.at)}, ${fault.message}`, 'check its disk and `kairos doctor`')
+    return trouble(
+      state !== 'held',
+      `at ${isoOf(fault.at)}, ${fault.message}`,
+      suggest`check its disk and ${there('doctor')}`,
+    )
   if (state === 'unreachable' && now - since > HOUR_MS)
-    return trouble(false, `for ${age}, ${message}`, 'start its nodes')
+    return trouble(false, `for ${age}, ${message}`, phrase('start its nodes', there('run')))
   if (state === 'fetching' && now - since > DAY_MS)
-    return trouble(false, `${copy} has been incomplete for ${age}`, 'check `kairos pin status`')
+    return trouble(false, `${copy} has been incomplete for ${age}`, suggest`check ${there('pin status')}`)
   if (state === 'held' && now - Math.max(since, provenAt ?? 0) > Math.max(3 * auditPeriodMs, HOUR_MS))
-    return trouble(false, `${copy} has not passed an audit for three periods`, 'check `kairos doctor`')
+    return trouble(false, `${copy} has not passed an audit for three periods`, suggest`check ${there('doctor')}`)
   return undefined
 }
 

@@ -1,4 +1,13 @@
 import { pinOf, storedClaims, type Tree } from '../../../consensus/cell-state/index.ts'
+import {
+  command,
+  onNodes,
+  phrase,
+  suggest,
+  configure,
+  type Action,
+  type Advice,
+} from '../../../protocols/shared/advice.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { claimantOf } from './claims/claims.ts'
@@ -25,22 +34,22 @@ export async function checkPins({ pins, cellState }: Pick<Parts, 'pins' | 'cellS
   ]
 }
 
+const IF_LOST = { if: 'content-lost' } as const
+const removePin = (cid: string): Action => command('pin rm', [cid, '--all-claims'], IF_LOST)
 const counted = (count: number, noun = 'pin'): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 /** `pin rm` alone does not end the loss of a folder's version or of kept readings. */
-function adviseOnClaims(tree: Tree | undefined, cid: string): string {
+function adviseOnLoss(tree: Tree | undefined, cid: string): Advice {
+  const remove = suggest`if the content is gone for good, run ${removePin(cid)}`
   const pin = tree && pinOf(tree, cid)
   const claimants = pin ? storedClaims(tree, pin).map(({ by, expires }) => ({ ...claimantOf(by), expires })) : []
   const record = claimants.find(({ kind }) => kind === 'readings')?.id
   if (record !== undefined)
-    return `; \`kairos signal forget ${record.replace('/', ' ')}\` deletes all kept readings of that signal and site, also the whole ones`
+    return suggest`${remove}; ${command('signal forget', record.split('/'), IF_LOST)} deletes all kept readings of that signal and site, also the whole ones`
   // The claims of a removed folder expire, and are not renewed.
   const id = claimants.find(({ kind, expires }) => kind === 'folder' && !expires)?.id?.slice(0, 12)
-  if (id === undefined) return ''
-  return (
-    `; the folder ${id} would pin it again, so first run \`kairos folder status ${id} --verify\` on a device and ` +
-    `\`kairos folder prune ${id}\` here, which removes all earlier versions, or give the folder up with \`kairos folder rm ${id} --everywhere\``
-  )
+  if (id === undefined) return remove
+  return suggest`${remove}; the folder ${id} would pin it again, so first run \`kairos folder status ${id} --verify\` on a device and \`kairos folder prune ${id}\` here, which removes all earlier versions, or give the folder up with ${command('folder rm', [id, '--everywhere'], IF_LOST)}`
 }
 
 function failed({ failed: { count, first } }: PinHealth, tree: Tree | undefined): Finding {
@@ -49,8 +58,7 @@ function failed({ failed: { count, first } }: PinHealth, tree: Tree | undefined)
   return bad(
     'pins',
     `${counted(count)} failed here; the first one is ${first.cid}${why}`,
-    'kairos pin status --local --filter pin_error lists them; when the cause is mended: kairos pin recover --local; ' +
-      `if the content is gone for good: kairos pin rm CID --all-claims${adviseOnClaims(tree, first.cid)}`,
+    suggest`\`kairos pin status --local --filter pin_error\` lists them; when the cause is mended, run ${command('pin recover', ['--local'])}; ${adviseOnLoss(tree, first.cid)}`,
   )
 }
 
@@ -94,16 +102,17 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
   const plan = '`kairos pin plan` shows what repair will do'
   if (gap === 'unplaced') return warning('pin copies', message, plan)
   if (gap === 'silent')
-    return warning('pin copies', `${message}, with no answer from ${names}`, `start ${names}; ${plan}`)
+    return warning(
+      'pin copies',
+      `${message}, with no answer from ${names}`,
+      phrase(`start ${names}; ${plan}`, command('run', [], onNodes(...holders))),
+    )
   // The finding `pins` names this way out too, but not while the fetch is tried again.
-  const exit =
-    has === 0 && sleepers === undefined
-      ? `; if the content is gone for good: kairos pin rm ${cid} --all-claims${adviseOnClaims(tree, cid)}`
-      : ''
+  const exit = has === 0 && sleepers === undefined ? suggest`; ${adviseOnLoss(tree, cid)}` : ''
   return bad(
     'pin copies',
     `${message}, because it failed on ${names}`,
-    `\`kairos pin status ${cid}\` says why, and ${plan}${exit}`,
+    suggest`\`kairos pin status ${cid}\` says why, and ${plan}${exit}`,
   )
 }
 
@@ -113,18 +122,20 @@ function checkHolders({ agreed, short: { count, looked, first }, away }: CellPin
   if (first === undefined) return undefined
   const of = isPart ? `the first ${looked} pins` : counted(agreed)
   const uncounted = first.has === 0 ? ' on the connected members that are always on' : ''
+  const start =
+    away.length === 0 ? '' : phrase('start the members that are offline, ', command('run', [], onNodes(...away)))
   const gone = away.length === 0 ? '' : ` (away: ${away.join(', ')})`
   return bad(
     'pin copies',
     `${count} of ${of} cannot have min copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}${uncounted}`,
-    'start the members that are offline, add one (kairos invite --role full), or ask for fewer copies: kairos pin add CID --rmin N',
+    suggest`${start}add a member with ${command('invite', ['--role', 'full'], first.has + away.length < first.wants ? {} : { if: 'chosen' })}, or ask for fewer copies with ${command('pin add', [first.cid, '--rmin', 'N'], { if: 'chosen' })}`,
   )
 }
 
 function repair({ isRepairing, isLeader, away }: CellPinHealth): Finding {
   const where = isLeader ? '(this node leads the cell)' : '(applies when this node leads the cell)'
   if (isRepairing) return good('pin repair', `on ${where}`)
-  const remedy = 'kairos config set pins.repair true, and start the node again'
+  const remedy = configure('pins.repair', 'true')
   if (away.length === 0) return warning('pin repair', `off ${where}`, remedy)
   const message = `off ${where}, while ${away.join(', ')} ${away.length === 1 ? 'is' : 'are'} away`
   return isLeader ? bad('pin repair', message, remedy) : warning('pin repair', message, remedy)
@@ -136,7 +147,7 @@ function proofs({ unproven, agreed, short: { looked } }: CellPinHealth): Finding
   return bad(
     'pin proofs',
     `${counted(unproven)} with a copy that failed its audit${among}`,
-    'kairos pin status --filter pin_error names the nodes; there: kairos repo verify --repair, and look at the disk',
+    suggest`\`kairos pin status --filter pin_error\` names the nodes; run ${command('repo verify', ['--repair'], { on: 'nodes' })} there, and look at the disk`,
   )
 }
 

@@ -1,10 +1,20 @@
+import { adviceOf } from '../../../protocols/shared/advice.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { checkLinks, checkTolerance, type LinkMap } from './links/index.ts'
-import { RETURN_HINT } from './members/departed.ts'
 import { cellReasons, namesOf } from './operations.ts'
 import type { CellMemberRow } from './schemas.ts'
 import type { CellService } from './types.ts'
-import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import {
+  advice,
+  bad,
+  diagnosed,
+  good,
+  lasting,
+  REPORT_BUG,
+  SINCE_THE_START,
+  warning,
+  type Finding,
+} from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
 /** A joiner fetches a snapshot and its log well within this. */
@@ -47,7 +57,7 @@ export async function checkCell(
   ]
 }
 
-/** A member that has left or was removed sees no leader either, and must not be advised to recover the cell. */
+/** A member that has left or was removed sees no leader either. */
 function removal(
   { refusals }: Partial<Pick<Parts, 'refusals'>>,
   { status: { leader, voters } }: CellService,
@@ -55,65 +65,31 @@ function removal(
 ): Finding | undefined {
   const heard = leader === null ? (refusals?.ofThisNode() ?? []) : []
   const left = heard.find(({ code }) => code === 'E_MEMBER_LEFT')
-  if (left !== undefined)
-    return bad(
-      'cell',
-      `${nameOf(left.peerId!)} says that this node has left the cell`,
-      `stop this node; ${RETURN_HINT}, and then run \`kairos cell rejoin\``,
-    )
-  const by = heard.find(({ code, peerId = '' }) => code === 'E_CERT_REVOKED' && voters.includes(peerId))
+  const by = left ?? heard.find(({ code, peerId = '' }) => code === 'E_CERT_REVOKED' && voters.includes(peerId))
   if (by === undefined) return undefined
-  return bad(
-    'cell',
-    `${nameOf(by.peerId!)} says that this node was removed from the cell`,
-    'stop this node; to use the machine again, join with a new ticket in an empty directory',
-  )
-}
-
-/** Any stranger can claim to be of this cell or refuse this node, so that adds a warning and never replaces the advice. */
-function cautionOf(
-  { membership: { verifier }, refusals }: Pick<Parts, 'membership'> & Partial<Pick<Parts, 'refusals'>>,
-  nameOf: (id: string) => string,
-): string {
-  const refusal = refusals?.ofThisNode().find(({ code }) => code === 'E_CERT_REVOKED')
-  if (refusal !== undefined)
-    return `${nameOf(refusal.peerId ?? 'a peer')} says that this node was removed or replaced; if the cell no longer lists it, stop it, and join with a new ticket in an empty directory; otherwise `
-  return verifier?.hasMetUnknownFellow && verifier.isCutOff()
-    ? 'the cell may have gone on with other machines, so see the finding “known members” first; otherwise '
-    : ''
+  const fate = left === undefined ? 'was removed from' : 'has left'
+  return diagnosed(bad('cell', `${nameOf(by.peerId!)} says that this node ${fate} the cell`, 'stop this node'))
 }
 
 function leadership(
-  parts: Pick<Parts, 'cell' | 'membership'> & Partial<Pick<Parts, 'refusals'>>,
+  parts: Pick<Parts, 'cell' | 'membership'>,
   { status }: CellService,
   nameOf: (id: string) => string,
 ): Finding {
-  const { problem, leader, hasQuorum, term, role } = status
+  const { problem, leader, hasQuorum, term } = status
   const [reason] = cellReasons(parts)
   if (reason === undefined && leader !== null) {
     const message = `led by ${nameOf(leader)} in term ${term}`
     if (hasQuorum) return good('cell', message)
-    return warning(
-      'cell',
-      `${message}; this node is not connected to a quorum of voters`,
-      'see kairos peers; if the voters are lost for good, run `kairos recover`',
+    return diagnosed(
+      warning('cell', `${message}; this node is not connected to a quorum of voters`, 'see kairos peers'),
     )
   }
-  const message = reason ?? 'no leader'
-  if (problem !== null)
-    return bad('cell', message, problem.hint ?? 'look up the code in the list of errors, and check the log')
-  const caution = cautionOf(parts, nameOf)
-  if (role === 'none')
-    return bad(
-      'cell',
-      message,
-      `${caution}start a member of the cell, and check with kairos peers that this node reaches it; if all are lost for good, run \`kairos recover\``,
-    )
-  return bad(
-    'cell',
-    message,
-    `${caution}start the other voters that kairos members --stale lists: the cell needs a majority of them; if they were replaced, run \`kairos recover --line\` on a new machine and accept its line here; if they are lost for good, run \`kairos recover\``,
-  )
+  const remedy =
+    problem === null
+      ? 'start the other voters that kairos members --stale lists: the cell needs a majority of them'
+      : adviceOf(problem, 'look up the code in the list of errors, and check the log')
+  return diagnosed(bad('cell', reason ?? 'no leader', remedy))
 }
 
 function tolerance({ status: { voters, learners } }: CellService, members: CellMemberRow[]): Finding {
@@ -136,11 +112,8 @@ function learners(members: CellMemberRow[], now: number): Finding {
   })
   if (late.length === 0) return good('cell learners', 'no member is waiting to become a voter')
   const who = late.map(({ name, behind }) => `${name}${behind === null ? '' : ` (${behind} entries behind)`}`)
-  return bad(
-    'cell learners',
-    `${who.join(', ')} joined over a minute ago and has no vote yet`,
-    'start it and check its log, because it must reach the leader; if it is lost for good, run `kairos recover --lost NAME`',
-  )
+  const message = `${who.join(', ')} joined over a minute ago and has no vote yet`
+  return diagnosed(bad('cell learners', message, 'check its log, because it must reach the leader'))
 }
 
 /** Only the leader knows who is silent. This is only a warning, because a member that has just started looks silent. */
@@ -148,11 +121,7 @@ function silent(members: CellMemberRow[]): Finding {
   const quiet = members.filter(({ isActive, counts }) => isActive === false && counts === 'voter')
   if (quiet.length === 0) return good('cell answers', 'no voter is known to be unresponsive')
   const names = quiet.map(({ name }) => name).join(', ')
-  return warning(
-    'cell answers',
-    `${names} does not answer the leader`,
-    'start it; if it is lost for good, run `kairos recover --lost NAME`',
-  )
+  return diagnosed(warning('cell answers', `${names} does not answer the leader`, 'check its log'))
 }
 
 function lag({ status: { commitIndex, appliedIndex } }: CellService): Finding {
@@ -178,20 +147,26 @@ function log({ status: { appliedIndex, snapshotIndex } }: CellService): Finding 
 function flushes({ status: { counters } }: CellService): Finding {
   const { slowFlushes } = counters
   if (slowFlushes <= MAX_SLOW_FLUSHES) return good('cell disk', 'the log is written without delay')
-  return warning(
-    'cell disk',
-    `the log took over half a second to be written ${slowFlushes} times since the start`,
-    'the disk is slow or busy: see kairos_cell_log_flush_duration_seconds, and give the node a disk of its own',
+  return lasting(
+    warning(
+      'cell disk',
+      `the log took over half a second to be written ${slowFlushes} times since the start`,
+      'the disk is slow or busy: see kairos_cell_log_flush_duration_seconds, and give the node a disk of its own',
+    ),
+    SINCE_THE_START,
   )
 }
 
 function messages({ status: { counters } }: CellService): Finding {
   const { refusedMessages } = counters
   if (refusedMessages <= MAX_REFUSED) return good('cell messages', 'no member has violated the protocol')
-  return warning(
-    'cell messages',
-    `${refusedMessages} messages of members were refused since the start`,
-    'check the log: a member may run another release, be damaged, or have a clock that is more than a minute ahead',
+  return lasting(
+    warning(
+      'cell messages',
+      `${refusedMessages} messages of members were refused since the start`,
+      'check the log: a member may run another release, be damaged, or have a clock that is more than a minute ahead',
+    ),
+    SINCE_THE_START,
   )
 }
 
@@ -200,19 +175,25 @@ function engine({ status: { counters } }: CellService): Finding {
   return bad(
     'cell engine',
     `trapped ${counters.traps} time${counters.traps === 1 ? '' : 's'} and was rebuilt from the log; nothing is lost`,
-    'this is a bug: report it with kairos doctor --bundle FILE; restarting the node clears this finding',
+    REPORT_BUG,
   )
 }
 
 function stores({ status: { renewed, wasRestored } }: CellService): Finding {
   if (wasRestored && renewed.length === 0) {
     const remedy = 'the node catches up automatically, but data that only it had is lost: see Backup in the manual'
-    return warning('cell stores', 'this node was restored from an older copy of its directory', remedy)
+    return lasting(
+      warning('cell stores', 'this node was restored from an older copy of its directory', remedy),
+      SINCE_THE_START,
+    )
   }
   if (renewed.length === 0) return good('cell stores', 'were intact when the node started')
-  return bad(
-    'cell stores',
-    `${renewed.join('; ')}; rebuilt from the log and the cell`,
-    'the disk may be failing, so check it; the damaged files are kept next to the new ones',
+  return lasting(
+    bad(
+      'cell stores',
+      `${renewed.join('; ')}; rebuilt from the log and the cell`,
+      'the disk may be failing, so check it; the damaged files are kept next to the new ones',
+    ),
+    SINCE_THE_START,
   )
 }

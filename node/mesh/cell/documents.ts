@@ -68,8 +68,8 @@ function roleOf(cell: Cell | undefined, isVoter: boolean): CellStatusDocument['r
   return role === 'follower' ? 'follower' : 'candidate'
 }
 
-function problemOf({ code, message, hint }: CodedError): NonNullable<CellStatusDocument['problem']> {
-  return { code, message, ...(hint === undefined ? {} : { hint }) }
+function problemOf({ code, message, hint, actions }: CodedError): NonNullable<CellStatusDocument['problem']> {
+  return { code, message, ...(hint === undefined ? {} : { hint }), ...(actions && { actions }) }
 }
 
 export function memberRows(

@@ -6,6 +6,7 @@ import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../.
 import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
+import { adviceOf, hintOf } from '../../../protocols/shared/advice.ts'
 import type { RaftTransport } from '../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { loadRaft } from '../../../wasm/raft/load.ts'
@@ -437,7 +438,7 @@ export class NodeCell implements CellService {
   }
 
   #failed(error: unknown): void {
-    const hint = error instanceof CodedError ? error.hint : undefined
+    const hint = error instanceof CodedError ? hintOf(error) : undefined
     this.#problem = new CodedError(codeOf(error), messageOf(error), { hint, cause: error })
     this.#init.onFatal(error instanceof EngineRefusal ? this.#problem : error)
   }
@@ -487,7 +488,7 @@ export class NodeCell implements CellService {
     if (cell !== undefined && commands !== undefined && this.#problem === undefined) return { cell, commands }
     const reason = this.#problem?.message ?? 'this node is not a member of its cell yet'
     throw new CodedError('E_NO_QUORUM', reason, {
-      hint: this.#problem?.hint ?? '`kairos cell status` shows its progress',
+      hint: adviceOf(this.#problem ?? {}, '`kairos cell status` shows its progress'),
     })
   }
 }

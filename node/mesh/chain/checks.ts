@@ -1,12 +1,23 @@
 import { isOverdue } from '../../../consensus/chain/age.ts'
+import { adviceOf, command, FOLLOW_CHAIN, JOIN_ANEW, phrase, suggest } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Confidence } from './catch-up/trust.ts'
-import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { heldBack, listReleased } from './newcomers.ts'
 import { explainMissingVote } from './participation-text.ts'
-import { entryOf, isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
+import { isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
 import type { ChainService } from './types.ts'
-import { advice, asUnknown, bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import {
+  advice,
+  asUnknown,
+  bad,
+  diagnosed,
+  good,
+  lasting,
+  REPORT_BUG,
+  SINCE_THE_START,
+  warning,
+  type Finding,
+} from '../../base/host/findings.ts'
 import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -51,8 +62,8 @@ export async function checkChain(
 function growth(summary: ChainSummary): Finding {
   const { height, behind, problem, finalizedMs } = summary
   if (problem !== null) {
-    const remedy = problem.hint ?? 'look up the code in the list of errors, and check the log'
-    return bad('record', `${problem.message} (${problem.code})`, remedy)
+    const remedy = adviceOf(problem, 'look up the code in the list of errors, and check the log')
+    return diagnosed(bad('record', `${problem.message} (${problem.code})`, remedy))
   }
   if (behind > LARGEST_LAG) {
     const remedy = 'wait while the node catches up; if the gap does not shrink, check kairos peers and the log'
@@ -77,14 +88,19 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   }
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total)
-    return warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected')
-  const remedy =
-    'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile. If they are permanently gone, run `kairos recover`'
-  return bad('record quorum', `no quorum of validators: ${message}`, remedy)
+    return lasting(
+      warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected'),
+      'Only its operator can start or remove it.',
+    )
+  const remedy = 'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile'
+  return diagnosed(bad('record quorum', `no quorum of validators: ${message}`, remedy))
 }
 
 function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
-  const remedy = 'this key can no longer connect: set up a new node in another directory, and join with a new ticket'
+  const remedy = phrase(
+    'this key can no longer connect: set up a new node in another directory, and join with a new ticket',
+    JOIN_ANEW,
+  )
   if (out.includes(self)) return bad('record key', 'this node voted twice and was permanently removed', remedy)
   const revocation = revoked.find(({ peerId }) => peerId === self)
   if (revocation === undefined) return good('record key', 'counts')
@@ -122,15 +138,17 @@ function clock({ time, behind, problem }: ChainSummary, { state }: ChainService,
 function trust({ trust }: ChainSummary, confidence: Confidence): Finding {
   if (confidence === 'confirmed') return good('record trust', `rests on the ${trust}`)
   if (confidence === 'contradicted')
-    return bad(
-      'record trust',
-      'this node took epochs from another cell after a long absence, and its own cell has different ones',
-      'run `kairos recover` while a full node of its cell is running',
+    return diagnosed(
+      bad(
+        'record trust',
+        'this node took epochs from another cell after a long absence, and its own cell has different ones',
+        'start a full node of its cell',
+      ),
     )
   return warning(
     'record trust',
     'this node took epochs from another cell after more than the trusting period, and nobody has confirmed them',
-    'run `kairos chain follow HEIGHT:CID` with the checkpoint that `kairos chain status` prints on a node that you trust',
+    suggest`run ${FOLLOW_CHAIN} with the checkpoint that \`kairos chain status\` prints on a node that you trust`,
   )
 }
 
@@ -145,15 +163,13 @@ export function checkSigners({
   // A single operator recovers its chain by itself.
   if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
     const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`
-    const members = entryOf(cell, tree, state, [])?.members.map(peerIdOf).join(' ') ?? membership.self.peerId
-    const remedy = `run \`kairos recover\`; by hand, a validator runs \`kairos validator move members ${cell} --member ${members}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
-    return [bad('record members', message, remedy)]
+    return [diagnosed(bad('record members', message, 'the other operators must accept the new members'))]
   }
   const findName = (peerId: string): string => membership.recall(peerId)?.name ?? peerId
   const [released] = listReleased(tree, state.height)
   if (released !== undefined) {
     const message = `${findName(released)} does not sign for the cell, because a command has begun to take its vote`
-    const remedy = `if that command was interrupted, repeat it, or withdraw it with \`kairos member always-on ${released}\``
+    const remedy = suggest`if that command was interrupted, repeat it, or withdraw it with ${command('member always-on', [released])}`
     return [warning('record members', message, remedy)]
   }
   const names = heldBack(tree).map(findName)
@@ -167,7 +183,7 @@ function engine({ counters: { traps } }: ChainSummary): Finding {
   return bad(
     'record engine',
     `trapped ${traps} time${traps === 1 ? '' : 's'} and was rebuilt from its log; nothing is lost`,
-    'this is a bug: report it with kairos doctor --bundle FILE; restarting the node clears this finding',
+    REPORT_BUG,
   )
 }
 
@@ -175,9 +191,12 @@ function messages({ counters: { refusedMessages, evidence, rounds } }: ChainSumm
   const contradicted = evidence === 0 ? '' : `; ${evidence} times a validator contradicted itself`
   if (refusedMessages <= FIRST_REFUSED + MAX_REFUSED * rounds && evidence === 0)
     return good('record messages', 'no validator has violated the protocol')
-  return warning(
-    'record messages',
-    `${refusedMessages} messages of peers were refused since the start${contradicted}`,
-    'kairos_mesh_messages_refused_total gives the reasons; kairos epoch ls shows evidence, and kairos validators shows who was removed',
+  return lasting(
+    warning(
+      'record messages',
+      `${refusedMessages} messages of peers were refused since the start${contradicted}`,
+      'kairos_mesh_messages_refused_total gives the reasons; kairos epoch ls shows evidence, and kairos validators shows who was removed',
+    ),
+    SINCE_THE_START,
   )
 }

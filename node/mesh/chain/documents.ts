@@ -9,6 +9,7 @@ import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { summariesIn } from '../../../consensus/chain/summaries/summary.ts'
 import type { Change, ComplexQ30, EpochHeader, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
 import type { CommitCertificate, Validator } from '../../../consensus/bft/index.ts'
+import { suggest } from '../../../protocols/shared/advice.ts'
 import { toleratedFaults } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
 import { cidText } from '../../../consensus/light/text.ts'
@@ -26,7 +27,7 @@ import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { totalPower } from '../../../consensus/chain/index.ts'
 import type { Named } from './peer-names.ts'
 import type { ChainHead } from './chain.ts'
-import { wayOut } from './recovery/problems.ts'
+import { WAY_OUT } from './recovery/problems.ts'
 import type { ChainCounters } from './counters.ts'
 
 /** What this node knows of the keys on the chain. */
@@ -325,8 +326,14 @@ export function lastOf({ block }: FinalEpoch): LastEpoch {
   return { t: complexOf(t), collapsed, weightAgreeing, header: block.header }
 }
 
-export function problemOf({ code, message, hint, details }: CodedError): NonNullable<ChainSummary['problem']> {
-  return { code, message, ...(hint === undefined ? {} : { hint }), ...(details && { details }) }
+export function problemOf({ code, message, hint, actions, details }: CodedError): NonNullable<ChainSummary['problem']> {
+  return {
+    code,
+    message,
+    ...(hint === undefined ? {} : { hint }),
+    ...(actions && { actions }),
+    ...(details && { details }),
+  }
 }
 
 /** Returns an error if this validator is connected to too little voting power for any epoch to become final. */
@@ -339,6 +346,6 @@ export function missingQuorum(state: MeshState, naming: Naming): CodedError | un
   const names = someOf(absent.map(({ key }) => naming.named(key).name))
   const are = absent.length === 1 ? 'is' : 'are'
   return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${names} ${are} not connected`, {
-    hint: `start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${wayOut(state, naming)}`,
+    hint: suggest`start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${WAY_OUT}`,
   })
 }

@@ -1,6 +1,7 @@
 /** Puts the states in which a node gets no epochs into words. */
 import { findHindrance } from '../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../consensus/chain/participation/participant.ts'
+import { connectTo, FOLLOW_CHAIN, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { aheadOfEpochs } from './wal.ts'
 
@@ -11,7 +12,7 @@ export function explainHindrance(participant: Participant): CodedError | undefin
   if (hindrance === 'stuck') return explainStuck(participant)
   if (hindrance === 'log-ahead') return aheadOfEpochs(facts.chain.height + 1, facts.logHeight!)
   return new CodedError('E_SYNC_NOBODY', 'no connected node tells its epochs', {
-    hint: 'check with kairos peers that a full node or a witness of the mesh is connected; if one runs at a new address, run kairos peer connect ADDRESS',
+    hint: suggest`check with kairos peers that a full node or a witness of the mesh is connected; if one runs at a new address, run ${connectTo({ on: 'fellow' })}`,
   })
 }
 
@@ -23,7 +24,7 @@ function explainStuck({ state: { refusal }, facts: { configured, chain, self } }
       hint: `unset mesh.checkpoint or set it to ${checkpoint}, and restart this node`,
     })
   return new CodedError('E_SYNC_PRUNED', `this node cannot catch up from epoch ${chain.height} yet${why}`, {
-    hint: `connect a full node of the cell ${self.cell} that is up to date, or run \`kairos chain follow HEIGHT:CID\` with ${checkpoint}`,
+    hint: suggest`connect a full node of the cell ${self.cell} that is up to date, or run ${FOLLOW_CHAIN} with ${checkpoint}`,
   })
 }
 

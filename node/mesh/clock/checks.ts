@@ -1,8 +1,10 @@
+import { suggest } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { TimeConfig } from './config.ts'
 import type { SourceRow, TimeQuality } from './mesh/mesh-clock.ts'
 import { aheadOrBehind, msText, summaryText } from './text.ts'
+import { RESET_TIME } from './verdicts.ts'
 
 /** A machine that NTP keeps is closer than this. */
 const HOST_TOLERANCE_MS = 100
@@ -32,13 +34,13 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
     return warning(
       check,
       'is not known since a crash, so this node takes no readings',
-      'Connect the node to its cell, or set its clock. If the wait goes on, run `kairos time reset`, or let it end within ten minutes.',
+      suggest`Connect the node to its cell, or set its clock. If the wait goes on, run ${RESET_TIME}, or let it end within ten minutes.`,
     )
   if (reading.excessMs > MAX_EXCESS_MS)
     return bad(
       check,
       `is ${msText(reading.excessMs)} ahead, and runs slowly because it must not go backwards`,
-      'If a clock was wrong and is right again, run `kairos time reset`.',
+      suggest`If a clock was wrong and is right again, run ${RESET_TIME}.`,
     )
   // A node in low power measures only once a minute, so it is usually in holdover.
   if (reading.state === 'in step' || (isLowPower && reading.boundMs < LOW_POWER_BOUND_MS)) return good(check, summary)

@@ -2,16 +2,12 @@ import { randomBytes } from 'node:crypto'
 import { requestOf, timeOf, timeReset } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { PeerStatus } from '../../../protocols/status/index.ts'
-import { bad, good, type Finding } from '../../base/host/findings.ts'
+import { bad, diagnosed, good, type Finding } from '../../base/host/findings.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { Confirmations } from './confirmations.ts'
 import { TOLERATED_AHEAD_MS } from './guarded-clock.ts'
 import { spanText } from './span-text.ts'
 import { aheadText, unconfirmedClockOf, RESET_REMEDY } from './verdicts.ts'
-
-/** `time reset` cannot take back the time of a chain that has several operators. */
-const SHARED_REMEDY =
-  'Set the clock of this machine. If it is right already, a clock was once ahead: run `kairos recover` on a full node, which prints a line for the other operators.'
 
 /** Reports an unconfirmed clock, lets other members end it, and prepares `time reset`. */
 export function watchJumps(node: EarlyContext): void {
@@ -28,7 +24,7 @@ export function watchJumps(node: EarlyContext): void {
   const tell = (): void => {
     const problem = unconfirmedClockOf(clock)
     if (problem === undefined) log.info('the clock is confirmed again')
-    else log.warn(problem.message, { hint: problem.hint })
+    else log.warn(problem.message, { hint: problem.hint.text })
   }
   if (clock.isUnconfirmed) tell()
   clock.onChange(tell)
@@ -116,5 +112,7 @@ export function checkJump(node: EarlyContext): Finding {
   if (ahead === undefined) return good('clock', 'has not jumped')
   const isShared = node.chain.state.operators.length > 1
   const isCellAhead = recordedTimes(node).cell - node.clock.earliest() > TOLERATED_AHEAD_MS
-  return bad('clock', ahead, isShared && !isCellAhead ? SHARED_REMEDY : RESET_REMEDY)
+  // `time reset` cannot take back the time of a chain that has several operators.
+  if (isShared && !isCellAhead) return diagnosed(bad('clock', ahead, 'Set the clock of this machine.'))
+  return bad('clock', ahead, RESET_REMEDY)
 }

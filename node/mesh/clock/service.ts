@@ -56,7 +56,9 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
       { label: 'time', text: node.clock.isUnconfirmed ? 'unconfirmed' : summaryText(meshClock.quality()) },
     ],
     warnings: () =>
-      [unconfirmedClockOf(node.clock)].flatMap((problem) => (problem ? `${problem.message}. ${problem.hint}` : [])),
+      [unconfirmedClockOf(node.clock)].flatMap((problem) =>
+        problem ? `${problem.message}. ${problem.hint.text}` : [],
+      ),
     checks: () => [checkJump(node), ...checkMeshClock(meshClock.quality(), meshClock.rows(), config, isLowPower)],
   }
 }

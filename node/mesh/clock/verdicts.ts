@@ -1,14 +1,14 @@
+import { command, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { TOLERATED_AHEAD_MS, type GuardedClock } from './guarded-clock.ts'
 import { spanText } from './span-text.ts'
 
-const TRUST_REMEDY =
-  'If the clock is right, run `kairos time trust`. Otherwise set the clock; the node has recorded nothing with it.'
-export const RESET_REMEDY =
-  'Set the clock of this machine. If it is right already, a clock was once ahead: run `kairos time reset`.'
+const TRUST_REMEDY = suggest`If the clock is right, run ${command('time trust', [], { if: 'right-time' })}. Otherwise set the clock; the node has recorded nothing with it.`
+export const RESET_TIME = command('time reset', [], { if: 'right-time' })
+export const RESET_REMEDY = suggest`Set the clock of this machine. If it is right already, a clock was once ahead: run ${RESET_TIME}.`
 
 /** Describes an unconfirmed clock and its remedy. @returns undefined while the time is trusted */
-export function unconfirmedClockOf(clock: GuardedClock): { message: string; hint: string } | undefined {
+export function unconfirmedClockOf(clock: GuardedClock): { message: string; hint: Advice } | undefined {
   if (!clock.isUnconfirmed) return undefined
   const { jumpMs, behindMs } = clock
   const [shown, counted] = [clock.system(), clock.now()].map((ms) => new Date(ms).toISOString())

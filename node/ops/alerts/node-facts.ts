@@ -107,12 +107,21 @@ export function isAsleep({ cellState, network, membership }: NodeContext, peerId
   return !network.libp2p.getPeers().some((peer) => peer.toString() === peerId)
 }
 
-/** The facts that are cheap to check. They are seen before the findings that they explain. */
-export function nodeFacts(node: NodeContext, config: WatchConfig, absent: ReadonlyMap<string, string>): Condition[] {
+/**
+ * The facts that are cheap to check. They are seen before the findings that they explain.
+ *
+ * @param plan - what the diagnosis advised when `doctor` last found an accident
+ */
+export function nodeFacts(
+  node: NodeContext,
+  config: WatchConfig,
+  absent: ReadonlyMap<string, string>,
+  plan?: string,
+): Condition[] {
   const facts = [...absent.values()].map((name): Condition => ({
     id: `member-down/${slug(name)}`,
     text: `the member ${name} is not connected`,
-    action: `start it, or remove it with \`kairos member rm ${name}\``,
+    action: plan ?? 'start it, and see what `kairos doctor` advises',
     severity: 'critical',
     scope: 'cell',
     causes: [NO_QUORUM],
@@ -122,7 +131,7 @@ export function nodeFacts(node: NodeContext, config: WatchConfig, absent: Readon
     facts.push({
       id: NO_QUORUM,
       text: `the cell has no quorum${absent.size === 0 ? '' : `; not connected: ${[...absent.values()].join(', ')}`}`,
-      action: 'start the other voters; if they are lost for good, run `kairos recover`',
+      action: plan ?? 'start the other voters, and see what `kairos doctor` advises',
       severity: 'critical',
       scope: 'node',
     })

@@ -45,6 +45,7 @@ export class Watcher implements Alerts {
   readonly #unheard = new Set<string>()
   #signals: Signals | undefined
   #findings: Condition[] | undefined
+  #plan: string | undefined
   #examining: Promise<void> | undefined
   #filling: Condition[] | undefined
   #silences = new Map<string, number>()
@@ -93,7 +94,10 @@ export class Watcher implements Alerts {
     const { operations, clock } = this.#node
     return (this.#examining ??= operations
       .doctor()
-      .then((findings) => void (this.#findings = findingFacts(findings, clock.now())))
+      .then((findings) => {
+        this.#findings = findingFacts(findings, clock.now())
+        this.#plan = findings.find(({ isDiagnosed, actions }) => isDiagnosed && actions)?.remedy
+      })
       .finally(() => (this.#examining = undefined)))
   }
 
@@ -129,7 +133,7 @@ export class Watcher implements Alerts {
     const isUnsure = !isSigned || (summary.reference === 'mesh' && summary.frequency === undefined)
     const conditions = [
       ...(isSigned ? chainFacts(summary, chain.state.policy, nowMs) : []),
-      ...nodeFacts(this.#node, this.#config, absent),
+      ...nodeFacts(this.#node, this.#config, absent, this.#plan),
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),
       ...verdicts.flatMap((verdict) => verdict.conditions),

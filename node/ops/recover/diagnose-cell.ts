@@ -1,12 +1,24 @@
+import {
+  command,
+  connectTo,
+  JOIN_AGAIN,
+  JOIN_ANEW,
+  onNodes,
+  phrase,
+  RECOVER,
+  suggest,
+} from '../../../protocols/shared/advice.ts'
 import { counted } from '../../base/cli/text.ts'
+import { fetchLine, FROM_BACKUP, giveUp, listNames, NEW_KEY, recoverWith, startThem } from './advice.ts'
 import { isHalted } from './diagnose-chain.ts'
 import { choicePlan, leaderlessPlan, rivalPlan } from './diagnose-history.ts'
 import { isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, stuck, VOID } from './plan.ts'
-import type { Named, Plan, Request, Step } from './plan.ts'
+import type { Advice, Named, Plan, Request, Step } from './plan.ts'
 import type { CellFacts, Member, RunningFacts, StoredCell } from './routes.ts'
 
-const ON_SURVIVORS = {
-  elsewhere: 'Run `kairos recover` on each other member that still exists, so that it joins the new generation.',
+function adviseSurvivors(others: readonly Named[]): Advice[] {
+  const join = recoverWith([], onNodes(...listNames(others)))
+  return [suggest`Run ${join} on each other member that still exists, so that it joins the new generation.`]
 }
 
 /** @returns undefined if the cell works, and no member has to be removed */
@@ -21,7 +33,7 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
   if (answering !== undefined)
     throw refusal(
       `${answering.name} is connected, so it is not lost`,
-      'name it with --stolen if it is in the wrong hands, or remove it with `kairos member rm NAME`',
+      suggest`name it with --stolen if it is in the wrong hands, or remove it with ${command('member rm', [answering.name], { if: 'chosen' })}`,
     )
   const choice = choicePlan(facts, cell, request)
   if (choice !== undefined) return choice
@@ -31,6 +43,7 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
   if (isAmong(request.stolen, cell.leader) && 2 * honest.length <= votersOf(cell).length)
     return takeOver(
       `The stolen node ${cell.leader.name} leads the cell, and the others cannot outvote it.`,
+      facts,
       cell,
       request,
     )
@@ -74,18 +87,18 @@ function withoutLeader(facts: RunningFacts, cell: CellFacts, request: Request): 
     return expelled.status === 'left'
       ? stuck(
           `${expelled.name} says that this node has left the cell.`,
-          'Stop this node, run `kairos join TICKET` with a new ticket, and then `kairos cell rejoin`.',
+          suggest`Stop this node, run ${JOIN_AGAIN} with a new ticket, and then ${command('cell rejoin', [], { needs: 'stop' })}.`,
         )
       : stuck(
           `${expelled.name} says that this node was removed.`,
-          'Join with a new ticket in an empty directory. If only this node has some work, `kairos recover --new-key` saves it.',
+          suggest`${phrase('Join with a new ticket in an empty directory', JOIN_ANEW)}. If only this node has some work, ${NEW_KEY} saves it.`,
         )
   const leader = liveLeader(cell, request)
   if (leader !== undefined && request.backup !== undefined) throw leaderAnswers(leader)
   if (leader !== undefined)
     return stuck(
       `Another member follows the leader ${leader}, which this node does not reach.`,
-      '`kairos peer connect ADDRESS` shows why. The cell needs no recovery.',
+      suggest`${connectTo(onNodes(leader))} shows why. The cell needs no recovery.`,
       'wait',
     )
   const voters = votersOf(cell)
@@ -93,7 +106,7 @@ function withoutLeader(facts: RunningFacts, cell: CellFacts, request: Request): 
   if (2 * present.length > voters.length)
     return stuck(
       'The cell has no leader, although a majority of its voters is connected.',
-      { elsewhere: 'Run `kairos doctor` on each voter, and `kairos recover` on one that reports a fault.' },
+      suggest`If this lasts, run ${command('doctor', [], onNodes(...listNames(present)))} on each voter.`,
       'wait',
     )
   const joining = leaderlessPlan(facts, cell, request)
@@ -101,35 +114,38 @@ function withoutLeader(facts: RunningFacts, cell: CellFacts, request: Request): 
   if (appliedIndex === 0 && request.backup === undefined)
     return stuck(
       'This node has no copy of its cell’s state, and no leader answers.',
-      {
-        elsewhere:
-          'Start the other members, or run `kairos recover` on one of them. If all are lost, run `kairos recover --backup FILE`.',
-      },
+      suggest`Start the other members, or run ${recoverWith([], { on: 'fellow' })} on one of them. If all are lost, run ${FROM_BACKUP}.`,
       'wait',
     )
   const empty = listEmptyVoters(cell)
   const away = voters.filter((one) => !present.includes(one) && !empty.includes(one))
   const missing = away.length === 0 ? '' : `, because these voters are missing: ${namesIn(away)}`
   const emptied = empty.length === 0 ? '' : ` These voters have lost their log, and cannot vote: ${namesIn(empty)}.`
-  return takeOver(`The cell has no quorum${missing}.${emptied}`, cell, request)
+  return takeOver(`The cell has no quorum${missing}.${emptied}`, facts, cell, request)
 }
 
 /** A new generation starts only on the survivor that has the most. */
-function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
+function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellFacts, request: Request): Plan {
   if (request.isFollowUp || request.accept.length > 0)
-    return stuck(problem, 'Run `kairos recover` again if this lasts.', 'wait')
+    return stuck(problem, suggest`Run ${RECOVER} again if this lasts.`, 'wait')
   const ahead = cell.fellows.filter(
     (one) => one.appliedIndex > cell.appliedIndex && !isAmong([...request.stolen, ...cell.rivals], one),
   )
   const [best] = ahead.toSorted((a, b) => b.appliedIndex - a.appliedIndex)
   if (best !== undefined)
-    return stuck(problem, {
-      elsewhere: `${best.name} has later changes than this node, so run \`kairos recover\` there.`,
-    })
+    return stuck(
+      problem,
+      suggest`${best.name} has later changes than this node, so run ${recoverWith(repeatFlags(request, best), onNodes(best.name))} there.`,
+    )
+  const away = votersOf(cell).filter(({ isConnected }) => !isConnected)
+  // A voter that refuses this node runs, so --lost would be refused.
+  const silent = listNames(away.filter((one) => !isAmong(refusals, one)))
+  const ifLost = silent.length === 0 ? '' : suggest` ${giveUp(silent)}.`
+  const ifReplaced = suggest`If the machines of the cell were replaced, ${fetchLine('on a new machine', { on: 'fellow' }, 'replaced')}.`
   if (cell.hasMetUnknownFellow && namesNobody(request))
     return stuck(
       'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
-      'Follow the finding “known members” of `kairos doctor`. If the cell is lost all the same, name its voters with --lost.',
+      suggest`${ifReplaced}${ifLost}`,
     )
   if (request.backup !== undefined) return restorePlan(problem, request.backup, request, cell)
   // A voter is also without its log while `recover` runs there, so only a person can tell that the log is lost.
@@ -140,18 +156,30 @@ function takeOver(problem: string, cell: CellFacts, request: Request): Plan {
   if (namesNobody(request) && !mayPresume(request))
     return planOf({
       problems: [problem],
-      advice: votersOf(cell).every(({ isConnected }) => isConnected)
-        ? [`${cause} Run \`kairos recover --keep NODE\` on the node whose history you keep.`]
-        : [
-            'Start the missing voters. If they are lost for good, name them with --lost NAME, or run `kairos recover` without --yes.',
-            {
-              elsewhere:
-                'If they were replaced, run `kairos recover --line` on a new machine, and accept its line here.',
-            },
-          ],
+      advice:
+        away.length === 0
+          ? [
+              suggest`${cause} To keep the history of this node, run ${recoverWith(['--keep', self.name], { if: 'chosen' })}. To keep another, do the same there with that node’s name.`,
+            ]
+          : [...warnOfRemoval(cell), suggest`${startThem(away)}.${ifLost}`, ifReplaced],
       outlook: 'stuck',
     })
   return generationPlan(problem, cell, request)
+}
+
+/** A stranger can say this too, so it adds a warning and never replaces the other advice. */
+function warnOfRemoval({ disownedBy }: CellFacts): Advice[] {
+  if (disownedBy === undefined) return []
+  const join = phrase('join with a new ticket in an empty directory', { ...JOIN_ANEW, if: 'chosen' })
+  return [
+    suggest`${disownedBy} says that this node was removed or replaced. If the cell no longer lists it, stop it, and ${join}.`,
+  ]
+}
+
+/** The flags that say on another node what the operator has said here. */
+function repeatFlags({ lost, stolen, keep }: Request, { name }: Named): string[] {
+  const flag = (word: string, nodes: Named[]): string[] => (nodes.length === 0 ? [] : [word, ...listNames(nodes)])
+  return [...flag('--lost', lost), ...flag('--stolen', stolen), ...(keep === undefined ? [] : ['--keep', name])]
 }
 
 /** Only the members that the operator has named are revoked. The others can return. */
@@ -176,7 +204,7 @@ export function generationPlan(problem: string, cell: StoredCell, { lost, stolen
         : []),
       ...describeOrphans(cell, gone),
     ],
-    advice: [...(others.length > 0 ? [ON_SURVIVORS] : []), ...describeGuests(cell, stolen)],
+    advice: [...(others.length > 0 ? adviseSurvivors(others) : []), ...describeGuests(cell, stolen)],
   })
 }
 
@@ -197,7 +225,10 @@ export function restorePlan(problem: string, file: string, { lost, stolen }: Req
       ...(cell ? describeOrphans(cell, [...lost, ...stolen]) : []),
       VOID,
     ],
-    advice: [ON_SURVIVORS, 'If the mesh has other operators, run `kairos recover` here again when this node runs.'],
+    advice: [
+      ...(cell === null || others.length > 0 ? adviseSurvivors(others) : []),
+      suggest`If the mesh has other operators, run ${RECOVER} here again when this node runs.`,
+    ],
   })
 }
 
@@ -216,13 +247,13 @@ function describeOrphans({ folders, members }: StoredCell, gone: readonly Named[
 }
 
 /** What the cell has committed outlasts its inviter, so only a person can tell a thief's guests from the owner's. */
-function describeGuests({ members }: StoredCell, stolen: readonly Named[]): string[] {
+function describeGuests({ members }: StoredCell, stolen: readonly Named[]): Advice[] {
   return stolen.flatMap(({ peerId, name }) => {
     const guests = members.filter(
       (one) => one.inviter === peerId && one.status === 'active' && !one.isSelf && !isAmong(stolen, one),
     )
     if (guests.length === 0) return []
-    return `These members were admitted by ${name}: ${guests.map((one) => one.name).join(', ')}. Revoke any that you do not know with \`kairos member rm NAME\`.`
+    return suggest`These members were admitted by ${name}: ${guests.map((one) => one.name).join(', ')}. Revoke any that you do not know with ${command('member rm', ['NAME'], { if: 'stolen' })}.`
   })
 }
 
@@ -270,7 +301,10 @@ function removalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Pl
       ...describeOrphans(cell, [...lost, ...stolen]),
       'Folders of other cells that no other device can open, unless you have their recovery keys.',
     ],
-    advice: [...describeGuests(cell, stolen), 'To add a machine, run `kairos invite --role full`.'],
+    advice: [
+      ...describeGuests(cell, stolen),
+      suggest`To add a machine, run ${command('invite', ['--role', 'full'], { if: 'chosen' })}.`,
+    ],
   })
 }
 

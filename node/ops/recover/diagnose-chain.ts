@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
+import { adviceOf, command, onNodes, phrase, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
+import { giveUp, listNames, recoverWith, sendLine } from './advice.ts'
 import { CAUTION, introduce } from './diagnose-trust.ts'
 import { lineOf, type Terms } from './line.ts'
-import { mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
-import type { Change, Plan, Request, Step } from './plan.ts'
+import { asSentence, mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import type { Advice, Change, Plan, Request, Step } from './plan.ts'
 import type { ChainFacts, RunningFacts } from './routes.ts'
 
 type Operator = ChainFacts['operators'][number]
@@ -13,8 +15,6 @@ type Operator = ChainFacts['operators'][number]
 const BREAK = 'Open motions are dropped, and verifiers show a break in the chain. No final epoch is lost.'
 const MISSING =
   'The missing epochs, and the seats of operators who joined in them. Verifiers show a break in the chain.'
-const BRING_BACK =
-  'Have the line below accepted on that node. It then gives up the epochs that it has made alone, and asks for your vote.'
 const REFETCH: Step = { kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them again.' }
 
 function powerOf(members: Operator['members']): number {
@@ -69,14 +69,21 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (chain.healsItself) return stuck(problem, 'The cell recovers the chain by itself while this node runs.', 'wait')
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
   if (isOperator && request.without.length === 0 && chain.problem?.details?.kind === 'operator-forgotten')
-    return { ...stuck(problem, BRING_BACK), introduction: introduce(facts) }
+    return { ...stuck(problem, bringBack(chain.offered?.by)), introduction: introduce(facts) }
   if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))
     return haltedPlan(facts, request, problem)
-  if (isHalted(facts)) return stuck(problem, { elsewhere: 'Run `kairos recover` on a full node of an operator.' })
+  if (isHalted(facts))
+    return stuck(problem, suggest`Run ${recoverWith([], { on: 'cells' })} on a full node of an operator.`)
   // A node that the command has just started again is alone until its peers have connected.
   const outlook = request.isFollowUp && chain.problem?.code === 'E_SYNC_NOBODY' ? 'wait' : 'stuck'
-  if (chain.problem !== null) return stuck(problem, sentence(chain.problem.hint ?? 'run `kairos doctor`'), outlook)
+  if (chain.problem !== null)
+    return stuck(problem, asSentence(adviceOf(chain.problem, 'look at the log of this node')), outlook)
   return isOperator ? motionsPlan(facts, request) : planOf({})
+}
+
+function bringBack(name = 'that node'): Advice {
+  const send = sendLine(`Have the line of \`kairos recover --line\` accepted on ${name}`, onNodes(name))
+  return suggest`${send}. It then gives up the epochs that it has made alone, and asks for your vote.`
 }
 
 /** The chain may be running, but this node does not follow it. */
@@ -124,7 +131,7 @@ function missingEpochsPlan(facts: RunningFacts, request: Request, problem: strin
   if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
     return stuck(
       problem,
-      'Start the nodes that have those epochs. If no node has them, run `kairos recover` again.',
+      suggest`Start the nodes that have those epochs. If no node has them, run ${RECOVER} again.`,
       'wait',
     )
   const problems = [`${problem} No other member has the later ones.`]
@@ -151,7 +158,7 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss
   if (returned.length > 0 && underWay?.hasSigned === false && request.without.length === 0)
     return stuck(
       `This cell has asked for a recovery without ${someOf(returned)}, which is connected now.`,
-      'Run `kairos recover --cancel` to withdraw, so that the chain goes on with that operator.',
+      suggest`Run ${recoverWith(['--cancel'])} to withdraw, so that the chain goes on with that operator.`,
     )
   // A signer cannot withdraw, so it finishes the recovery together with those who have returned.
   const presumed =
@@ -177,9 +184,15 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss
   const mayReturn = missing.length > 0 || (isShared && !(chain.lacksUnlisted && isValidator(chain)))
   if (without.length === 0 && !isOwnAccident && !isAbstaining && underWay === null && mayReturn) {
     const who = missing.length === 0 ? 'The validators that are missing' : `The validators ${namesIn(missing)}`
-    return stuck(problem, {
-      elsewhere: `${who} must be started. If they are lost, their operator runs \`kairos recover\`.`,
-    })
+    const cells = chain.operators.filter(({ members }) => members.some((one) => missing.includes(one)))
+    const start = phrase(`${who} must be started`, command('run', [], onNodes(...listNames(missing))))
+    const theirs = recoverWith([], { on: 'cells', names: cells.map(({ cell }) => cell) })
+    // The plan goes on to say how this cell gives up its own members.
+    const isOwn = cells.length === 1 && cells[0]!.cell === facts.self.cell
+    return stuck(
+      problem,
+      isOwn ? suggest`${start}.` : suggest`${start}. If they are lost, their operator runs ${theirs}.`,
+    )
   }
   const plan = recoveryPlan(chain, without, [], loss)
   const unknown = 'If operators have joined in epochs that this node lacks, the mesh is split.'
@@ -187,20 +200,24 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss
   // A single operator gets here after its own accident only if a person must decide.
   const isEnding = chain.operators.length === 1 && chain.problem === null && !isOwnAccident
   if ((isUnsure || isEnding) && request.isFollowUp)
-    return stuck(problem, 'If this lasts, run `kairos recover` again.', 'wait')
+    return stuck(problem, suggest`If this lasts, run ${RECOVER} again.`, 'wait')
   return { ...plan, problems, losses: [...plan.losses, ...(isUnsure ? [unknown] : [])], line }
 }
 
 /** @param apartFrom - the operators that are left out, or known to be at work */
-function adviseOnAbsent({ chain, refusals }: RunningFacts, apartFrom: readonly string[]): string[] {
+function adviseOnAbsent({ chain, refusals }: RunningFacts, apartFrom: readonly string[]): Advice[] {
   const away = chain.operators
     .filter(({ cell, isPresent }) => !isPresent && !apartFrom.includes(cell))
     .map(({ cell }) => cell)
     .filter((cell) => !refusals.some((one) => one.cell === cell && one.isKnown))
   if (away.length === 0) return []
   return [
-    `No node of ${someOf(away)} is connected, and every remaining operator must take part. Run \`kairos recover\` again when they are, or name all that are gone for good with --lost CELL.`,
-    'If such an operator has other machines now, it accepts the line of `kairos recover --line` from here.',
+    suggest`No node of ${someOf(away)} is connected, and every remaining operator must take part. ${giveUp([...(chain.underWay?.without ?? []), ...away])}.`,
+    sendLine('If such an operator has other machines now, it accepts the line of `kairos recover --line` from here.', {
+      on: 'cells',
+      names: away,
+      if: 'replaced',
+    }),
   ]
 }
 
@@ -232,9 +249,9 @@ function recoveryPlan({ operators }: ChainFacts, without: string[], accept: stri
   })
 }
 
-function offerWithdrawal(underWay: ChainFacts['underWay']): string[] {
+function offerWithdrawal(underWay: ChainFacts['underWay']): Advice[] {
   return underWay?.hasSigned === false
-    ? ['Until this cell has signed, `kairos recover --cancel` withdraws its request.']
+    ? [suggest`Until this cell has signed, ${recoverWith(['--cancel'], { if: 'chosen' })} withdraws its request.`]
     : []
 }
 
@@ -358,10 +375,10 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
     )
   })
   if (wanted.length === 0 && outranked !== undefined)
-    return stuck(`The chain has another generation of the cell ${outranked.cell}, of which the sender did not know.`, {
-      elsewhere:
-        'The sender can fetch the epochs now. Its operator runs `kairos recover` again, and sends you a new line.',
-    })
+    return stuck(
+      `The chain has another generation of the cell ${outranked.cell}, of which the sender did not know.`,
+      suggest`The sender can fetch the epochs now. Its operator runs ${recoverWith([], { on: 'cells', names: [outranked.cell] })} again, and sends you a new line.`,
+    )
   if (wanted.length === 0 && !isBareOpen) return planOf({})
   const without = [...new Set(wanted.flatMap(({ change }) => (change.type === 'operator-remove' ? change.cell : [])))]
   if (without.includes(self.cell)) throw refusal('the line says that this operator is gone', 'tell its sender')
@@ -383,9 +400,10 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
     const late = accept.filter(
       ({ cell }) => cell !== self.cell && !chain.operators.some((one) => one.cell === cell && one.hasStopped),
     )
-    const advice = late.map(({ cell }) => ({
-      elsewhere: `The operator of ${cell} starts its node, and runs \`kairos recover\` again.`,
-    }))
+    const advice = late.map(
+      ({ cell }) =>
+        suggest`The operator of ${cell} starts its node, and runs ${recoverWith([], { on: 'cells', names: [cell] })} again.`,
+    )
     const absences = adviseOnAbsent(facts, [...chain.underWay.without, ...accept.map(({ cell }) => cell)])
     return { ...waiting, advice: [...advice, ...absences, ...waiting.advice] }
   }

@@ -1,7 +1,9 @@
 // Two histories of one cell. Only a person chooses between them, and whoever yields keeps its work in an export.
+import { command, onNodes, RECOVER, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import { counted, someOf } from '../../base/cli/text.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
-import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck, WITHDRAW } from './plan.ts'
+import { fetchLine, listNames, recoverWith } from './advice.ts'
+import { asSentence, isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck, WITHDRAW } from './plan.ts'
 import type { Plan, Request } from './plan.ts'
 import type { CellFacts, ExportFacts, RunningFacts } from './routes.ts'
 
@@ -26,7 +28,7 @@ export function choicePlan(facts: RunningFacts, cell: CellFacts, request: Reques
   if (chosen !== undefined)
     return stuck(
       `The history of ${chosen.name} has no leader.`,
-      { elsewhere: `Start its voters, or run \`kairos recover --keep ${chosen.name}\` there.` },
+      suggest`Start its voters, or run ${recoverWith(['--keep', chosen.name], onNodes(chosen.name))} there.`,
       'wait',
     )
   if (peerId === undefined && !isFollowUp) {
@@ -36,9 +38,8 @@ export function choicePlan(facts: RunningFacts, cell: CellFacts, request: Reques
         `this node has revoked ${keep}, which is final`,
         'that node first takes another key, with `recover --new-key`',
       )
-    const advice =
-      'Check the name, and start that node. If it runs, run `kairos recover --line` there, and accept its line here.'
-    return stuck(`No full node of this cell that is called ${keep} is connected.`, { elsewhere: advice }, 'wait')
+    const advice = suggest`Check the name, and start that node. If it runs, ${fetchLine('there', onNodes(keep))}.`
+    return stuck(`No full node of this cell that is called ${keep} is connected.`, advice, 'wait')
   }
   const open = listLedRivals(cell, request).filter(({ isOverruled }) => !isOverruled)
   if (open.length === 0 || cell.leader === null) return undefined
@@ -78,9 +79,15 @@ function describeSplit({ generation }: CellFacts, rivals: readonly Rival[]): str
 
 function askForChoice({ self, chain }: RunningFacts, cell: CellFacts, rivals: readonly Rival[]): Plan {
   const vote = chain.operators.length > 1 ? ' Keep the one that the other operators have accepted.' : ''
-  return stuck(describeSplit(cell, rivals), {
-    elsewhere: `To keep this history, run \`kairos recover --keep ${self.name}\` on ${namesIn(rivals)}. To keep the other, run \`kairos recover --keep ${rivals[0]!.name}\` here.${vote} Whoever yields keeps its differing pins, names and keys in an export. If that node is stolen, run \`kairos recover --stolen NAME\`.`,
-  })
+  const { name, number, isLater } = rivals[0]!
+  const own = recoverWith(['--keep', self.name], { ...onNodes(...listNames(rivals)), if: 'chosen' })
+  const other = recoverWith(['--keep', name], { if: 'chosen' })
+  const revoke = recoverWith(['--stolen', name], { if: 'stolen' })
+  const { text } =
+    suggest`To keep this history, run ${own} on ${namesIn(rivals)}. To keep the other, run ${other} here.${vote} Whoever yields keeps its differing pins, names and keys in an export. If that node is stolen, run ${revoke}.`
+  // Both sides name the same usual choice: the later generation, and of two equal ones the accepted one.
+  const yields = number === cell.generation && vote !== '' && chain.unaccepted === null ? false : isLater
+  return stuck(describeSplit(cell, rivals), { text, actions: [revoke, ...(yields ? [other, own] : [own, other])] })
 }
 
 function yieldPlan({ chain, self }: RunningFacts, cell: CellFacts, kept: Rival, { stolen }: Request): Plan {
@@ -127,23 +134,24 @@ function nameManual(first: readonly string[]): string {
   return `${first.slice(0, MAX_MANUAL).join(', ')}${first.length > MAX_MANUAL ? ', and more in the export' : ''}`
 }
 
-export function adviseOnExport({ counts: { pin, name, key, token }, revoked, manual, isDamaged }: ExportFacts): string {
-  const discard = 'give the export up with `kairos recover --discard`'
+export function adviseOnExport({ counts: { pin, name, key, token }, revoked, manual, isDamaged }: ExportFacts): Advice {
+  const discard = suggest`give the export up with ${recoverWith(['--discard'], { if: 'chosen' })}`
+  const bring = recoverWith(['--import'], { if: 'chosen' })
   if (isDamaged || pin + name + key + token > 0)
-    return `run \`kairos recover --import\` to bring the exported changes into the cell, or ${discard}`
+    return suggest`run ${bring} to bring the exported changes into the cell, or ${discard}`
   const check = manual.length > 0 ? `check ${nameManual(manual)}, and repeat what you still want; ` : ''
   if (revoked.length === 0)
-    return `${check}when your devices have sent their files again and nothing is missing, ${discard}`
-  return `${check}revoke ${someOf(revoked)} with \`kairos member rm NAME\`, and --stolen after a theft (\`kairos recover --import\` revokes those that the cell does not know), or ${discard}`
+    return suggest`${check}when your devices have sent their files again and nothing is missing, ${discard}`
+  return suggest`${check}revoke ${someOf(revoked)} with ${command('member rm', ['NAME'], { if: 'lost' })}, and --stolen after a theft (${bring} revokes those that the cell does not know), or ${discard}`
 }
 
 /** Carries out `--import` and `--discard`. */
 export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish, isFollowUp }: Request): Plan {
   const problems = exports.map((one) => sentence(describeExport(one)))
-  if (isFollowUp) return planOf({ problems, advice: exports.map((one) => sentence(adviseOnExport(one))) })
+  if (isFollowUp) return planOf({ problems, advice: exports.map((one) => asSentence(adviseOnExport(one))) })
   if (isExportDue) problems.push('An export is not written yet, because this node has not caught up with its cell.')
   if (wish === 'import' && cell?.leader === null)
-    return stuck('The cell has no leader.', 'Run `kairos recover` first.', 'wait')
+    return stuck('The cell has no leader.', suggest`Run ${RECOVER} first.`, 'wait')
   if (wish === 'import' && isExportDue) return stuck(problems.at(-1)!, 'Run the command again later.', 'wait')
   if (problems.length === 0) return planOf({})
   const [conflicts, revoked] = [exports.flatMap((one) => one.conflicts), exports.flatMap((one) => one.revoked)]

@@ -1,4 +1,5 @@
 // Decides what to do about stores that are not in their place.
+import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { planOf, sentence, type Plan, type Request, type StoppedFacts } from './plan.ts'
 
@@ -26,7 +27,7 @@ export function newStoresPlan(
 ): Plan {
   const isNamed = missing.every((name) => newStores.includes(name))
   if (!isNamed && (!isAttended || newStores.length > 0))
-    throw new CodedError(fault.code, fault.message, { hint: fault.hint })
+    throw new CodedError(fault.code, fault.message, { hint: hintOf(fault) })
   const gone = missing.filter((name) => !copies.includes(name))
   const text = [
     gone.length > 0 &&

@@ -1,5 +1,16 @@
 // Nodes that refuse each other, and the carried line that ends that. A line never revives a revoked key.
+import {
+  command,
+  connectTo,
+  JOIN_AGAIN,
+  JOIN_ANEW,
+  onNodes,
+  phrase,
+  RECOVER,
+  suggest,
+} from '../../../protocols/shared/advice.ts'
 import { describeRefusal } from '../../mesh/membership/index.ts'
+import { fetchLine, listNames, NEW_KEY, recoverWith, sendLine } from './advice.ts'
 import { lineOf, type Terms } from './line.ts'
 import {
   isAmong,
@@ -19,7 +30,7 @@ import type { ChainFacts, RunningFacts, StoredCell } from './routes.ts'
 export const CAUTION =
   'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
 const HEARSAY = 'Another node says that the key of this node is revoked, but no epoch here confirms that.'
-const NEW_KEY = 'run `kairos recover --new-key`, which continues the cell from this node under another key'
+const TAKE_NEW_KEY = suggest`run ${NEW_KEY}, which continues the cell from this node under another key`
 
 /** The line that only says who and where this node is. */
 export function introduce({ meshId, self, chain, contact, cell }: RunningFacts): string | null {
@@ -78,17 +89,24 @@ function requireAcceptable(
   const answering =
     operator?.members.filter(({ peerId, isConnected }) => isConnected && !members.includes(peerId)) ?? []
   const unnamed = answering.filter(({ name, peerId }) => !displace.includes(name) && !displace.includes(peerId))
+  const flags = ['--displace', ...answering.map(({ peerId }) => peerId)]
   if (unnamed.length > 0)
     throw refusal(
       `the line would displace signers of the cell ${cell} that still answer: ${namesIn(unnamed)}`,
-      `ask their operator; if they are to go, add --displace ${answering.map(({ peerId }) => peerId).join(' ')}`,
+      phrase(
+        `ask their operator; if they are to go, add ${flags.join(' ')}`,
+        recoverWith(['--accept', 'LINE', ...flags], { if: 'chosen' }),
+      ),
     )
 }
 
 export function revokedKey(peerId: string): Error {
   return refusal(
     `the key ${peerId} is revoked, and no line revives it`,
-    'its operator runs `recover --new-key` on that node, and sends you the new line',
+    phrase('its operator runs `recover --new-key` on that node, and sends you the new line', {
+      ...NEW_KEY,
+      ...onNodes(peerId),
+    }),
   )
 }
 
@@ -103,7 +121,7 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
   if (absent !== undefined)
     return stuck(
       `This node admits ${absent.key} now, but is not connected to it.`,
-      'Start that node. If it has another address by now, use `kairos peer connect ADDRESS`.',
+      suggest`Start that node. If it has another address by now, use ${connectTo(onNodes(absent.key))}.`,
       'wait',
     )
   if (facts.forgottenOperator && !request.isFollowUp && namesNobody({ ...request, accept: [] }))
@@ -121,7 +139,7 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
       losses: ['The epochs that this cell has made alone. If that cell was never an operator, use --cancel instead.'],
       advice: [
         'If this cell has other voters, have the same line accepted on each of them.',
-        'Run `kairos recover` again when this node runs, which prints the line for the other operators.',
+        suggest`Run ${RECOVER} again when this node runs, which prints the line for the other operators.`,
       ],
     })
   // The sender may have continued the chain alone, and a signer that followed it would lose its seat without a vote.
@@ -171,7 +189,7 @@ export function requireSilent({ refusals }: RunningFacts, { lost, without, isFol
   if (alive !== undefined && !isFollowUp)
     throw refusal(
       `${alive.name} runs, so it is not lost: ${describeRefusal(alive)}`,
-      'run `kairos recover` without --lost; if that node is in the wrong hands, name it with --stolen',
+      suggest`run ${RECOVER} without --lost; if that node is in the wrong hands, name it with --stolen`,
     )
 }
 
@@ -179,14 +197,15 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
   const { self, cell, chain, refusals } = facts
   if (plan.steps.length > 0) return plan
   const remote = refusals.filter(({ side }) => side === 'remote')
-  const local = refusals.filter(
-    ({ side, isRevoked, code }) => side === 'local' && !isRevoked && code !== 'E_MEMBER_LEFT',
-  )
+  const local = refusals.filter((one) => one.side === 'local' && !one.isRevoked && one.code !== 'E_MEMBER_LEFT')
   const advice: Advice[] = [
     ...plan.advice,
-    ...local.slice(-3).map((one) => ({
-      elsewhere: `${sentence(describeRefusal(one))} If that node is genuine, run \`kairos recover --line\` there, and accept its line here.`,
-    })),
+    ...local
+      .slice(-3)
+      .map(
+        (one) =>
+          suggest`${sentence(describeRefusal(one))} If that node is genuine, ${fetchLine('there', onNodes(one.peerId), 'genuine')}.`,
+      ),
   ]
   const isListed = chain.revoked.some((one) => one.peerId === self.peerId && one.cell === self.cell)
   if (remote.length === 0 && !isListed) {
@@ -196,35 +215,30 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
   }
   const refused = remote.slice(0, 3).map((one) => sentence(describeRefusal(one)))
   const problems = [...plan.problems, ...refused]
-  if (cell === null)
-    return {
-      ...plan,
-      problems,
-      advice: [
-        ...advice,
-        'Stop this node, and run `kairos join TICKET` with a new ticket. If its key is revoked, use an empty directory.',
-      ],
-      outlook: 'stuck',
-    }
+  const isRevoked = isListed || remote.some((one) => one.isRevoked)
+  if (cell === null) return { ...plan, problems, advice: [...advice, adviseOnTicket(isRevoked)], outlook: 'stuck' }
   if (cell.expelled !== null && cell.leader === null) return { ...plan, advice }
   const mistaken = remote.filter((one) => one.cell === self.cell)
   const removal =
     mistaken.length > 0 && cell.leader !== null
-      ? [`If you do not need ${namesIn(mistaken)} any more, run \`kairos member rm NAME\` instead.`]
+      ? mistaken.map(
+          ({ name }) =>
+            suggest`If you do not need ${name} any more, run ${command('member rm', [name], { if: 'lost' })} instead.`,
+        )
       : []
-  if (isListed || remote.some(({ isRevoked }) => isRevoked))
+  if (isRevoked)
     return planOf({
       problems: [isListed ? 'The key of this node is revoked, which is final.' : HEARSAY, ...refused],
       advice: [
         ...(isListed
           ? []
           : ['Check that with its operator first. If that node is stolen, its cell names it with --stolen.']),
-        `If the other machines of the cell are lost, or this node has work that they lack, ${NEW_KEY}. Otherwise join with a new ticket in an empty directory.`,
+        suggest`If the other machines of the cell are lost, or this node has work that they lack, ${TAKE_NEW_KEY}. Otherwise ${phrase('join with a new ticket in an empty directory', JOIN_ANEW)}.`,
         ...removal,
       ],
       outlook: 'stuck',
     })
-  const carry = `Have the line below accepted on ${namesIn(remote)}. If that node answers that the key is revoked, ${NEW_KEY}.`
+  const carry = suggest`${sendLine(`Have the line of \`kairos recover --line\` accepted on ${namesIn(remote)}`, onNodes(...listNames(remote)))}. If that node answers that the key is revoked, ${TAKE_NEW_KEY.text}.`
   const outlook = plan.outlook === 'wait' && facts.uptimeMs < UNTIL_CONNECTED_MS ? 'wait' : 'stuck'
   return {
     ...plan,
@@ -233,6 +247,12 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
     introduction: plan.line === null ? introduce(facts) : null,
     outlook,
   }
+}
+
+function adviseOnTicket(isRevoked: boolean): Advice {
+  return isRevoked
+    ? suggest`Stop this node. Its key is revoked, so run ${JOIN_ANEW} with a new ticket in an empty directory.`
+    : suggest`Stop this node, and run ${JOIN_AGAIN} with a new ticket. If its key is revoked, ${phrase('use an empty directory', JOIN_ANEW)}.`
 }
 
 /** Carries out `--new-key`. @param running - undefined for a node that does not start */
@@ -245,7 +265,7 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
   if (running?.hasFormerKey === true)
     throw refusal(
       'some folders still have the former key of this node',
-      'run `kairos recover` to finish that, or `kairos recover --cancel`',
+      suggest`run ${RECOVER} to finish that, or ${recoverWith(['--cancel'], { if: 'content-lost' })}`,
     )
   const { leader, generation } = running?.cell ?? {}
   const isInUse = leader && (leader.peerId !== running!.self.peerId || generation === 0)
@@ -272,14 +292,19 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
       'This node’s part in folders that it does not own or that other cells keep.',
       VOID,
     ],
-    advice: ['Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.'],
+    advice: [
+      sendLine(
+        'Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.',
+        { on: 'members' },
+      ),
+    ],
   })
 }
 
 /** Carries out `--cancel`. */
 export function cancelPlan({ chain: { underWay, operators }, carried, hasFormerKey }: RunningFacts): Plan {
   if (underWay?.hasSigned === true)
-    throw refusal('this cell has signed the recovery of the chain, so it can only be finished', 'run `kairos recover`')
+    throw refusal('this cell has signed the recovery of the chain, so it can only be finished', suggest`run ${RECOVER}`)
   const forget: Step = {
     kind: 'forget',
     text: 'Forget the accepted lines, and the former key of this node if it has one.',

@@ -1,4 +1,17 @@
 // Decides what `kairos recover` does. Nothing here reads or changes anything, and the driver asks again after each plan.
+import {
+  adviceOf,
+  command,
+  FOLLOW_CHAIN,
+  JOIN_AGAIN,
+  JOIN_ANEW,
+  onNodes,
+  phrase,
+  RECOVER,
+  suggest,
+  toAdvice,
+} from '../../../protocols/shared/advice.ts'
+import { fetchLine, FROM_BACKUP, giveUp, listNames, recoverWith } from './advice.ts'
 import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
 import { diagnoseChain } from './diagnose-chain.ts'
 import { describeExport, adviseOnExport, exportPlan, YIELDED } from './diagnose-history.ts'
@@ -13,7 +26,7 @@ import {
   trustPlan,
   withRefusals,
 } from './diagnose-trust.ts'
-import { isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import { asSentence, isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Facts, Fault, Plan, Request, StoppedFacts, Store } from './plan.ts'
 import type { RunningFacts } from './routes.ts'
 import { withUnfinished } from './unfinished.ts'
@@ -61,7 +74,7 @@ export function diagnose(facts: Facts, request: Request): Plan {
   // Whoever accepts a line has not said that anybody is lost.
   votes.isAttended &&= votes.accept.length === request.accept.length
   const plan = withUnfinished(first ?? withAbsences(diagnoseChain(facts, votes), facts), facts, request)
-  return withLeftovers(withTwins(withRefusals(plan, facts, request), facts, request), facts, request)
+  return withLeftovers(withTwins(withRefusals(withReturn(plan, facts), facts, request), facts, request), facts, request)
 }
 
 function wishPlan(facts: RunningFacts, request: Request): Plan {
@@ -90,9 +103,11 @@ function withLeftovers(plan: Plan, { exports, hasFormerKey }: RunningFacts, requ
   ]
   const advice = [
     ...plan.advice,
-    ...new Set(exports.map((one) => sentence(adviseOnExport(one)))),
+    ...exports.map((one) => asSentence(adviseOnExport(one))),
     ...(hasFormerKey
-      ? ['Run `kairos recover` again when their content is here, or give them up with `kairos recover --cancel`.']
+      ? [
+          suggest`Run ${RECOVER} again when their content is here, or give them up with ${recoverWith(['--cancel'], { if: 'content-lost' })}.`,
+        ]
       : []),
   ]
   const isOpen = hasFormerKey || (!request.isFollowUp && namesNobody(request))
@@ -105,16 +120,17 @@ function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   if (facts.missing !== undefined) return newStoresPlan(facts, request)
   if (request.wish === 'newKey' && CELL_FAULT.test(fault.code)) return newKeyPlan(facts.cell)
   if (request.wish !== undefined)
-    throw refusal(`this node does not start: ${fault.message}`, 'run `kairos recover` without flags first')
+    throw refusal(`this node does not start: ${fault.message}`, suggest`run ${RECOVER} without flags first`)
   if (CELL_FAULT.test(fault.code)) return diagnoseCellFault(facts, request)
   if (CHAIN_FAULT.test(fault.code)) return replacementPlan(fault, fault.code.includes('WAL') ? 'wal' : 'chain')
   if (facts.damaged !== undefined) return replacementPlan(fault, facts.damaged)
-  if (fault.code === 'E_MEMBER_LEFT') return stuck(problem, sentence(fault.hint ?? 'join with a new ticket'))
+  if (fault.code === 'E_MEMBER_LEFT')
+    return stuck(problem, asSentence(adviceOf(fault, phrase('join with a new ticket', JOIN_ANEW))))
   if (request.backup === undefined)
-    return stuck(EMPTY, {
-      elsewhere:
-        'If the node lies on a drive that is not mounted, mount it. If any member of the cell is left, run `kairos recover` there. If all are lost, run `kairos recover --backup FILE` here.',
-    })
+    return stuck(
+      EMPTY,
+      suggest`If the node lies on a drive that is not mounted, mount it. If any member of the cell is left, run ${recoverWith([], { on: 'fellow' })} there. If all are lost, run ${FROM_BACKUP} here.`,
+    )
   return emptyDirectoryPlan(facts, request.backup, request)
 }
 
@@ -193,34 +209,46 @@ function copyPlan({ twins, self }: RunningFacts): Plan {
     problems: ['Two machines use the key of this node.'],
     steps: [{ kind: 'retire', text: 'Stop this copy, and set its key and its stores aside.' }],
     losses: ['Whatever only this copy has stored.'],
-    advice: ['To add this machine to the mesh, run `kairos join TICKET --name NAME` with a name of its own.'],
+    advice: [
+      suggest`To add this machine to the mesh, run ${{ ...JOIN_ANEW, args: ['TICKET', '--name', 'NAME'] }} with a name of its own.`,
+    ],
   })
 }
 
 /** The report outlasts the copy by minutes, so it does not stand in the way of another recovery. */
-function withTwins(plan: Plan, { twins }: RunningFacts, { stolen }: Request): Plan {
+function withTwins(plan: Plan, { twins, self }: RunningFacts, { stolen }: Request): Plan {
   const open = twins.filter((twin) => !isAmong(stolen, twin))
   if (open.length === 0) return plan
-  const advice = {
-    elsewhere:
-      'Run `kairos recover --copy` on the machine that is the copy. If that machine is not yours, run `kairos recover --stolen NAME` on another member. The report ends a few minutes after the copy has stopped.',
-  }
+  const revoke = recoverWith(['--stolen', ...listNames(open)], {
+    on: isAmong(open, self) ? 'fellow' : 'here',
+    if: 'stolen',
+  })
+  const advice = suggest`Run ${recoverWith(['--copy'], { on: 'copy' })} on the machine that is the copy. If that machine is not yours, run ${revoke} on another member. The report ends a few minutes after the copy has stopped.`
   const problems = [...plan.problems, `Two machines use the key of ${namesIn(open)}.`]
   return { ...plan, problems, advice: [...plan.advice, advice], outlook: plan.outlook === 'wait' ? 'wait' : 'stuck' }
 }
 
+function withReturn(plan: Plan, { isStranded }: RunningFacts): Plan {
+  if (!isStranded || plan.steps.length > 0) return plan
+  const ifReplaced = { if: 'replaced' } as const
+  const advice = suggest`If the machines of the cell were replaced, ${fetchLine('on one of them', { on: 'fellow' }, 'replaced')}. Or run \`kairos invite\` there, stop this node, and run ${{ ...JOIN_AGAIN, ...ifReplaced }} in this directory, which keeps its data. If this node reaches another operator, ${{ ...FOLLOW_CHAIN, ...ifReplaced }} is enough.`
+  const others = plan.advice.filter((one) => !toAdvice(one).actions.some((action) => action.if === 'replaced'))
+  return { ...plan, advice: [advice, ...others] }
+}
+
 function withAbsences(plan: Plan, { cell, refusals, self }: RunningFacts): Plan {
   const silent = cell?.members.filter((one) => !one.isConnected && !isAmong(refusals, one)) ?? []
-  const [away, rivals] = [silent.filter(({ seat }) => /voter|left-behind/.test(seat)), cell?.rivals ?? []]
+  const away = silent.filter(({ seat, isJoining }) => /voter|left-behind/.test(seat) || isJoining)
+  const rivals = cell?.rivals ?? []
   const advice = [...plan.advice]
   if (away.length > 0)
     advice.push(
-      `These members are away: ${namesIn(away)}. If one is lost for good, run \`kairos recover --lost NAME\`.`,
+      suggest`These members are away: ${phrase(namesIn(away), command('run', [], onNodes(...listNames(away))))}. ${giveUp(listNames(away))}.`,
     )
   if (rivals.length > 0)
-    advice.push({
-      elsewhere: `To bring ${namesIn(rivals)} into this history, run \`kairos recover --keep ${self.name}\` there.`,
-    })
+    advice.push(
+      suggest`To bring ${namesIn(rivals)} into this history, run ${recoverWith(['--keep', self.name], onNodes(...listNames(rivals)))} there.`,
+    )
   return { ...plan, advice }
 }
 
@@ -230,7 +258,10 @@ function diagnoseClock({ clock, cell }: RunningFacts, request: Request): Plan | 
   const jump = `The clock has jumped ahead to ${clock.system}, or this node was off for a long time.`
   // Only a person knows whether the time is right, and a wrong one would delete what has not expired.
   if (clock.isUnconfirmed && !request.isAttended)
-    return stuck(jump, 'If that time is right, run `kairos recover` without --yes. Otherwise set the clock.')
+    return stuck(
+      jump,
+      suggest`If that time is right, run ${command('time trust', [], { if: 'right-time' })}. Otherwise set the clock.`,
+    )
   if (clock.isUnconfirmed)
     return planOf({
       problems: [jump],

@@ -1,12 +1,14 @@
 // Looks, asks, acts, and looks again. All decisions are in diagnose.ts.
 import { isDeepStrictEqual } from 'node:util'
+import { command, suggest, toAdvice } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { confirm } from '../../base/cli/confirm.ts'
-import { forThisNode, type Io } from '../../base/cli/io.ts'
+import { asTypedHere, type Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Start } from '../../base/cli/program.ts'
+import { recoverWith } from './advice.ts'
 import { diagnose } from './diagnose.ts'
 import { LocalNode } from './local-node.ts'
 import {
@@ -31,12 +33,16 @@ const MAX_PLANS = 10
 /** What the command prints at its end. The fields of the plan say what is left. */
 interface Report extends Plan {
   done: string[]
+  /** The kinds of those steps. */
+  doneKinds: Step['kind'][]
+  /** What their plans have said may be lost. */
+  doneLosses: string[]
 }
 
 /** `kairos recover` */
 export async function recover(io: Io, flags: RecoverFlags, start: Start): Promise<void> {
   const node = new LocalNode(io, start, flags.backup)
-  const report: Report = { ...planOf({}), done: [] }
+  const report: Report = { ...planOf({}), done: [], doneKinds: [], doneLosses: [] }
   try {
     const request = requestOf(await node.facts(), flags)
     await follow({ io, node, request }, flags, report)
@@ -70,6 +76,7 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     if (yes === undefined) await confirmed(work, plan)
     advice.push(...(await carryOutAll(work, plan, report)))
     earlier.push(plan.steps)
+    report.doneLosses.push(...plan.losses)
     const { kind: first } = plan.steps[0]!
     request.isFollowUp ||= !['trust-time', 'trust', 'folders'].includes(first)
     request.isTrusted ||= first === 'trust' || request.isFollowUp
@@ -97,12 +104,13 @@ async function confirmed({ io, node, request }: Work, plan: Plan): Promise<void>
 }
 
 /** @returns the advice that follows from the steps */
-async function carryOutAll(work: Work, { steps, advice }: Plan, { done }: Report): Promise<Advice[]> {
+async function carryOutAll(work: Work, { steps, advice }: Plan, { done, doneKinds }: Report): Promise<Advice[]> {
   const all: Advice[] = []
   for (const step of steps) {
     work.io.signal.throwIfAborted()
     const { notes, endsPlan } = await carryOut(work, step, step === steps.at(-1))
     done.push(step.text)
+    doneKinds.push(step.kind)
     all.push(...notes)
     if (endsPlan === true) return all
   }
@@ -154,9 +162,15 @@ function planText({ problems, steps, losses }: Plan): string[] {
 function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Report): Promise<void> {
   const { done, problems, line, introduction } = report
   const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
-  const all = [...(canStart ? ['Start this node with `kairos run`.'] : []), ...report.advice]
-  const advice = [...new Set(all.map((one) => (typeof one === 'string' ? one : one.elsewhere)))]
-  const asTyped = [...new Set(all.map((one) => (typeof one === 'string' ? forThisNode(io, one) : one.elsewhere)))]
+  const given = [...(canStart ? [suggest`Start this node with ${command('run')}.`] : []), ...report.advice].map(
+    toAdvice,
+  )
+  const all = [...new Map(given.map((one) => [one.text, one])).values()]
+  const [advice, asTyped] = [all.map(({ text }) => text), all.map((one) => asTypedHere(io, one))]
+  const actions = [
+    ...(line === null ? [] : [recoverWith(['--accept', line], { on: 'validators' })]),
+    ...all.flatMap((one) => one.actions),
+  ]
   const lines = [
     ...section('Done:', done),
     ...(problems.length === 0 && done.length === 0 && introduction === null ? ['There is nothing to recover.'] : []),
@@ -171,5 +185,5 @@ function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Rep
       introduction === null ? [] : [`kairos recover --accept ${introduction}`],
     ),
   ]
-  return io.document({ ...report, advice, isStopped: isLeftStopped }, () => lines.map(printable).join('\n'))
+  return io.document({ ...report, advice, actions, isStopped: isLeftStopped }, () => lines.map(printable).join('\n'))
 }

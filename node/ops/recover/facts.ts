@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { isAway, namesOf } from '../../mesh/cell/index.ts'
 import { changeToAccept } from '../../mesh/chain/index.ts'
 import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
-import { givenFound, listRefusals, rankOf } from '../../mesh/membership/index.ts'
+import { givenFound, isStranded, listRefusals, rankOf } from '../../mesh/membership/index.ts'
 import { scopeOf } from '../../mesh/network/index.ts'
 import { mayHaveJoinedSince } from './diagnose-trust.ts'
 import { formerKeyFile } from './exports/files.ts'
@@ -56,6 +56,7 @@ export async function gatherFacts(
     ...exports,
     forgottenOperator: await findForgottenOperator(node),
     sendersAhead: listSendersAhead(node),
+    isStranded: isStranded(node),
     hasFormerKey: existsSync(formerKeyFile(node.paths)),
   }
 }
@@ -136,6 +137,7 @@ async function cellFacts(node: NodeContext): Promise<CellFacts | null> {
       .find(
         ({ code, peerId = '' }) => code === 'E_MEMBER_LEFT' || (code === 'E_CERT_REVOKED' && voters.includes(peerId)),
       ) ?? {}
+  const disowning = refusals.ofThisNode().find((one) => one.code === 'E_CERT_REVOKED')
   return {
     ...storedCell(cellState.tree, membership, (peerId) => !isAway(node, peerId)),
     leader: leader === null ? null : named(node, leader),
@@ -143,6 +145,7 @@ async function cellFacts(node: NodeContext): Promise<CellFacts | null> {
     fellows: await Promise.all(fellows),
     rivals,
     expelled: by === undefined ? null : { ...named(node, by), status: code === 'E_MEMBER_LEFT' ? 'left' : 'revoked' },
+    ...(disowning && { disownedBy: namesOf(node)(disowning.peerId ?? 'a peer') }),
     hasMetUnknownFellow: membership.verifier.hasMetUnknownFellow && membership.verifier.isCutOff(),
   }
 }

@@ -1,7 +1,7 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import { defineFeature, type Diagnosis } from '../../base/host/feature.ts'
 
 /** Finds the way out of an accident of members or the chain (docs/operate/recovery.md). */
-export const recover = defineFeature({
+export const recover = defineFeature<Diagnosis>({
   name: 'recover',
   helpTopic: 'Node',
   verbs: { recover: () => import('./cli.ts') },

@@ -141,9 +141,9 @@ async function damagedDatabase(io: Io, { code, details }: CodedError): Promise<S
 }
 
 function faultOf(error: CodedError): Fault {
-  const { code, hint } = error
+  const { code, hint, actions } = error
   const message = messageOf(error instanceof StartFailure ? error.cause : error)
-  return { code, message, ...(hint !== undefined && { hint }) }
+  return { code, message, ...(hint !== undefined && { hint }), ...(actions && { actions }) }
 }
 
 /** A start that fails at the cell does not reach these stores, but the node needs them to ask the cell. */

@@ -1,4 +1,5 @@
 // What goes into the diagnosis, and what comes out of it.
+import { toAdvice, type Action as Advised, type Advice as Suggestion } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Terms } from './line.ts'
@@ -8,6 +9,7 @@ export interface Fault {
   code: string
   message: string
   hint?: string
+  actions?: Advised[]
 }
 
 /** A node that does not start. */
@@ -97,8 +99,8 @@ type Action =
 
 export type Step = Action & { text: string }
 
-/** The commands of plain advice get this node's `--path`, which would be wrong in advice for another machine. */
-export type Advice = string | { elsewhere: string }
+/** Advice that names a command is made with `suggest`, so that `doctor` and the JSON have its action. */
+export type Advice = string | Suggestion
 
 export interface Plan {
   problems: string[]
@@ -131,7 +133,7 @@ export function stuck(problem: string, advice: Advice, outlook: Plan['outlook'] 
   return planOf({ problems: [problem], advice: [advice], outlook })
 }
 
-export function refusal(message: string, hint: string): CodedError {
+export function refusal(message: string, hint: Advice): CodedError {
   return new CodedError('E_RECOVERY_REFUSED', message, { hint })
 }
 
@@ -146,6 +148,11 @@ export function isAmong(nodes: readonly Named[], { peerId }: Pick<Named, 'peerId
 /** Turns a message of the node into a sentence. */
 export function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`
+}
+
+export function asSentence(advice: Advice): Suggestion {
+  const { text, actions } = toAdvice(advice)
+  return { text: sentence(text), actions }
 }
 
 /** Whether the operator has left it to the command to find out what is wrong. */

@@ -9,6 +9,7 @@ const named = z.object({ peerId: z.string(), name: z.string() })
 const member = named.extend({
   status: z.enum(['active', 'left', 'revoked']),
   seat: z.enum(['voter', 'learner', 'left-behind', 'none']).describe('`left-behind` by a new generation'),
+  isJoining: z.boolean().exactOptional().describe('It is to become a voter'),
   rights: z.array(z.enum(['issue', 'found'])),
   copies: count,
   inviter: z.string().nullable().describe('The peer id of the node that signed its certificate'),
@@ -56,6 +57,7 @@ const cell = storedCell.extend({
     .extend({ status: z.enum(['left', 'revoked']) })
     .nullable()
     .describe('A member that refuses this node, because this node has left or was revoked'),
+  disownedBy: z.string().exactOptional().describe('A peer that calls this node revoked. Any stranger can do that'),
   hasMetUnknownFellow: z.boolean(),
 })
 export type CellFacts = z.output<typeof cell>
@@ -172,6 +174,10 @@ const facts = z
       }),
     ),
     exports: z.array(exported).describe('What this node had in the histories that it gave up'),
+    isStranded: z
+      .boolean()
+      .exactOptional()
+      .describe('Whether the cell may have replaced every member that this node knows'),
     hasFormerKey: z.boolean().describe('Whether folders still have the key that this node had before'),
   })
   .meta({ id: 'RecoveryFacts' })

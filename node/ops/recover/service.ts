@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
-import type { RunningFeature } from '../../base/host/feature.ts'
+import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
 import { warning } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
@@ -14,6 +15,7 @@ import { isAway } from '../../mesh/cell/index.ts'
 import { parsedAddress } from '../../mesh/network/index.ts'
 import { adviseOnExport, describeExport } from './diagnose-history.ts'
 import { revokedKey } from './diagnose-trust.ts'
+import { adviseByPlan } from './doctor.ts'
 import { Exports } from './exports/exports.ts'
 import { formerKeyFile } from './exports/files.ts'
 import { findForgottenOperator, gatherFacts } from './facts.ts'
@@ -24,7 +26,7 @@ const STATUS_TIMEOUT_MS = 3_000
 const POLL_MS = 100
 const EXPORT_RETRY_MS = 1_000
 
-export function create(node: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature<Diagnosis> {
   const exports = new Exports(node)
   if (node.cell !== undefined) node.content.local.listExpected(() => exports.listRoots())
   const steps = {
@@ -36,14 +38,16 @@ export function create(node: NodeContext): RunningFeature {
   }
   let isSettled = false
   const settle = async (signal: AbortSignal) => void (isSettled = await exports.settle(signal))
+  const lookAround = async () => gatherFacts(node, await exports.describe())
   return {
+    provides: { advise: async () => adviseByPlan(await lookAround()) },
     tasks: [{ name: 'export a yielded history', everyMs: EXPORT_RETRY_MS, isNeeded: () => !isSettled, run: settle }],
     async start() {
       for (const { peerId, addresses } of node.membership.verifier.carried.all)
         await keepDialling(node, peerId, addresses)
     },
     handlers: [
-      serve(showFacts, async () => gatherFacts(node, await exports.describe())),
+      serve(showFacts, lookAround),
       serve(trustKey, ({ params }) => trust(node, params)),
       serve(takeStep, async ({ params, signal }) => ({ notes: (await steps[params.step](signal)) ?? [] })),
     ],
@@ -51,9 +55,9 @@ export function create(node: NodeContext): RunningFeature {
       ...(await exports.describe()).exports.map((one) => warning('export', describeExport(one), adviseOnExport(one))),
       ...((await findForgottenOperator(node)) === null
         ? []
-        : [warning('accepted line', 'this node’s chain lacks the sender’s cell', 'run `kairos recover`')]),
+        : [warning('accepted line', 'this node’s chain lacks the sender’s cell', suggest`run ${RECOVER}`)]),
       ...(existsSync(formerKeyFile(node.paths))
-        ? [warning('former key', 'some folders still have the former key of this node', 'run `kairos recover`')]
+        ? [warning('former key', 'some folders still have the former key of this node', suggest`run ${RECOVER}`)]
         : []),
     ],
   }

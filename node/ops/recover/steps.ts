@@ -1,5 +1,6 @@
 // Carries out the steps of a plan with the operations that the single commands use.
 import { dirname, join } from 'node:path'
+import { phrase, suggest, hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -30,6 +31,7 @@ import {
 import { resetClock, trustClock } from '../../mesh/clock/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
 import { cancelReplacement } from '../replace/index.ts'
+import { FROM_BACKUP, recoverWith } from './advice.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
 import { beginNewStores } from './new-stores.ts'
@@ -206,10 +208,11 @@ async function rejoin(
   }
   if (hasAnswered) return { ...(await end(true)), endsPlan: true }
   if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
+  const backup = phrase('give a backup with --backup FILE', FROM_BACKUP)
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
     hint: isUnreadable
-      ? 'the state of the cell is unreadable here. Start the other members. If they have no quorum, run `recover --keep NAME` on one of them with its own name, and then this command again. If no member has the state, give a backup with --backup FILE'
-      : 'start the other members, or run `kairos recover` on one of them, and then here again. If all voters are lost, name them with --lost, continue from this node with --keep and its name, or give a backup with --backup FILE',
+      ? suggest`the state of the cell is unreadable here. Start the other members. If they have no quorum, run ${recoverWith(['--keep', 'NAME'], { on: 'fellow', if: 'chosen' })} on one of them with its own name, and then this command again. If no member has the state, ${backup}`
+      : suggest`start the other members, or run ${recoverWith([], { on: 'fellow' })} on one of them, and then here again. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', recoverWith(['--keep', 'NAME'], { if: 'last' }))}, or ${backup}`,
   })
 }
 
@@ -218,7 +221,7 @@ async function leaderAnswers({ io, node, request }: Work, directory: string, mus
   io.note('Asking the other members, which can take a minute.')
   for (;;) {
     const facts = await node.facts()
-    if ('fault' in facts) throw new CodedError(facts.fault.code, facts.fault.message, { hint: facts.fault.hint })
+    if ('fault' in facts) throw new CodedError(facts.fault.code, facts.fault.message, { hint: hintOf(facts.fault) })
     const { cell, self, uptimeMs } = facts
     // A node that leads without its stores has begun an empty cell.
     const isLed = cell!.leader?.peerId !== self.peerId && liveLeader(cell!, request) !== undefined

@@ -5,6 +5,7 @@ import {
   memberOf,
   countListedPins,
   roster,
+  sleeps,
   stateOf,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
@@ -29,6 +30,7 @@ export function storedCell(
       rights,
       inviter: certificate ? certificateCodec.decode(certificate).issuer : null,
       seat: seatOf(tree, peerId),
+      isJoining: seatOf(tree, peerId) === 'learner' && !sleeps(tree, peerId),
       copies: countListedPins(tree, peerId),
       isSelf: peerId === self,
       isConnected: peerId === self || isConnected(peerId),

@@ -1,10 +1,10 @@
 // The exits from a replacement, a removal or a departure that was begun and does not end by itself.
-import { shellWord } from '../../base/cli/text.ts'
+import { command, onNodes, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { giveUp, startThem } from './advice.ts'
 import { isAmong, namesNobody, planOf, stuck, type Plan, type Request } from './plan.ts'
 import type { RunningFacts, Unfinished } from './routes.ts'
 
 const EXITS = '`kairos leave --operator` finishes that, and votes with --no withdraw it.'
-const AGAIN = 'Run `kairos recover` again for that.'
 
 /** Every exit needs a working cell, so the steps of any other plan come first. */
 export function withUnfinished(plan: Plan, { cell, self, unfinished = [] }: RunningFacts, request: Request): Plan {
@@ -15,7 +15,9 @@ export function withUnfinished(plan: Plan, { cell, self, unfinished = [] }: Runn
     .map((one) => planExit(one, one.peerId === self.peerId))
   // A command that was given for another purpose only points to the exit.
   if (!namesNobody(request) || request.isFollowUp) {
-    const pointers = exits.flatMap(({ problems }) => problems.map((text) => `${text} ${AGAIN}`))
+    const pointers = exits.flatMap(({ problems }) =>
+      problems.map((text) => suggest`${text} Run ${RECOVER} again for that.`),
+    )
     return { ...plan, advice: [...plan.advice, ...pointers] }
   }
   const all = [plan, ...exits]
@@ -44,19 +46,19 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
   const { kind, peerId, name } = one
   if (one.successor !== null) return planReplacement(one, one.successor)
   if (kind === 'ticket') {
-    const cancel = `kairos member replace ${shellWord(name)} --cancel`
-    return planOf({ advice: [`No successor of ${name} has joined with the ticket yet. \`${cancel}\` voids it.`] })
+    const cancel = command('member replace', [name, '--cancel'], { if: 'chosen' })
+    return planOf({ advice: [suggest`No successor of ${name} has joined with the ticket yet. ${cancel} voids it.`] })
   }
   if (kind === 'exit') return planOf({ advice: [`The operators are voting on the removal of this cell. ${EXITS}`] })
   if (kind === 'unseated')
     return planOf({ advice: ['This cell is no longer an operator. `kairos doctor` prints the motion for its return.'] })
   if (kind === 'release') {
-    const exits = `If it was interrupted, repeat it, or withdraw it with \`kairos member always-on ${peerId}\`.`
-    return planOf({ advice: [`A command has begun to take the vote of ${name}. ${exits}`] })
+    const exits = suggest`If it was interrupted, repeat it, or withdraw it with ${command('member always-on', [peerId])}.`
+    return planOf({ advice: [suggest`A command has begun to take the vote of ${name}. ${exits}`] })
   }
   if (kind === 'drain') {
-    const exits = `To finish its departure, run \`kairos leave\` there. To keep it, run \`kairos member undrain ${shellWord(name)}\`.`
-    return planOf({ advice: [{ elsewhere: `${name} is being drained. ${exits}` }] })
+    const exits = suggest`To finish its departure, run ${command('leave', [], { ...onNodes(name), if: 'chosen' })} there. To keep it, run ${command('member undrain', [name])}.`
+    return planOf({ advice: [suggest`${name} is being drained. ${exits}`] })
   }
   if (kind === 'departure')
     return stuck(
@@ -67,9 +69,10 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
   const problem = `The removal of ${name} is unfinished, so its key is still valid.`
   // If a successor has failed this late, the old member may have the only copies.
   if (isSelf || kind === 'orphaned')
-    return stuck(problem, {
-      elsewhere: `To keep ${name}, stop it and run \`kairos cell rejoin\` there. To revoke it, run \`kairos member rm ${peerId}\` on another member.`,
-    })
+    return stuck(
+      problem,
+      suggest`To keep ${name}, stop it and run ${command('cell rejoin', [], { ...onNodes(peerId), needs: 'stop' })} there. To revoke it, run ${command('member rm', [peerId], { on: isSelf ? 'fellow' : 'here', if: 'lost' })} on another member.`,
+    )
   return planOf({
     problems: [problem],
     steps: [{ kind: 'remove', peerId, isStolen: kind === 'theft', text: `Revoke ${name} for good.` }],
@@ -78,27 +81,27 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
 }
 
 function planReplacement({ kind, peerId, name }: Unfinished, successor: NonNullable<Unfinished['successor']>): Plan {
-  const [replace, lost] = [
-    `kairos member replace ${shellWord(name)}`,
-    `kairos recover --lost ${shellWord(successor.name)}`,
-  ]
+  const ifLost = giveUp([successor.name])
   const absence = `${successor.name} does not answer, so it cannot take over from ${name}.`
   if (!successor.isConnected && kind === 'revocation')
-    return stuck(absence, `Start ${successor.name}, which then finishes. If it is lost for good, run \`${lost}\`.`)
+    return stuck(absence, suggest`${startThem([successor])}, which then finishes. ${ifLost}.`)
   if (!successor.isConnected)
     return planOf({
       problems: [absence],
       steps: [{ kind: 'cancel-replacement', peerId, text: `Cancel the replacement, and keep ${name}.` }],
       losses: [`The replacement would need a new ticket. To finish it instead, start ${successor.name}.`],
-      advice: [`If ${successor.name} is lost for good, run \`${lost}\`.`],
+      advice: [suggest`${ifLost}.`],
     })
   if (kind === 'absence')
     return stuck(
       `${name} does not answer, so it cannot hand over to ${successor.name}.`,
-      `Start ${name}. If it is lost for good, \`${replace}\` lists the losses and finishes the replacement.`,
+      suggest`${startThem([{ name }])}. If it is lost for good, ${command('member replace', [name], { if: 'lost' })} lists the losses and finishes the replacement.`,
     )
-  const withdrawal = kind === 'revocation' ? '' : `, and \`${replace} --cancel\` withdraws it`
+  const withdrawal =
+    kind === 'revocation'
+      ? ''
+      : suggest`, and ${command('member replace', [name, '--cancel'], { if: 'chosen' })} withdraws it`
   return planOf({
-    advice: [`${name} is being replaced. \`kairos status\` says what the replacement waits for${withdrawal}.`],
+    advice: [suggest`${name} is being replaced. \`kairos status\` says what the replacement waits for${withdrawal}.`],
   })
 }

@@ -1,5 +1,6 @@
 // What is left to do on a successor when its replacement has ended. The cell forgets a replacement, so the node keeps a note.
 import { memberOf, requestOf, revocationOf, rosterRename, sleeps } from '../../../consensus/cell-state/index.ts'
+import { command, suggest, toAdvice, type Advice } from '../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { printable, shellWord, someOf } from '../../base/cli/text.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
@@ -131,7 +132,7 @@ export class Aftermath {
     if (note === undefined) return []
     const [{ tree }, { peerId }, nameOf] = [node.cellState!, node.membership.self, namesOf(node)]
     if (note.awaitsVote && sleeps(tree, peerId)) {
-      const remedy = `give it one with \`kairos member always-on ${shellWord(nameOf(peerId))}\`, or run \`kairos leave\``
+      const remedy = suggest`give it one with ${command('member always-on', [nameOf(peerId)])}, or run ${command('leave', [], { if: 'chosen' })}`
       return [remind(`this node has not taken over from ${nameOf(note.old)}, so it has no vote`, remedy)]
     }
     if (!revocationOf(tree, note.old) || node.ifRunning(backup)?.hasSecretsSince(note.time) !== false) return []
@@ -145,6 +146,7 @@ export class Aftermath {
   }
 }
 
-function remind(message: string, remedy: string): Finding {
-  return warning('successor', printable(message), printable(remedy))
+function remind(message: string, remedy: string | Advice): Finding {
+  const { text, actions } = toAdvice(remedy)
+  return warning('successor', printable(message), { text: printable(text), actions })
 }

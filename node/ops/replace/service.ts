@@ -7,12 +7,13 @@ import {
   successorPromote,
   type Replacement,
 } from '../../../consensus/cell-state/index.ts'
-import { shellWord } from '../../base/cli/text.ts'
+import { command, onNodes, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { warning, type Finding } from '../../base/host/findings.ts'
+import { diagnosed, lasting, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { serve } from '../../base/http/serve.ts'
+import { isAway } from '../../mesh/cell/index.ts'
 import { Aftermath } from './aftermath.ts'
 import { agree, cancel, isRemoved, isRetired, replaceOld, rowOf, underWay } from './begin.ts'
 import { answerBelongings } from './belongings.ts'
@@ -68,14 +69,19 @@ export function create(node: NodeContext): RunningFeature {
 /** It names `--cancel` only while that command would succeed. */
 function check(node: NodeContext, old: string, record: Replacement): Finding {
   const row = rowOf(node, old, record)
-  const advise = (remedy: string): Finding => warning('replacement', progressText(row), remedy)
+  const advise = (remedy: string | Advice): Finding => warning('replacement', progressText(row), remedy)
   if (isRetired(node, old, record))
-    return advise('the other findings about this node need no action, unless the successor is lost')
-  if (isRemoved(node, old, record) || !node.cell!.status.hasQuorum)
-    return advise('keep both machines running; if one is lost for good, run `kairos recover`')
-  return advise(
-    `keep both machines running; \`kairos member replace ${shellWord(row.name)} --cancel\` ends the replacement`,
-  )
+    return lasting(
+      advise('the other findings about this node need no action, unless the successor is lost'),
+      'The successor ends the replacement.',
+    )
+  const isShort = [old, record.successor].some((peerId) => peerId !== undefined && isAway(node, peerId))
+  if (isShort || isRemoved(node, old, record) || !node.cell!.status.hasQuorum)
+    return diagnosed(advise('keep both machines running'))
+  const withdraw = command('member replace', [row.name, '--cancel'], { if: 'chosen' })
+  const consent = command('member replace', [row.name, '--agree'], onNodes(old))
+  const ask = record.obstacle === '' || record.isAgreed ? '' : suggest`run ${consent} on ${row.name} if you have not; `
+  return advise(suggest`keep both machines running; ${ask}${withdraw} ends the replacement`)
 }
 
 /** A successor of 0.6.0 waits for its vote before it asks for the hand-over. */

@@ -1,11 +1,20 @@
 import { access, constants } from 'node:fs/promises'
 import { countsSites } from '../../../consensus/chain/sites.ts'
+import {
+  connectTo,
+  JOIN_ANEW,
+  phrase,
+  RESTART,
+  suggest,
+  configure,
+  type Advice,
+} from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Parts } from '../../base/host/node-context.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { bad, diagnosed, good, warning, type Finding } from '../../base/host/findings.ts'
 import { IS_MAC, LOCAL_NETWORK } from '../../base/system/system.ts'
 import { expectsPeers } from './expects-peers.ts'
-import { TWIN_REMEDY, twinTexts } from './twin-text.ts'
+import { twinTexts } from './twin-text.ts'
 
 /** Of the block quota: above it the next `add` may be refused. */
 const QUOTA_WARNING = 0.9
@@ -19,7 +28,7 @@ export function checkNode(parts: Parts): Promise<Finding[]> {
   return Promise.all(CHECKS.map((check) => check(parts)))
 }
 
-function finding(check: string, ok: boolean, message: string, remedy: string): Finding {
+function finding(check: string, ok: boolean, message: string, remedy: string | Advice): Finding {
   return ok ? good(check, message) : bad(check, message, remedy)
 }
 
@@ -36,7 +45,7 @@ function listening({ network, config }: Parts): Finding {
     addresses.length > 0
       ? `the node has ${counted(addresses.length, 'address', 'addresses')}`
       : 'the node is not listening on any address',
-    'set network.listen to an address of this machine with a free port',
+    suggest`choose an address of this machine with a free port, and ${configure('network.listen', 'ADDRESS')}`,
   )
 }
 
@@ -49,7 +58,10 @@ async function connected(parts: Parts): Promise<Finding> {
   // A full node has a state to save, so `kairos recover` advises it.
   const rejoin =
     last?.code === 'E_CERT_REVOKED' && parts.membership.self.role !== 'full'
-      ? '; if your cell has revoked this node or its inviter, join with a new ticket in an empty directory'
+      ? phrase(
+          '; if your cell has revoked this node or its inviter, join with a new ticket in an empty directory',
+          JOIN_ANEW,
+        )
       : ''
   return finding(
     'peers',
@@ -59,7 +71,7 @@ async function connected(parts: Parts): Promise<Finding> {
       : alone
         ? 'a mesh of one'
         : `no peer is connected${refusal}`,
-    `check that a member is running and that network.bootstrap has its address; kairos peer connect ADDR shows why a connection fails${rejoin}${IS_MAC ? `. ${LOCAL_NETWORK}` : ''}`,
+    suggest`check that a member is running and that network.bootstrap has its address; ${connectTo({ on: 'fellow' })} shows why a connection fails${rejoin}${IS_MAC ? `. ${LOCAL_NETWORK}` : ''}`,
   )
 }
 
@@ -67,7 +79,7 @@ function keys(parts: Parts): Finding {
   const twins = twinTexts(parts)
   return twins.length === 0
     ? good('keys', 'no key is used by two machines')
-    : bad('keys', twins.join('; '), TWIN_REMEDY)
+    : diagnosed(bad('keys', twins.join('; '), 'stop the machine that is the copy'))
 }
 
 async function store({ paths }: Parts): Promise<Finding> {
@@ -95,7 +107,7 @@ async function quota({ content }: Parts): Promise<Finding> {
     'quota',
     shareOf(held) < QUOTA_WARNING,
     `${used}, and pins hold ${Math.round(shareOf(held) * 100)} %`,
-    'raise content.quota_bytes, or unpin something; kairos repo stat shows what takes the space',
+    suggest`to raise content.quota_bytes, ${configure('content.quota_bytes', 'BYTES')}; or unpin something, and kairos repo stat shows what takes the space`,
   )
 }
 
@@ -103,7 +115,7 @@ function signal({ coherence }: Parts): Finding {
   const { state, error, badSamples } = coherence.signal
   const { reason } = coherence.dropped
   if (state === 'running' && reason !== undefined)
-    return warning('signal', reason, "set the sensor's clock, or run `kairos config set signal.times count`")
+    return warning('signal', reason, suggest`set the sensor's clock, or ${configure('signal.times', 'count')}`)
   if (coherence.isStalled)
     return warning('signal', 'stalled: the source sends no samples', 'check the sensor and its connection')
   const texts = {
@@ -117,7 +129,7 @@ function signal({ coherence }: Parts): Finding {
     'signal',
     state !== 'failed',
     `${texts[state]}${bad}`,
-    `${error?.hint ?? 'mend the source that signal.path or stdin names'}; then start the node again`,
+    phrase(`${error?.hint ?? 'mend the source that signal.path or stdin names'}; then start the node again`, RESTART),
   )
 }
 

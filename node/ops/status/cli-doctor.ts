@@ -1,6 +1,6 @@
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Finding } from '../../base/host/findings.ts'
-import { forThisNode, type Io } from '../../base/cli/io.ts'
+import { asTypedHere, forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
 import { HEALTH_WORDS, judgeHealth, titleOfCheck } from './health.ts'
@@ -58,11 +58,18 @@ function summary(io: Io, findings: readonly Finding[], width: number): string {
 function report(io: Io, findings: readonly Finding[], width: number | undefined): string {
   const lines = (isRisk: true | undefined): string =>
     findings
+      .map((one) => withoutRepeatedPlan(one, findings))
       .filter((one) => one.isRisk === isRisk)
       .map((one) => describe(io, one, width))
       .join('')
   const risks = lines(true)
   return `${lines(undefined)}${risks === '' ? '' : `\nIf this machine died now:\n${risks}`}`
+}
+
+/** Several facts have one plan, which is printed with the first of them. */
+function withoutRepeatedPlan(one: Finding, all: readonly Finding[]): Finding {
+  const first = all.find(({ isDiagnosed, remedy }) => isDiagnosed && remedy === one.remedy)
+  return one.isDiagnosed && first !== one ? { ...one, remedy: 'The remedy above ends this too.' } : one
 }
 
 function markOf({ ok, remedy, isAdvice, isUnknown }: Finding): string {
@@ -72,10 +79,11 @@ function markOf({ ok, remedy, isAdvice, isUnknown }: Finding): string {
 }
 
 function describe(io: Io, finding: Finding, width: number | undefined): string {
-  const { check, message, remedy } = finding
+  const { check, message, remedy, actions = [] } = finding
   const title = width === undefined ? check : titleOfCheck(check)
-  const lines = [`${title}: ${message}`, ...(remedy === undefined ? [] : [forThisNode(io, remedy)])].flatMap((text) =>
-    folded(printable(text), (width ?? Infinity) - INDENT),
-  )
+  const lines = [
+    `${title}: ${message}`,
+    ...(remedy === undefined ? [] : [asTypedHere(io, { text: remedy, actions })]),
+  ].flatMap((text) => folded(printable(text), (width ?? Infinity) - INDENT))
   return lines.map((line, index) => `${(index === 0 ? markOf(finding) : '').padEnd(INDENT)}${line}\n`).join('')
 }

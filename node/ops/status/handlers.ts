@@ -1,3 +1,4 @@
+import { suggest, configure } from '../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -58,7 +59,7 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 function checkSocket(problem: string | undefined): Finding[] {
-  const remedy = 'set api.socket to a short path on a local file system, or to "off"'
+  const remedy = suggest`set api.socket to a short path on a local file system, or ${configure('api.socket', 'off')}`
   return problem === undefined ? [] : [warning('socket', `the API has no Unix socket: ${problem}`, remedy)]
 }
 

@@ -1,8 +1,5 @@
 import type { Parts } from '../../base/host/node-context.ts'
 
-export const TWIN_REMEDY =
-  'Run `kairos recover --copy` on the copy, and then let that machine join with a new ticket. If it is not yours, the key is stolen: run `kairos recover --stolen NAME`.'
-
 /** @returns one sentence for each key that is known to be on two machines, this node's own first */
 export function twinTexts({ network, membership }: Pick<Parts, 'network' | 'membership'>): string[] {
   const nameOf = (peerId: string): string => membership.member(peerId)?.name || peerId

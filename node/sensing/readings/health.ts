@@ -1,3 +1,4 @@
+import { suggest, configure } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { asRisk, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { ReadingsConfig } from './config.ts'
@@ -31,7 +32,13 @@ function findingsOfSignal({ terms: { signal }, failure, refusal, readings, serie
   if (refusal !== undefined)
     return [bad(check, `new readings are not kept: ${refusal}${cause}`, hint ?? 'make room for the backlog')]
   if (failure === undefined && series.refusal !== undefined)
-    return [bad(check, series.refusal, 'narrow what is sent to the signal, or raise readings.max_series')]
+    return [
+      bad(
+        check,
+        series.refusal,
+        suggest`narrow what is sent to the signal; or, to raise readings.max_series, ${configure('readings.max_series', 'COUNT')}`,
+      ),
+    ]
   if (failure === undefined || performance.now() - failure.since < TIMEOUT_MS) return []
   return [
     warning(check, `${readings} readings are only on this node${cause}`, hint ?? 'check the full nodes of the cell'),

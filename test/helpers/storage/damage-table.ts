@@ -95,7 +95,7 @@ export class DamagedCell {
     expect(files, kind).not.to.deep.equal([])
     for (const file of kind.includes('|') ? files : files.slice(-1)) await HARMS[harm](file)
     const refusals = await this.#start(harm)
-    if (this.#isAlone && kind === 'mesh/chain') await this.#followDoctor(harm)
+    if (this.#isAlone && kind === 'mesh/chain') await this.#followStatus(harm)
     if (!this.#isAlone && kind.startsWith('mesh/chain')) await this.#followIfAhead(harm)
     await writeFile(this.#path('config.yaml'), config)
     await this.#checkWhole(kind, last)
@@ -144,11 +144,11 @@ export class DamagedCell {
    * Without its whole store of epochs a node looks like one that was away. It runs, and waits for other nodes. If its cell
    * was once recovered, it recovers the chain by itself.
    */
-  async #followDoctor(harm: Harm): Promise<void> {
-    const hint = await eventually('doctor names a remedy, or the chain goes on', async () => {
-      if (((await this.#mesh.chain(this.#victim))?.height ?? 0) > 0) return true
-      const { findings } = JSON.parse((await this.#mesh.stage.kairos(this.#victim, ['doctor', '--json'])).stdout)
-      return findings.find(({ remedy = '' }) => remedy.includes('sets mesh aside'))?.remedy
+  async #followStatus(harm: Harm): Promise<void> {
+    const hint = await eventually('the status names a remedy, or the chain goes on', async () => {
+      const chain = await this.#mesh.chain(this.#victim)
+      if ((chain?.height ?? 0) > 0) return true
+      return chain?.problem?.code === 'E_MESH_WAL_AHEAD' && chain.problem.hint
     })
     if (hint === true) return
     await this.#mesh.end(this.#victim)

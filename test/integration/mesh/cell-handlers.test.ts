@@ -132,13 +132,12 @@ describe('the cell on the command line, with real nodes', () => {
       expect((await stage.kairos('one', verb)).code, verb.join(' ')).to.equal(5)
     }
     const { findings } = JSON.parse((await stage.kairos('one', ['doctor', '--json'])).stdout) as { findings: Finding[] }
-    expect(findings.find(({ check }) => check === 'cell')).to.deep.equal({
-      check: 'cell',
-      ok: false,
-      message: 'cell home has no leader',
-      remedy:
-        'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they were replaced, run `kairos recover --line` on a new machine and accept its line here; if they are lost for good, run `kairos recover`',
-    })
+    const found = findings.find(({ check }) => check === 'cell')!
+    expect(found).to.include({ ok: false, message: 'cell home has no leader', isDiagnosed: true })
+    const giveUp = found.actions!.find(({ args }) => args[0] === '--lost')!
+    expect(giveUp).to.include({ verb: 'recover', on: 'here', if: 'lost' })
+    expect(giveUp.args).to.have.members(['--lost', 'two', 'three'])
+    expect(found.remedy).to.include(`If they are lost for good, run \`kairos recover ${giveUp.args.join(' ')}\``)
     await start('two')
     expect(Object.values((await cellOf('two'))!.names), 'a member that is away has its name').to.include('three')
     await start('three')

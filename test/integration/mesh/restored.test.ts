@@ -78,9 +78,7 @@ describe('a node whose directory was put back from an older copy', () => {
       await mesh.run('beta')
       await eventually('beta has all epochs, and names the remedy', async () => {
         const [alpha, beta] = await Promise.all(two.map((name) => mesh.chain(name)))
-        return (
-          beta!.height >= alpha!.height && beta!.problem?.hint?.includes('each operator runs `kairos chain recover`')
-        )
+        return beta!.height >= alpha!.height && beta!.problem?.hint?.includes('run `kairos recover`; no epoch is lost')
       })
       for (const name of ['beta', 'alpha']) await mesh.stage.did(name, ['chain', 'recover'])
       await mesh.reach((await mesh.chain('alpha'))!.height + 2, two)

@@ -18,11 +18,8 @@ describe('doctor on the cell', () => {
     expect(await checkCell(fakeParts(undefined, 'relay').parts)).to.deep.equal([])
   })
 
-  it('tells a node without a leader first that it may have been replaced, if a node without a vote refuses it', async () => {
-    const { parts } = fakeParts(fakeCell({ status: { ...WELL, leader: null, role: 'learner' } }))
-    const refusals = { ofThisNode: () => [{ code: 'E_CERT_REVOKED', peerId: 'laptop' }] }
-    const [{ remedy }] = await checkCell({ ...parts, refusals })
-    expect(remedy).to.match(/^laptop says that this node was removed or replaced.*otherwise start the other voters/)
+  it('leaves the remedy for a cell without a leader to the diagnosis', async () => {
+    expect(await found('cell', { leader: null, role: 'learner' })).to.include({ ok: false, isDiagnosed: true })
   })
 
   const joining = (seconds: number) => [
@@ -32,9 +29,15 @@ describe('doctor on the cell', () => {
   const damage = { code: 'E_CELL_LOG_CORRUPT', message: 'the log is damaged', hint: 'let it join again' }
   const BAD = [
     ['no leader', 'cell', [{ leader: null, role: 'candidate' }], /no leader/, /start the other voters/],
-    ['not joined yet', 'cell', [{ leader: null, role: 'none' }], /not joined/, /start a member of the cell/],
+    ['not joined yet', 'cell', [{ leader: null, role: 'none' }], /not joined/, /start the other voters/],
     ['a damaged log', 'cell', [{ problem: damage }], /damaged \(E_CELL_LOG_CORRUPT\)/, /^let it join again$/],
-    ['a learner that stays one', 'cell learners', [{}, joining(90)], /alpha-2 \(70 entries behind\)/, /recover --lost/],
+    [
+      'a learner that stays one',
+      'cell learners',
+      [{}, joining(90)],
+      /alpha-2 \(70 entries behind\)/,
+      /must reach the leader/,
+    ],
     ['a lag of the state', 'cell state', [{ commitIndex: 20_000 }], /19981 committed entries/, /too slow/],
     [
       'a damaged store',

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
+import { phrase, RESTART } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ensureDataDirectory } from '../../../base/storage/files.ts'
@@ -284,7 +285,7 @@ function decodeName(name: string): MultihashDigest | undefined {
 /** After a failed sync the kernel drops the data that it could not write, and no later sync reports the loss. */
 export function syncFailed(cause: unknown): never {
   throw new CodedError('E_STORAGE_SYNC', `the disk did not keep what was written: ${messageOf(cause)}`, {
-    hint: 'check the disk and the system log, then start the node again',
+    hint: phrase('check the disk and the system log, then start the node again', RESTART),
     cause,
   })
 }

@@ -1,4 +1,5 @@
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { counted, someOf } from '../../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -92,7 +93,7 @@ export class HealthService {
     return warning(
       'block health',
       `${counts}at ${new Date(lastAtMs).toISOString()}, ${lastCause}`,
-      `${found === 0 ? 'unless this node was restored without its content, ' : ''}the disk may be failing, so look at its SMART data and the system log; \`kairos repo verify --clear\` ends this warning`,
+      suggest`${found === 0 ? 'unless this node was restored without its content, ' : ''}the disk may be failing, so look at its SMART data and the system log; ${command('repo verify', ['--clear'])} ends this warning`,
     )
   }
 
@@ -100,14 +101,13 @@ export class HealthService {
     const affected = await this.#findAffected(BRIEF)
     if (affected.length === 0) return []
     const healing = await this.#node.pins?.findHealing?.(affected.map(({ cid }) => cid))
-    const lost = affected.filter(({ cid }) => !healing?.includes(cid)).map(formatAffected)
+    const unhealed = affected.filter(({ cid }) => !healing?.includes(cid))
+    const [[first], lost] = [unhealed, unhealed.map(formatAffected)]
     if (lost.length === 0) {
       const message = `the node is fetching blocks of ${counted(affected.length, 'pin')} again from a whole copy`
       return [warning('lost blocks', message, '`kairos pin status --local` shows the progress')]
     }
-    const remedy =
-      'check that this disk takes writes; start a node that has the content, or add the files again; `kairos repo verify` lists them; ' +
-      'if the content is gone for good: kairos pin rm CID --all-claims'
+    const remedy = suggest`check that this disk takes writes; start a node that has the content, or add the files again; \`kairos repo verify\` lists them; if the content is gone for good, run ${command('pin rm', [first!.cid, '--all-claims'], { if: 'content-lost' })}`
     return [bad('lost blocks', `blocks are damaged or missing in ${someOf(lost)}`.slice(0, MAX_MESSAGE), remedy)]
   }
 

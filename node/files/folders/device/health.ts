@@ -1,4 +1,5 @@
 /** Findings and metrics leave the device, so they name a folder by its id and name no file. */
+import { command, onNodes, phrase, suggest } from '../../../../protocols/shared/advice.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Folders } from './folders.ts'
@@ -10,17 +11,34 @@ const STATES = ['syncing', 'in sync', 'incomplete', 'paused', 'failed'] as const
 export function checkFolder(folder: Joined): Finding {
   const id = folder.record.id.slice(0, 12)
   const { state, skipped, conflicts } = folder.status()
-  const look = `\`kairos folder status ${id}\``
-  const names = folder.row().waitingFor?.join(', ')
+  const look = command('folder status', [id])
+  const { waitingFor } = folder.row()
+  const names = waitingFor?.join(', ')
   if (names !== undefined)
-    return warning(CHECK, `folder ${id} is waiting for ${names}`, `start ${names}, or check the connection`)
-  if (state === 'failed') return bad(CHECK, `folder ${id} cannot sync`, `${look} says why`)
+    return warning(
+      CHECK,
+      `folder ${id} is waiting for ${names}`,
+      phrase(`start ${names}, or check the connection`, command('run', [], onNodes(...waitingFor!))),
+    )
+  if (state === 'failed') return bad(CHECK, `folder ${id} cannot sync`, suggest`${look} says why`)
   if (state === 'paused')
-    return warning(CHECK, `folder ${id} is paused`, `${look} says why; \`kairos folder resume ${id}\` continues`)
+    return warning(
+      CHECK,
+      `folder ${id} is paused`,
+      suggest`${look} says why; ${command('folder resume', [id], { if: 'chosen' })} continues`,
+    )
   if (skipped.length > 0)
-    return warning(CHECK, `folder ${id} skips ${counted(skipped.length, 'file')}`, `${look} names each with the reason`)
+    return warning(
+      CHECK,
+      `folder ${id} skips ${counted(skipped.length, 'file')}`,
+      suggest`${look} names each with the reason`,
+    )
   if (conflicts.length > 0)
-    return warning(CHECK, `folder ${id} has ${counted(conflicts.length, 'conflict')}`, `${look} names the copies`)
+    return warning(
+      CHECK,
+      `folder ${id} has ${counted(conflicts.length, 'conflict')}`,
+      suggest`${look} names the copies`,
+    )
   return good(CHECK, `folder ${id} is ${state}`)
 }
 
@@ -28,7 +46,7 @@ export function checkTrash(folder: Joined): Finding[] {
   const id = folder.record.id.slice(0, 12)
   const { unstored } = folder.trashed()
   if (unstored === 0) return []
-  const remedy = `\`kairos folder trash ls ${id}\` lists the files; restore or empty them`
+  const remedy = suggest`${command('folder trash ls', [id])} lists the files; restore or empty them`
   return [
     warning(
       'folder trash',

@@ -1,5 +1,6 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
 import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { command, phrase } from '../../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -57,5 +58,9 @@ export function adviseOnOwners(node: NodeContext, isMeant: (id: string) => boole
 
 export const checkOrphans = (node: NodeContext): Finding[] =>
   orphansOf(node).map(({ id }) =>
-    warning('folder owners', `no owner of folder ${id.slice(0, 12)} is a member any more`, adviceOnOrphan(id)),
+    warning(
+      'folder owners',
+      `no owner of folder ${id.slice(0, 12)} is a member any more`,
+      phrase(adviceOnOrphan(id), command('folder rm', [id.slice(0, 12), '--everywhere'], { if: 'lost' })),
+    ),
   )

@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { MAX_PINS_AT_ONCE, pinOf, sleeps } from '../../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import type { KeptHead } from '../../../../protocols/host/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
@@ -99,7 +100,11 @@ export class Upkeep {
     const problems = [...this.#rounds].flatMap(([id, { problem }]) =>
       problem === undefined
         ? []
-        : bad('folder history', `the cell cannot maintain folder ${id}: ${problem}`, 'check `kairos pin status`'),
+        : bad(
+            'folder history',
+            `the cell cannot maintain folder ${id}: ${problem}`,
+            suggest`check ${command('pin status')}`,
+          ),
     )
     return problems.length > 0 || count === 0 ? problems : [good('folder history', `folders in this cell: ${count}`)]
   }

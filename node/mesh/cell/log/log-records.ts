@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { defineCodec, type Codec } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { marked, unmarked } from '../../../base/storage/mark.ts'
@@ -93,10 +94,7 @@ export function indexOfKey(key: Uint8Array): number {
 }
 
 /** The only remedy for a damaged log. A node that has forgotten a vote or an entry must not vote under its old id. */
-export const REJOIN_HINT =
-  'nothing was changed, and this node does not vote. Run `kairos recover`. If the cell has a quorum without this node, ' +
-  'that sets cell/ aside, and the node joins its cell under a new id. An only voter continues from its stored state, as with ' +
-  '`kairos cell recover`. Do not put an older log back, because the node could vote twice'
+export const REJOIN_HINT = suggest`nothing was changed, and this node does not vote. Run ${RECOVER}. If the cell has a quorum without this node, that sets cell/ aside, and the node joins its cell under a new id. An only voter continues from its stored state, as with \`kairos cell recover\`. Do not put an older log back, because the node could vote twice`
 
 export function corruptLog(what: string, cause?: unknown): CodedError {
   return new CodedError('E_CELL_LOG_CORRUPT', `the Raft log is damaged: ${what}`, { hint: REJOIN_HINT, cause })

@@ -1,12 +1,13 @@
 import type { PeerId } from '@libp2p/interface'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { requestJoin, type OpenStream } from '../../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 
 const RETRY_MS = 500
-const IF_LOST = 'if all are lost for good, run `kairos recover`'
-const START_VOTERS = `start the voters of the cell; ${IF_LOST}`
+const IF_LOST = suggest`if all are lost for good, run ${RECOVER}`
+const START_VOTERS = suggest`start the voters of the cell; ${IF_LOST}`
 
 export interface JoinInit {
   incarnation: Uint8Array
@@ -52,6 +53,6 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
 
 function nobody(): CodedError {
   return new CodedError('E_NO_QUORUM', 'no other member of the cell is connected, so this one cannot join it', {
-    hint: `start a member of the cell, or connect to one with \`kairos peer connect\`; ${IF_LOST}`,
+    hint: suggest`start a member of the cell, or connect to one with \`kairos peer connect\`; ${IF_LOST}`,
   })
 }

@@ -2,6 +2,7 @@
 import { attestedOf, requestOf } from '../../../../consensus/cell-state/index.ts'
 import { isOpen, isPending } from '../../../../consensus/chain/governance.ts'
 import type { MeshState, Motion } from '../../../../consensus/chain/types.ts'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -91,9 +92,12 @@ export function checkSeats(node: NodeContext): Finding[] {
   const [{ state }, { self }] = [node.chain, node.membership]
   if (hasLostSeat(node)) {
     const member = self.role === 'full' ? self.peerId : 'PEER'
-    const motion = `kairos validator move operator --name ${self.cell} --cell ${self.cell} --weight 1 --member ${member}`
+    const terms = ['--name', self.cell, '--cell', self.cell, '--weight', '1', '--member', member]
+    const motion = command('validator move operator', terms, { on: 'cells' })
     const message = `the cell ${self.cell} has lost its seat: it is no longer an operator, so its votes and reports do not count`
-    return [bad('record seat', message, `stop its nodes if it has left; to return, ask an operator to run "${motion}"`)]
+    return [
+      bad('record seat', message, suggest`stop its nodes if it has left; to return, ask an operator to run ${motion}`),
+    ]
   }
   return state.operators.flatMap(({ cell, members }) => {
     const motion = findRemoval(state, cell)

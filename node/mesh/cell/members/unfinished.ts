@@ -7,7 +7,8 @@ import {
   revocationOf,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
-import { warning, type Finding } from '../../../base/host/findings.ts'
+import { command, onNodes, suggest } from '../../../../protocols/shared/advice.ts'
+import { diagnosed, warning, type Finding } from '../../../base/host/findings.ts'
 
 /** Lists the members that a removal has taken out of the cell without revoking them, unless a successor will do that. */
 export function listHalfRemoved(tree: Tree): string[] {
@@ -19,10 +20,12 @@ export function listHalfRemoved(tree: Tree): string[] {
 
 export function checkRemovals(tree: Tree, nameOf: (peerId: string) => string): Finding[] {
   return listHalfRemoved(tree).map((peerId) =>
-    warning(
-      'cell removal',
-      `the removal of ${nameOf(peerId)} is unfinished, so its key is still valid`,
-      'run `kairos recover` on a voter',
+    diagnosed(
+      warning(
+        'cell removal',
+        `the removal of ${nameOf(peerId)} is unfinished, so its key is still valid`,
+        'wait until the cell has a leader',
+      ),
     ),
   )
 }
@@ -36,7 +39,7 @@ export function checkDrains(tree: Tree, nameOf: (peerId: string) => string, nowM
     return warning(
       'drained member',
       `${nameOf(peerId)} is being drained, so it takes no new copies`,
-      `finish its departure with \`kairos leave\` there, or keep it with \`kairos member undrain ${peerId}\``,
+      suggest`finish its departure with ${command('leave', [], { ...onNodes(peerId), if: 'chosen' })} there, or keep it with ${command('member undrain', [peerId])}`,
     )
   })
 }

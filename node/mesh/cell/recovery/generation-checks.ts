@@ -1,4 +1,4 @@
-import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
+import { bad, diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { isOutdated } from '../members/outdated.ts'
 
@@ -8,10 +8,10 @@ export function checkGeneration({ cell, network }: Pick<Parts, 'cell' | 'network
   const rivals = cell.generations.list().filter(({ hasLeader }) => hasLeader)
   if (rivals.length > 0) {
     const message = `${namesIn(rivals)} runs ${rivals.every(({ isLater }) => isLater) ? 'a later' : 'another'} generation of this cell`
-    const remedy = 'run `kairos recover`; if that node is stolen, run `kairos recover --stolen NAME`'
+    const remedy = 'choose one of the histories, as the manual says under Recovery'
     return rivals.some(({ pausesWrites }) => pausesWrites)
-      ? [bad('cell generation', `${message}, so writes are paused`, remedy)]
-      : [warning('cell generation', message, remedy)]
+      ? [diagnosed(bad('cell generation', `${message}, so writes are paused`, remedy))]
+      : [diagnosed(warning('cell generation', message, remedy))]
   }
   const { generation, leftBehind } = cell.status
   if (generation === 0) return []
@@ -19,10 +19,12 @@ export function checkGeneration({ cell, network }: Pick<Parts, 'cell' | 'network
   const outdated = leftBehind.filter(({ peerId }) => isOutdated(network.status(peerId)?.heads))
   const upgrade = outdated.length === 0 ? '' : `; ${namesIn(outdated)} needs an upgrade`
   return [
-    warning(
-      'cell generation',
-      `generation ${generation} left ${namesIn(leftBehind)} behind; old members can form a second cell until they rejoin${upgrade}`,
-      'for a node that is lost, run `kairos recover --lost NAME`; on one that still exists, run `kairos recover`',
+    diagnosed(
+      warning(
+        'cell generation',
+        `generation ${generation} left ${namesIn(leftBehind)} behind; old members can form a second cell until they rejoin${upgrade}`,
+        'start them, and see what `kairos doctor` says there',
+      ),
     ),
   ]
 }

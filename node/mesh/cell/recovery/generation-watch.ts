@@ -1,5 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { rosterEntry } from '../../../../consensus/cell-state/index.ts'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { CellMachine } from '../state/machine.ts'
@@ -112,7 +113,7 @@ export class GenerationWatch {
         'E_CELL_SPLIT',
         `writes are paused, because ${rival.name} runs another history of this cell`,
         {
-          hint: 'run `kairos recover`, which shows both histories and how to keep one',
+          hint: suggest`run ${RECOVER}, which shows both histories and how to keep one`,
         },
       )
   }

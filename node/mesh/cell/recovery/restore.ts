@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { load, stateOf, type State, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { SnapshotMeta } from '../../../../consensus/raft/index.ts'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { isBroken, type KeptSnapshot, type SnapshotBlocks } from '../state/block-store.ts'
 import type { StateStore } from '../state/state-store.ts'
@@ -11,10 +12,7 @@ interface Stores {
 }
 
 /** The log depends on a snapshot that is lost, so the node cannot continue under its Raft id. */
-export const LOST_HINT =
-  'this node does not vote. Run `kairos recover`. If the cell has a quorum without this node, that sets cell/ aside, and ' +
-  'the node joins its cell under a new id and fetches the state. Otherwise recover the cell on ' +
-  'another member or, if there is none, run `kairos restore` with the latest backup'
+export const LOST_HINT = suggest`this node does not vote. Run ${RECOVER}. If the cell has a quorum without this node, that sets cell/ aside, and the node joins its cell under a new id and fetches the state. If no member has the state, run \`kairos restore\` with the latest backup`
 
 /**
  * Whether the log's snapshot is missing from one of the stores although the state has reached it. That follows a
@@ -47,7 +45,7 @@ export async function readSnapshot({ index, root }: KeptSnapshot, stores: Stores
 export async function requireSpare(snapshot: SnapshotMeta, blocks: SnapshotBlocks, damage: CodedError): Promise<void> {
   if (snapshot.index === 0 || (await blocks.has(CID.decode(snapshot.root)))) return
   throw new CodedError('E_CELL_STATE_CORRUPT', `${damage.message}, and this node has no other copy of the state`, {
-    hint: `nothing was changed, and ${LOST_HINT}`,
+    hint: suggest`nothing was changed, and ${LOST_HINT}`,
     cause: damage,
   })
 }

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { command, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
@@ -45,9 +46,7 @@ function superseded({ number, source }: Successor): CodedError {
     'E_CELL_SUPERSEDED',
     `the cell was recovered without this node: ${source} reports generation ${number}, so this node has stopped`,
     {
-      hint:
-        'run `kairos recover` to join that generation, which `kairos cell rejoin` does without asking the cell. If a stolen ' +
-        'node started it, run `kairos recover --stolen NODE`',
+      hint: suggest`run ${RECOVER} to join that generation. If a stolen node started it, run ${command('recover', ['--stolen', source], { if: 'stolen' })}`,
     },
   )
 }

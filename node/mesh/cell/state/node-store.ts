@@ -11,6 +11,7 @@ import {
   type Link,
   type NodeRef,
 } from '../../../../consensus/cell-state/index.ts'
+import { phrase, RESTART } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
 import type { Database } from '../../../base/storage/database.ts'
@@ -281,7 +282,10 @@ export class NodeStore {
 
 export function damagedState(directory: string, what: string, cause?: unknown): CodedError {
   return new CodedError('E_CELL_STATE_CORRUPT', `the stored state of the cell in ${directory} is damaged: ${what}`, {
-    hint: 'check the disk, and start the node again: it rebuilds the state if it can, and otherwise says what to do',
+    hint: phrase(
+      'check the disk, and start the node again: it rebuilds the state if it can, and otherwise says what to do',
+      RESTART,
+    ),
     cause,
   })
 }

@@ -1,4 +1,4 @@
-import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
+import { bad, diagnosed, good, lasting, warning, type Finding } from '../../../base/host/findings.ts'
 import type { RecoveryDocument } from './routes.ts'
 
 /** Findings of `doctor` about recoveries. A chain that has never met one has none. */
@@ -11,7 +11,12 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
   // Where this node's chain stands still, the finding `record` says so.
   if (other !== undefined && state !== 'left-behind') {
     const message = `${other.by.name} of cell ${other.cell} follows a recovery after epoch ${other.after}, and this node does not`
-    findings.push(warning('record split', message, 'ask its operator why; `kairos chain status` shows the checkpoint'))
+    findings.push(
+      lasting(
+        warning('record split', message, 'ask its operator why; `kairos chain status` shows the checkpoint'),
+        'Only the operator of that node can bring it back.',
+      ),
+    )
   }
   if (needUpgrade.length > 0) {
     const names = needUpgrade.map(({ name }) => name).join(', ')
@@ -20,8 +25,11 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
   }
   if (generation !== null) {
     const message = `the other operators have not accepted generation ${generation.number} of this cell, so its attestations do not count`
-    const remedy = `run \`kairos recover\`; by hand, a validator runs \`${generation.motion}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
-    findings.push(bad('record generation', message, remedy))
+    findings.push(
+      diagnosed(
+        bad('record generation', message, `a validator runs \`${generation.motion}\`, and the others vote for it`),
+      ),
+    )
   }
   return findings
 }

@@ -90,7 +90,7 @@ export class RecoveryOperations {
     if (!isStalled(this.#facts)) return undefined
     const missing = cell === undefined ? undefined : missingQuorum(this.#state, naming)
     const { silenceMs } = this.#facts.pace
-    return missing ?? (isHalted(this.#facts) ? problems.halted(this.#state, naming, silenceMs) : undefined)
+    return missing ?? (isHalted(this.#facts) ? problems.halted(silenceMs) : undefined)
   }
 
   async status(): Promise<RecoveryDocument> {

@@ -1,5 +1,6 @@
 import type { MeshState, Obstacle, ReportedRecovery } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Naming } from '../documents.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -20,25 +21,11 @@ export function absentCells({ operators }: MeshState, { isConnected, reachesCell
     .map(({ cell }) => cell)
 }
 
-/** What to do if the validators that are missing never come back. */
-export function wayOut(state: MeshState, naming: Naming): string {
-  return `\`kairos recover\` finds the way out; ${byHand(state, naming)}`
-}
+export const WAY_OUT = suggest`if they are gone for good, ${RECOVER} finds the way out`
 
-function byHand(state: MeshState, naming: Naming): string {
-  const absent = absentCells(state, naming)
-  if (state.operators.length === 1) {
-    const lost = state.validators.find(({ key }) => !naming.isConnected(key))
-    const remove = `kairos member rm ${lost === undefined ? 'NAME' : naming.named(lost.key).name}`
-    return `if a validator is gone for good, \`${remove}\` in its cell lets the chain continue (as \`kairos chain recover\` does for several operators)`
-  }
-  if (absent.length > 0) return `if they are gone for good, each remaining operator runs \`${recoverCommand(absent)}\``
-  return 'if they are gone for good, their cell removes them with `kairos member rm`, and each operator runs `kairos chain recover`'
-}
-
-export function halted(state: MeshState, naming: Naming, silenceMs: number): CodedError {
+export function halted(silenceMs: number): CodedError {
   return new CodedError('E_MESH_HALTED', `no epoch has become final for ${Math.floor(silenceMs / 1000)} s`, {
-    hint: `\`kairos validators\` on a validator shows which validators are missing; ${wayOut(state, naming)}`,
+    hint: suggest`\`kairos validators\` on a validator shows which validators are missing; ${WAY_OUT}`,
   })
 }
 
@@ -52,32 +39,31 @@ export function recovering(without: readonly string[], waiting: readonly string[
 
 export function undecided(): CodedError {
   return new CodedError('E_MESH_HALTED', 'this cell was restored with old epochs, and it had invited another cell', {
-    hint: 'connect this node to a node of another operator; if there is none any more, run `kairos recover`',
+    hint: suggest`connect this node to a node of another operator; if there is none any more, run ${RECOVER}`,
   })
 }
 
-export function abstaining({ height, operators }: MeshState): CodedError {
+export function abstaining({ height }: MeshState): CodedError {
   const message = `this node may have voted on epoch ${height + 1} and has no record of it, and the other validators are too few to decide that epoch without it`
-  const who = operators.length > 1 ? 'each operator runs' : 'run'
   return new CodedError('E_MESH_WAL_AHEAD', message, {
-    hint: `if this lasts, run \`kairos recover\`; by hand, ${who} \`kairos chain recover\` on a full node; no epoch is lost`,
+    hint: suggest`if this lasts, run ${RECOVER}; no epoch is lost`,
   })
 }
 
 export function leftBehind(told: ReportedRecovery, { height }: MeshState, { named }: Naming): CodedError {
+  const follow = height < told.height ? suggest` or ${command('chain follow', [checkpointText(told)])}` : ''
   const message =
     `the node ${named(told.by.key).name} of cell ${told.by.cell} follows a recovery of the chain after epoch ${told.after}, ` +
     'which this operator has not signed'
-  const follow = height < told.height ? ` or \`kairos chain follow ${checkpointText(told)}\`` : ''
   return new CodedError('E_CHAIN_RECOVERED', message, {
-    hint: `ask the other operators whether the recovery is genuine; if it is, run \`kairos recover\`${follow}`,
+    hint: suggest`ask the other operators whether the recovery is genuine; if it is, run ${RECOVER}${follow}`,
   })
 }
 
 export function forgotten({ by, after }: ReportedRecovery, { named }: Naming): CodedError {
   const message = `the node ${named(by.key).name} of cell ${by.cell} has continued the chain from epoch ${after}, before this operator joined`
   return new CodedError('E_CHAIN_RECOVERED', message, {
-    hint: 'do not follow that chain; run `kairos recover` on a full node, which prints the line that brings that node back',
+    hint: suggest`do not follow that chain; run ${RECOVER} on a full node, which says how to bring that node back`,
     details: { kind: 'operator-forgotten' },
   })
 }

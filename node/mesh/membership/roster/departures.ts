@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '@libp2p/interface'
 import type { MeshState } from '../../../../consensus/chain/types.ts'
 import { includesKey } from '../../../../consensus/chain/validators.ts'
-import { bad, type Finding } from '../../../base/host/findings.ts'
+import { bad, diagnosed, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Revoked } from './revocations.ts'
 
@@ -68,16 +68,15 @@ export function watchDepartures({ membership, network, chain, cellState }: NodeC
   }
 }
 
-/** The check of `doctor` for a node that was away while its cell replaced every member that it knows. */
-export function checkReturn({ membership: { verifier } }: Pick<NodeContext, 'membership'>): Finding[] {
-  if (!verifier.isCutOff() || !(verifier.hasMetUnknownFellow || verifier.isExpired)) return []
-  const message = verifier.isExpired
+/** Whether this node may have been away while its cell replaced every member that it knows. */
+export function isStranded({ membership: { verifier } }: Pick<NodeContext, 'membership'>): boolean {
+  return verifier.isCutOff() && (verifier.hasMetUnknownFellow || verifier.isExpired)
+}
+
+export function checkReturn(node: Pick<NodeContext, 'membership'>): Finding[] {
+  if (!isStranded(node)) return []
+  const message = node.membership.verifier.isExpired
     ? 'this node reaches no member that it knows, and what it knows of its cell is beyond the trusting period'
     : 'a node claims to be a full node of this cell, but no member that this node knows has admitted it'
-  const remedy =
-    'if the machines of the cell were replaced, run `kairos recover --line` on one of them and accept its line here; ' +
-    'or run `kairos invite` there, stop this node and run ' +
-    '`kairos join TICKET` in this directory, which keeps its data; if it reaches another operator, ' +
-    '`kairos chain follow CHECKPOINT` is enough'
-  return [bad('known members', message, remedy)]
+  return [diagnosed(bad('known members', message, 'start a member that this node knows'))]
 }

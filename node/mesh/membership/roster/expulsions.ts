@@ -1,4 +1,5 @@
 import { isExpelled, memberExpelled, memberOf, requestOf } from '../../../../consensus/cell-state/index.ts'
+import { JOIN_ANEW, phrase } from '../../../../protocols/shared/advice.ts'
 import { peerIdFromKey } from '../../../../protocols/admission/index.ts'
 import { bad, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -25,6 +26,6 @@ export function checkExpulsion({ cellState, chain, membership }: Parts): Finding
   const { peerId } = membership.self
   if (cellState === undefined || !isExpelled(cellState.tree, peerId)) return []
   if (chain.state.out.map(peerIdFromKey).includes(peerId)) return []
-  const remedy = 'set up a new node in another directory, and join with a new ticket'
+  const remedy = phrase('set up a new node in another directory, and join with a new ticket', JOIN_ANEW)
   return [bad('expulsion', 'this node voted twice and was permanently removed from the chain', remedy)]
 }

@@ -1,6 +1,6 @@
 // What `status` and `doctor` say about refusals, at both ends. A node that refuses is running, so it is never just absent.
 import { REFUSALS } from '../../../../protocols/admission/index.ts'
-import { good, warning, type Finding } from '../../../base/host/findings.ts'
+import { diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 
 /** Nodes redial every 30 s, so an older refusal may come from a node that has stopped since. */
@@ -69,9 +69,8 @@ export function checkRefusals(parts: Parts): Finding[] {
   return listRefusals(parts)
     .slice(0, MAX_SHOWN)
     .map((one) => {
-      if (one.side === 'remote') return warning('refusals', describeRefusal(one), 'if this lasts, run `kairos recover`')
-      if (one.isRevoked || one.code === 'E_MEMBER_LEFT') return good('refusals', describeRefusal(one))
-      const remedy = 'if that node is genuine, run `kairos recover --line` there, and accept its line here'
-      return warning('refusals', describeRefusal(one), remedy)
+      const isMeant = one.side === 'local' && (one.isRevoked || one.code === 'E_MEMBER_LEFT')
+      if (isMeant) return good('refusals', describeRefusal(one))
+      return diagnosed(warning('refusals', describeRefusal(one), 'see what `kairos doctor` says on that node'))
     })
 }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { readdir, statfs } from 'node:fs/promises'
+import { adviceOf } from '../../../../protocols/shared/advice.ts'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
 import { CodedError, codeOf, isCase, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -9,7 +10,7 @@ import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/co
 import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
 import { requireDrives } from '../../../base/host/drives.ts'
-import { asUnknown, LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
+import { asUnknown, bad, LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
 import { NO_NODE_REMEDY } from '../../../base/storage/key-file.ts'
 import { isMissing } from '../../../base/storage/storage-error.ts'
@@ -92,9 +93,12 @@ async function checked(check: string, look: () => Promise<string>): Promise<Find
 }
 
 function badNews(check: string, error: unknown): Finding {
-  const hint = error instanceof CodedError ? error.hint : undefined
-  const remedy = hint ?? 'check what the message names, and look up its code in the list of errors'
-  return { check, ok: false, message: `${codeOf(error)}: ${messageOf(error)}`, remedy }
+  const fallback = 'check what the message names, and look up its code in the list of errors'
+  return bad(
+    check,
+    `${codeOf(error)}: ${messageOf(error)}`,
+    adviceOf(error instanceof CodedError ? error : {}, fallback),
+  )
 }
 
 async function checkConfiguration(paths: Paths, env: NodeJS.ProcessEnv): Promise<string> {

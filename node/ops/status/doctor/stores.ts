@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { adviceOf, type Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { corruptLog, LOST_HINT, refuseSuperseded } from '../../../mesh/cell/index.ts'
 import { damagedChain, readMemory, damagedWal } from '../../../mesh/chain/index.ts'
@@ -63,10 +64,14 @@ async function checkDatabase(directory: string, refusal: Refusal | undefined): P
   }
 }
 
-function corrupt(hint: string): Refusal {
+function corrupt(hint: string | Advice): Refusal {
   return (what) => new CodedError('E_STORAGE_CORRUPT', what, { hint })
 }
 
 function refused(error: CodedError): Finding {
-  return bad('stores', `${codeOf(error)}: ${messageOf(error)}`, error.hint ?? 'check the file that the message names')
+  return bad(
+    'stores',
+    `${codeOf(error)}: ${messageOf(error)}`,
+    adviceOf(error, 'check the file that the message names'),
+  )
 }

@@ -284,7 +284,7 @@ describe('claims in a cell', () => {
     }
     const folder = `folder:${'a'.repeat(64)}`
     expect(await advise(V1, folder)).to.include('`kairos folder rm aaaaaaaaaaaa --everywhere`')
-    expect(await advise(V2, folder, LATER())).to.match(/--all-claims$/)
+    expect(await advise(V2, folder, LATER())).to.match(/--all-claims`$/)
     expect(await advise(V3, `readings:heat/${SELF}`, LATER())).to.include(`\`kairos signal forget heat ${SELF}\``)
   })
 

@@ -147,7 +147,7 @@ describe('doctor on pins', () => {
       { census: { lacking: [{ ...first, has: 0, gap: 'failed', holders: ['bob'] }] } as never },
       {},
       /has 0, because it failed on bob$/,
-      /gone for good: kairos pin rm baf/,
+      /gone for good, run `kairos pin rm baf/,
     ],
     [
       'a pin whose other copy is on a member that sleeps',

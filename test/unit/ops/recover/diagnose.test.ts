@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { aheadOfEpochs } from '../../../../node/mesh/chain/wal.ts'
 import { diagnose } from '../../../../node/ops/recover/diagnose.ts'
 import { lineOf, readLine } from '../../../../node/ops/recover/line.ts'
+import { adviseByPlan } from '../../../../node/ops/recover/doctor.ts'
 import { requestOf } from '../../../../node/ops/recover/request.ts'
 
 const TWO = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
@@ -80,12 +81,14 @@ const split = (view) => ({
 })
 const GONE = { status: 'revoked', seat: 'none' }
 
+const adviceIn = ({ advice }) => advice.map((one) => one.text ?? one).join()
+
 describe('the diagnosis of kairos recover', () => {
   it('finds nothing in a healthy cell, and revokes no member that is merely away', () => {
     expect(planFor(household())).to.deep.include({ problems: [], steps: [], advice: [], outlook: 'fine' })
     const plan = planFor(household({ away: ['three'] }))
     expect(plan.steps).to.deep.equal([])
-    expect(plan.advice.join()).to.include('three').and.include('--lost')
+    expect(adviceIn(plan)).to.include('three').and.include('--lost')
   })
 
   it('removes a lost founder that halts the chain, and then gets both of its rights back', () => {
@@ -103,7 +106,7 @@ describe('the diagnosis of kairos recover', () => {
     const empty = (name) => fellow(name, { appliedIndex: 0, isJoining: true })
     const plan = (fellows, away = [], keep?) =>
       planFor(household({ away, cell: { leader: null, fellows } }), { yes: true, keep })
-    expect(plan([empty('one'), empty('three')]).advice.join()).to.include('--keep NODE')
+    expect(adviceIn(plan([empty('one'), empty('three')]))).to.include('--keep two')
     expect(actions(plan([empty('one'), empty('three')], [], 'two'))).to.deep.equal([{ kind: 'generation', revoke: [] }])
     expect(plan([empty('one'), fellow('three')])).to.deep.include({ steps: [], outlook: 'wait' })
     expect(plan([empty('one')], ['three'])).to.deep.include({ steps: [], outlook: 'stuck' })
@@ -113,7 +116,7 @@ describe('the diagnosis of kairos recover', () => {
     for (const facts of [household({ away: ['one'], cell: { leader: named('two') } }), survivor()]) {
       const plan = planFor(facts, { yes: true })
       expect(plan).to.deep.include({ steps: [], outlook: 'stuck' })
-      expect(plan.advice.join()).to.include('--lost NAME')
+      expect(adviceIn(plan)).to.include('`kairos recover --lost ')
       expect(planFor(facts, { yes: true, lost: ['one'] }).steps).to.have.length(1)
     }
   })
@@ -222,7 +225,7 @@ describe('the diagnosis of kairos recover', () => {
     ]
     expect(planFor(survivor({ folders }), { lost: ['one'] }).losses.join()).to.include('folders: alone.')
     const facts = household({ members: { three: { inviter: 'one' } } })
-    expect(planFor(facts, { stolen: ['one'] }).advice.join()).to.include('admitted by one: three.')
+    expect(adviceIn(planFor(facts, { stolen: ['one'] }))).to.include('admitted by one: three.')
   })
 
   it('sets aside only the store of the chain that is damaged or wrong', () => {
@@ -281,7 +284,7 @@ describe('the diagnosis of kairos recover', () => {
       const halted = mesh({ away: ['gamma'], chain: { problem: HALT } })
       const plan = planFor(halted, { yes: true })
       expect(plan).to.deep.include({ steps: [], line: null, outlook: 'wait' })
-      expect(plan.advice.join()).to.include('gamma').and.include('--lost CELL')
+      expect(adviceIn(plan)).to.include('gamma').and.include('--lost gamma')
       expect(kinds(planFor(halted, { yes: true, lost: ['gamma'] }))).to.deep.equal(['recover-chain'])
     })
 
@@ -380,10 +383,10 @@ describe('the diagnosis of kairos recover', () => {
         mesh({ away: ['gamma'], chain: { problem: HALT }, refusals: [{ ...refusal, isRevoked }] })
       const plan = planFor(refused(false))
       expect(plan.steps).to.deep.equal([])
-      expect(plan.advice.join()).not.to.include('--lost')
+      expect(adviceIn(plan)).not.to.include('--lost')
       expect(readLine('mesh', plan.introduction).contact.key).to.equal(TWO)
       expect(() => planFor(refused(false), { lost: ['gamma'] })).to.throw('gamma runs')
-      expect(planFor(refused(true)).advice.join()).to.include('--new-key')
+      expect(adviceIn(planFor(refused(true)))).to.include('--new-key')
       expect(kinds(planFor(refused(true), { newKey: true }))).to.deep.equal(['new-key'])
       expect(planFor(mesh(), { newKey: true }).steps).to.deep.equal([])
       const unproven = mesh({ refusals: [{ ...refusal, code: 'E_CERT_NOT_FROM_GENESIS' }] })
@@ -412,5 +415,40 @@ describe('the diagnosis of kairos recover', () => {
       expect(kinds(planFor(missed(30)))).to.deep.equal(['follow'])
       expect(kinds(planFor(missed(15)))).to.deep.equal(['set-aside', 'follow'])
     })
+  })
+})
+
+describe('the plan that doctor shows', () => {
+  const commands = (facts) => adviseByPlan(facts).actions.map(({ verb, args }) => [verb, ...args].join(' '))
+
+  it('is absent for a healthy cell', () => {
+    expect(adviseByPlan(household())).to.equal(undefined)
+  })
+
+  it('names the voters that are away, and takes none of them for lost by itself', () => {
+    const { text, actions } = adviseByPlan(survivor())
+    expect(text).to.include('Start one, three. If they are lost for good, run `kairos recover --lost one three`')
+    expect(actions).to.deep.include({ verb: 'recover', args: ['--lost', 'one', 'three'], on: 'here', if: 'lost' })
+  })
+
+  it('does not offer --lost for a voter that refuses this node, because the command would refuse that', () => {
+    const refusals = [{ ...named('one'), cell: 'alpha', side: 'remote', code: 'E_CERT_EXPIRED', isKnown: true }]
+    expect(commands({ ...survivor(), refusals })).to.include('recover --lost three')
+    expect(() => planFor({ ...survivor(), refusals }, { lost: ['one', 'three'] })).to.throw('one runs')
+  })
+
+  it('tells a node without a leader first that it may have been replaced, if a stranger refuses it', () => {
+    const { text } = adviseByPlan(survivor({ disownedBy: 'laptop' }))
+    expect(text).to.match(/^laptop says that this node was removed or replaced.*Start one, three/)
+  })
+
+  it('offers a ticket to a node whose cell may have replaced every member that it knows', () => {
+    expect(commands({ ...survivor(), isStranded: true })).to.include.members(['join TICKET', 'recover --accept LINE'])
+  })
+
+  it('points to the command if that has steps to take', () => {
+    const facts = household({ clock: { system: 'now', isBehindRecords: true } })
+    expect(commands(facts)).to.deep.equal(['recover'])
+    expect(adviseByPlan(facts).text).to.include('Take the recorded times back')
   })
 })

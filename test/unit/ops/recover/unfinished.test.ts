@@ -11,7 +11,7 @@ function plan(kind, successor = null, { leader = self, steps = [], ...request } 
   return {
     ...found,
     kinds: found.steps.map((step) => step.kind).join(),
-    advice: found.advice.map((one) => one.elsewhere ?? one).join(' '),
+    advice: found.advice.map((one) => one.text ?? one).join(' '),
   }
 }
 

@@ -287,9 +287,9 @@ describe('admission: the lineage of a full node', () => {
     expect(await verdict()).to.equal('E_CERT_NOT_FROM_GENESIS')
   })
 
-  it('does not count beyond the trusting period, and the node then asks for a ticket', async () => {
+  it('does not count beyond the trusting period, and doctor then says so', async () => {
     const { node, verdict } = await returning({ time: NOW - 1001 })
     expect(await verdict()).to.equal('E_CERT_NOT_FROM_GENESIS')
-    expect(checkReturn({ membership: node })[0].remedy).to.include('kairos join TICKET')
+    expect(checkReturn({ membership: node })[0]).to.include({ ok: false, isDiagnosed: true })
   })
 })

@@ -1,0 +1,131 @@
+// Advice is data. A sentence that names a command is made from the action, so that people and programs read the same.
+
+/**
+ * Where a command is typed.
+ * - `here`: on the node that gave the advice.
+ * - `nodes`: on each node in `names`.
+ * - `fellow`: on one other full node of this cell.
+ * - `members`: on every other node of this cell.
+ * - `cells`: on a full node of each cell in `names`, or of any operator if there are no names.
+ * - `validators`: on every other validator.
+ * - `copy`: on the machine that is a copy of a node.
+ */
+export const PLACES = ['here', 'nodes', 'fellow', 'members', 'cells', 'validators', 'copy'] as const
+
+/**
+ * What only a person can know, and must hold before the action is taken.
+ * - `lost`, `stolen`: the nodes or cells that the arguments name are gone for good, or in the wrong hands.
+ * - `genuine`: the other node belongs to the mesh.
+ * - `replaced`: the cell has gone on with other machines.
+ * - `last`: no other member has the state of the cell.
+ * - `content-lost`: no machine has the content any more.
+ * - `right-time`: the clock of this machine is right.
+ * - `chosen`: the person prefers this to the other actions. The first one is the usual choice.
+ */
+export const PREMISES = [
+  'lost',
+  'stolen',
+  'genuine',
+  'replaced',
+  'last',
+  'content-lost',
+  'right-time',
+  'chosen',
+] as const
+
+export interface Command {
+  verb: string
+  /** A word in capitals stands for a value that the person supplies, or that `from` prints. */
+  args: string[]
+  on: (typeof PLACES)[number]
+  names?: string[]
+}
+
+export interface Action extends Command {
+  if?: (typeof PREMISES)[number]
+  from?: Command
+  /** The node must be stopped first or restarted afterwards, or the command needs a directory without a node. */
+  needs?: 'stop' | 'restart' | 'empty-directory'
+}
+
+export interface Advice {
+  text: string
+  actions: Action[]
+}
+
+export type ActionTerms = Partial<Omit<Action, 'verb' | 'args'>>
+
+export function command(verb: string, args: readonly string[] = [], terms: ActionTerms = {}): Action {
+  return { verb, args: [...args], on: 'here', ...terms }
+}
+
+/** The terms of a command that is typed on these nodes. */
+export function onNodes(...names: string[]): Pick<Command, 'on' | 'names'> {
+  return { on: 'nodes', names }
+}
+
+export function formatCommand({ verb, args }: Command): string {
+  const words = args.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+  return `\`${['kairos', verb, ...words].join(' ')}\``
+}
+
+/** The tag of a template in which each action becomes its command. Other advice brings its actions along. */
+export function suggest(texts: TemplateStringsArray, ...values: (string | number | Action | Advice)[]): Advice {
+  const parts = values.map((value): Advice => {
+    if (typeof value !== 'object') return toAdvice(String(value))
+    return 'verb' in value ? { text: formatCommand(value), actions: [value] } : value
+  })
+  return {
+    text: texts.map((text, at) => text + (parts[at]?.text ?? '')).join(''),
+    actions: parts.flatMap(({ actions }) => actions),
+  }
+}
+
+/** Words such as "start it" that stand for an action without spelling out its command. */
+export function phrase(text: string, ...actions: Action[]): Advice {
+  return { text, actions }
+}
+
+export function toAdvice(advice: string | Advice): Advice {
+  return typeof advice === 'string' ? phrase(advice) : advice
+}
+
+export function joinAdvice(all: readonly (string | Advice)[], separator = ' '): Advice {
+  const parts = all.map(toAdvice)
+  return { text: parts.map(({ text }) => text).join(separator), actions: parts.flatMap(({ actions }) => actions) }
+}
+
+interface Hinting {
+  hint?: string | undefined
+  actions?: Action[] | undefined
+}
+
+/** @returns the hint of an error or its document, with its actions */
+export function hintOf({ hint, actions = [] }: Hinting): Advice | undefined {
+  return hint === undefined ? undefined : { text: hint, actions }
+}
+
+export function adviceOf(error: Hinting, fallback: string | Advice): Advice {
+  return hintOf(error) ?? toAdvice(fallback)
+}
+
+/** The diagnosis is the one home of what to do after an accident, so other code only points to it. */
+export const RECOVER = command('recover')
+export const RESTART = command('run', [], { needs: 'stop' })
+const INVITE = command('invite', [], { on: 'fellow' })
+export const JOIN_AGAIN = command('join', ['TICKET'], { from: INVITE, needs: 'stop' })
+export const JOIN_ANEW = command('join', ['TICKET'], { from: INVITE, needs: 'empty-directory' })
+
+/** A setting takes effect at the next start. */
+export function configure(key: string, value: string): Advice {
+  return suggest`run ${command('config set', [key, value], { needs: 'restart' })} and restart the node`
+}
+
+/** Dials the node in that place. */
+export function connectTo(place: Pick<Command, 'on' | 'names'>): Action {
+  return command('peer connect', ['ADDRESS'], { from: command('id', [], place) })
+}
+
+export const FOLLOW_CHAIN = command('chain follow', ['CHECKPOINT'], {
+  from: command('chain status', [], { on: 'cells' }),
+})
