@@ -1,3 +1,4 @@
+import type { Action as Advised } from '../../../protocols/shared/advice.ts'
 import type { Machine, SimulatedProcess } from '../system/index.ts'
 
 export type Kind = 'voter' | 'sleeper' | 'light' | 'witness' | 'relay'
@@ -38,7 +39,10 @@ export interface Node {
   label?: { rack: string; receipt: Receipt }
   process?: SimulatedProcess
   /** What the node printed when it last stopped by itself. */
-  lastError?: string
+  lastError?: { code?: string; text: string; actions: Advised[] }
+  /** It has said that it has no readable copy of its cell’s state. */
+  lacksState?: boolean
+  isStolen?: boolean
   isOff?: boolean
   isPaused?: boolean
   /** Its operator is in the middle of a job on it, and starts no second one. Faults still strike it. */
@@ -64,6 +68,9 @@ export interface Receipt {
 }
 
 export interface Answer {
+  node: Node
+  /** The document of a failure. */
+  error?: any
   ok: boolean
   code: number | null
   stdout: string
@@ -96,20 +103,30 @@ export interface Complaint {
   node: Node
   /** The check of `doctor`, or the command that printed the text. */
   source: string
+  /** It is only for the transcript. The operator acts on the actions alone. */
   text: string
+  actions: Advised[]
+  stays?: string
   /** A warning asks for a decision, and does not make the mesh unhealthy. */
   isWarning?: boolean
 }
 
-/** How an operator follows a piece of advice. Nobody follows advice that the product has not printed. */
+/** A printed action, with the machines that it means. */
+export interface Order {
+  complaint: Complaint
+  action: Advised
+  places: Node[]
+  /** The nodes that print the value which the action needs. */
+  sources: Node[]
+  /** Whether the machines exist, and the premise is true as far as they tell. */
+  holds: boolean
+}
+
+/** What a feature adds to the actions of one verb: a decision that only a person can make, or a change of its model. */
 export interface Remedy {
-  advice: RegExp
-  /** Whether the operator also acts on a mere warning. */
-  heedsWarning?: boolean
-  /** Whether the advice's own condition holds, such as "if it is lost for good". */
-  applies?(complaint: Complaint): unknown
+  applies?(order: Order): unknown
   /** @returns the answer, if it may hold further advice */
-  follow(complaint: Complaint): Promise<Answer | void>
+  follow?(order: Order): Promise<Answer | void>
 }
 
 /** The part of the world that belongs to one feature. README.md says when each member is called. */
@@ -119,7 +136,8 @@ export interface Feature {
   faults?: Record<string, number>
   /** The actions by their sentences, whose blanks sentence.ts explains. */
   actions?: Record<string, Action>
-  remedies?: Remedy[]
+  /** By verb. Any other action is typed as it was printed. */
+  remedies?: Record<string, Remedy>
   /** Whether a failed check of `doctor` only reports something true that no command can undo. */
   accepts?(complaint: Complaint): unknown
   /** The data of a node has gone without a hand-over, in whole or in part. */

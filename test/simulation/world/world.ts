@@ -2,6 +2,7 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Action } from '../../../protocols/shared/advice.ts'
 import type { SimulatedProcess, System } from '../system/index.ts'
 import { Failure } from './failure.ts'
 import { Ledger } from './ledger.ts'
@@ -138,19 +139,20 @@ export class World {
   async start(node: Node): Promise<boolean> {
     if (node.isOff || node.state === 'lost') return false
     if (node.process === undefined) {
-      const process = this.#spawn(node, ['run'])
+      const process = this.#spawn(node, ['run', '--json'])
       this.#runs.push([node, process])
       Object.assign(node, { process, lastError: undefined })
       this.note(`${node.id}$ kairos run`, true)
       void process.end.then(({ code, stderr }) => {
         if (node.process === process) node.process = undefined
         if (!code) return
-        node.lastError = /^error E_.*/ms.exec(stderr)?.[0] ?? stderr.slice(-800)
-        this.note(`${node.id} stops: ${node.lastError}`, true)
-        if (!/^error E_(?!INTERNAL|INVARIANT)/.test(node.lastError))
-          this.report('a node crashes', `${node.id}: ${node.lastError}`)
-        else if (/^error E_\w*(CORRUPT|DAMAGED|DIVERGED)/.test(node.lastError) && !node.isDamaged)
-          this.report('a store breaks on a sound disk', `${node.id}: ${node.lastError}`)
+        const answer = readAnswer(node, { code, stdout: '', stderr })
+        const [text, cause = 'E_INTERNAL'] = [explain(answer), answer.error?.code]
+        node.lastError = { code: cause, text, actions: listActions(answer) }
+        this.note(`${node.id} stops: ${text}`, true)
+        if (/^E_(INTERNAL|INVARIANT)/.test(cause)) this.report('a node crashes', `${node.id}: ${text}`)
+        else if (/CORRUPT|DAMAGED|DIVERGED/.test(cause) && !node.isDamaged)
+          this.report('a store breaks on a sound disk', `${node.id}: ${text}`)
       })
     }
     return Promise.race([node.process!.ready, delay(LONGEST_COMMAND_MS, false)])
@@ -276,12 +278,13 @@ export class World {
   }
 
   async #command(node: Node, command: string | string[], isTyped: boolean, options: CommandOptions = {}) {
-    if (node.isOff || node.state === 'lost') return readAnswer({ code: null, stdout: '', stderr: 'the machine is off' })
+    if (node.isOff || node.state === 'lost')
+      return readAnswer(node, { code: null, stdout: '', stderr: 'the machine is off' })
     const words = splitWords(command)
     const process = this.#spawn(node, [...words, '--json'], options.input)
     options.onSpawn?.(process)
     const timer = setTimeout(() => process.kill('SIGKILL'), LONGEST_COMMAND_MS)
-    const answer = readAnswer(await process.end)
+    const answer = readAnswer(node, await process.end)
     clearTimeout(timer)
     const line = `${node.id}$ kairos ${words.join(' ')}`
     const outcome = [answer.ok ? '' : `exit ${answer.code ?? 'by a kill'}:`, answer.json.done, explain(answer)].join(
@@ -295,21 +298,26 @@ export class World {
 }
 
 /** @returns the error, the problems and the advice that a command has printed */
-export function explain({ ok, json, stderr }: Answer): string {
-  const error = readDocuments(stderr).find((one) => one.error)?.error
+export function explain({ ok, json, stderr, error }: Answer): string {
   const refusal = error
     ? `${error.code}: ${error.message}; ${error.hint ?? ''}`
     : (json.problem?.message ?? stderr.slice(-400))
   return [json.problems ?? [], json.advice ?? [], ok ? [] : refusal].flat().join(' ')
 }
 
+export function listActions({ json, error }: Answer): Action[] {
+  return [json.actions, error?.actions, json.problem?.actions].flatMap((actions) => actions ?? [])
+}
+
 function splitWords(command: string | string[]): string[] {
   return typeof command === 'string' ? command.split(' ') : command
 }
 
-function readAnswer({ code, stdout, stderr }: Pick<Answer, 'code' | 'stdout' | 'stderr'>): Answer {
+function readAnswer(node: Node, { code, stdout, stderr }: Pick<Answer, 'code' | 'stdout' | 'stderr'>): Answer {
   const rows = readDocuments(stdout)
-  return { ok: code === 0, code, stdout, stderr, rows, json: rows.at(-1) ?? {} }
+  // The log of a node has errors too, but each beside its level.
+  const { error } = readDocuments(stderr).findLast((one) => one.error && one.level === undefined) ?? {}
+  return { node, error, ok: code === 0, code, stdout, stderr, rows, json: rows.at(-1) ?? {} }
 }
 
 /** A command prints one document, or one in each line, or content that is no JSON. */

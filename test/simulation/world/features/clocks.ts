@@ -101,10 +101,6 @@ export function createFeature(world: World): Feature {
           }),
       },
     },
-    remedies: [
-      { advice: /kairos time trust|If that time is right/, follow: ({ node }) => world.type(node, 'time trust') },
-      { advice: /kairos time reset/, follow: ({ node }) => world.type(node, 'time reset') },
-    ],
     checkDuringFaults: expectTruth,
     check: expectTruth,
     endFaults() {

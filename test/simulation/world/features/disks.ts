@@ -3,8 +3,8 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DAMAGES, damageFile, listFiles } from '../files.ts'
 import { hasHeir } from '../joining.ts'
-import type { Answer, Complaint, Feature, Node } from '../types.ts'
-import { isFull, isRunning, type World } from '../world.ts'
+import type { Feature, Node } from '../types.ts'
+import { isFull, type World } from '../world.ts'
 
 const PARTS = { disk: /./, 'block files': /\/node\/blocks\/(?!index|recorded)/ }
 const STORES = '{cell/log|cell/state|cell/blocks|mesh/chain|mesh/wal|blocks/index|db|memory}'
@@ -14,20 +14,6 @@ export function createFeature(world: World): Feature {
     Object.assign(machine.disk, { isFull: false, isReadOnly: false, faultyPaths: undefined, unreadable: undefined })
   const findData = (node: Node, store: string) =>
     listFiles(join(node.path, store)).find(({ path }) => /\.(log|ldb)$/.test(path))
-
-  const findOthers = (node: Node): Node[] => world.fullNodes(node.cell).filter((one) => one !== node && isRunning(one))
-
-  async function continueElsewhere({ node }: Complaint): Promise<Answer | undefined> {
-    const views = await Promise.all(
-      findOthers(node).map(async (one) => ({ one, appliedIndex: 0, ...(await world.get(one, 'cell')) })),
-    )
-    if (views.length === 0 || views.some(({ role }) => role === 'leader')) return undefined
-    const [{ one: heir }] = views.sort((a, b) => b.appliedIndex - a.appliedIndex)
-    node.cell.isRecovered = true
-    const answer = await world.type(heir, `recover --keep ${heir.peerId} --yes`)
-    await world.start(heir)
-    return answer.ok ? undefined : answer
-  }
 
   return {
     faults: { disk: 4, damage: 2 },
@@ -79,15 +65,6 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    remedies: [
-      { advice: /start the node again|restart(ing)? the node/i, follow: ({ node }) => world.stop(node) },
-      {
-        advice: /--keep NAME` on one of them/,
-        applies: ({ node }) => findOthers(node).length > 0,
-        follow: continueElsewhere,
-      },
-    ],
-    accepts: ({ node, text }) => node.isDamaged && text.includes('the disk may be failing'),
     endFaults: () => world.nodes.forEach(mend),
   }
 }

@@ -4,7 +4,7 @@ import { checkVersions, converge, isBeyondRepair, listFolders, mendDevice } from
 import { Folder } from '../folders/model.ts'
 import { NEW_OPERATOR, NEW_VOTER, typeOnAny } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
-import type { Action, Complaint, Feature, Node } from '../types.ts'
+import type { Action, Feature, Node } from '../types.ts'
 import { canWrite, explain, isFull, isRunning, type World } from '../world.ts'
 
 const ADD = '{node} adds a folder'
@@ -24,6 +24,7 @@ export function createFeature(world: World): Feature {
   /** A restore can bring back a folder that has ended. */
   const ended: Folder[] = []
   let folder: Folder | undefined
+  const findFolder = (prefix: string) => [folder ?? [], ended].flat().find(({ id }) => id?.startsWith(prefix))
   const hasDrive = (node: Node) => folder?.devices.includes(node) && !folder.unmounted.has(node)
   const canEdit = (node: Node) => hasDrive(node) && !node.isOff && !node.isPaused
   const isDevice = (node: Node) => folder?.id && hasDrive(node) && isRunning(node)
@@ -107,8 +108,8 @@ export function createFeature(world: World): Feature {
   }
 
   /** Lets the owners merge. The folder is begun anew if it has none, or if the refusal lasts and its status says so. */
-  async function mergeWithHost({ text }: Complaint): Promise<void> {
-    const old = [folder ?? [], ended].flat().find(({ id }) => id && text.includes(id.slice(0, 12)))
+  async function mergeWithHost(prefix: string): Promise<void> {
+    const old = findFolder(prefix)
     if (old === undefined) return
     if (old !== folder || old.isRemoved) return end(old)
     await acceptOffers(old)
@@ -276,23 +277,20 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    remedies: [
-      { advice: /folder \w+ (cannot sync|is paused)/, heedsWarning: true, follow: ({ node }) => mend(node) },
-      {
-        advice: /folder/,
-        applies: ({ source, node }) => source === 'replacement' && node.replaces?.state === 'member',
-        follow: ({ node }) => mend(node.replaces!),
+    remedies: {
+      'folder status': {
+        // A conflict or a skipped file asks only for a look.
+        applies: ({ complaint: { isWarning, actions } }) => !isWarning || actions.length > 1,
+        follow: ({ action, complaint }) =>
+          action.on === 'here' ? mend(complaint.node) : mergeWithHost(action.args[0]),
       },
-      { advice: /must merge the host’s version/, follow: mergeWithHost },
-      {
-        // The cell pins the lost versions of a folder again for as long as the folder exists.
-        advice: /folder rm \S+ --everywhere|cannot maintain folder|kairos pin rm/,
-        applies: () => findShaken().length > 0,
-        async follow() {
-          for (const old of findShaken()) await end(old)
-        },
+      // The cell pins the lost versions of a folder again for as long as the folder exists.
+      'folder rm': {
+        applies: ({ action: { args, if: premise } }) =>
+          premise === 'lost' ? findFolder(args[0]) : findShaken().includes(findFolder(args[0])!),
+        follow: ({ action }) => end(findFolder(action.args[0])!),
       },
-    ],
+    },
     onLoss(node) {
       for (const one of [folder ?? [], ended].flat()) {
         one.hideFormerDevices()

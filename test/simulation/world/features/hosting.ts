@@ -1,7 +1,7 @@
 /** Cells keep pins for each other. A host keeps a copy that it has confirmed, and retains one that was released. */
 import { NEW_OPERATOR, typeOnAny } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
-import type { Cell, Complaint, Feature, Node } from '../types.ts'
+import type { Cell, Complaint, Feature, Node, Order } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
 const HOST = '{node} pins a file with a copy at {node}'
@@ -23,9 +23,10 @@ export function createFeature(world: World): Feature {
   const excused = new Set<Cell>()
   const canManage = (node: Node): boolean => isFull(node) && isRunning(node)
   const findHeld = ({ cell }: Node) => [...copies].find((one) => one.tenant === cell && one.cid && !one.retention)
-  const findHost = ({ text }: Complaint) => world.cells.find(({ name }) => text.includes(`the operator of ${name} to`))
+  const findHost = ({ actions }: Complaint) => world.cells.find(({ name }) => actions[0]?.names?.includes(name))
   const allow = (hosts: Node[], { name }: Cell, space = '100MiB') =>
     typeOnAny(world, hosts, `host allow ${name} --space ${space} --timeout 10s`)
+  const allowAgain = ({ complaint }: Order) => allow(world.fullNodes(findHost(complaint)), complaint.node.cell)
   const release = (copy: Copy) => (copy.retention ??= new Period(world, RETENTION_MS))
 
   async function pinWith(node: Node, host: Node): Promise<void> {
@@ -83,13 +84,7 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    remedies: [
-      {
-        advice: /to allow more space|to check `kairos host ls`/,
-        applies: findHost,
-        follow: (complaint) => allow(world.fullNodes(findHost(complaint)), complaint.node.cell),
-      },
-    ],
+    remedies: { 'host allow': { follow: allowAgain }, 'host ls': { follow: allowAgain } },
     // The operators of this world do not look for another host.
     accepts: (complaint) => complaint.source === 'hosted copies' && findHost(complaint)?.isGone,
     onLoss(node) {

@@ -202,39 +202,26 @@ export function createFeature(world: World): Feature {
         run: (at, node) => world.type(at, `member grant ${node.peerId} issue`),
       },
     },
-    remedies: [
-      {
-        advice: /kairos join TICKET/,
-        applies: ({ node }) => fellows(node).length > 0,
-        follow: (complaint) => joinAgain(complaint, false),
+    remedies: {
+      join: { follow: ({ complaint, action }) => joinAgain(complaint, action.needs === 'empty-directory') },
+      invite: {
+        follow: async ({ complaint }) => void (await addMember(world, world.numbered('new'), complaint.node, 'voter')),
       },
-      {
-        advice: /new ticket in an empty directory|new node in another directory/,
-        applies: ({ node }) => fellows(node).length > 0,
-        follow: (complaint) => joinAgain(complaint, true),
+      // A replacement takes a vote too, and needs no help with that.
+      'member always-on': {
+        applies: ({ complaint: { node, source } }) =>
+          source === 'successor' || !world.members(node.cell).some(({ replaces }) => replaces),
       },
-      {
-        advice: /kairos member grant \S+ issue/,
-        follow: ({ node }) => world.type(node, `member grant ${node.peerId} issue`),
-      },
-      {
-        advice: /withdraw it with `kairos member always-on/,
-        heedsWarning: true,
-        applies: ({ node }) => !world.members(node.cell).some(({ replaces }) => replaces),
-        follow: ({ node, text }) => world.type(node, /member always-on \w+/.exec(text)![0]),
-      },
-      {
-        advice: /kairos peer connect ADDR/,
-        async follow({ node }) {
+      'peer connect': {
+        applies: ({ complaint }) => world.fullNodes().some((one) => one !== complaint.node),
+        async follow({ complaint: { node }, sources }) {
           const answers = []
-          for (const other of fellows(node).length > 0
-            ? fellows(node)
-            : world.fullNodes().filter((one) => one !== node))
+          for (const other of sources.length > 0 ? sources : world.fullNodes().filter((one) => one !== node))
             answers.push(await world.type(node, `peer connect ${dialAddress(other)}`))
           return answers.find(({ ok }) => !ok)
         },
       },
-    ],
+    },
     /** The operator looks up whether a departure with an open outcome has happened. */
     async review() {
       for (const node of world.fullNodes().filter(({ mayBeOut }) => mayBeOut))

@@ -133,16 +133,15 @@ export function createFeature(world: World): Feature {
         run: ({ cell }) => giveUp(cell),
       },
     },
-    remedies: [
-      {
-        advice: /has lost its seat.*kairos validator move operator/,
+    remedies: {
+      'validator move operator': {
         // A seat may be lost only with every copy of the epoch that gave it.
-        applies: ({ node }) =>
+        applies: ({ complaint: { node } }) =>
           world.fullNodes(node.cell).every(({ isDamaged }) => isDamaged) &&
           world.fullNodes().every(({ isDamaged, cell }) => isDamaged || cell.isRecovered),
-        follow: async ({ node }) => void (isFull(node) && (await admit(node))),
+        follow: async ({ complaint: { node } }) => void (isFull(node) && (await admit(node))),
       },
-    ],
+    },
     async check() {
       for (const node of world.fullNodes())
         await world.expectWithin(60, 'an operator has lost its seat', async () => {

@@ -6,9 +6,11 @@ import { isRunning, type World } from '../world.ts'
 
 /** A node that makes too few calls within this time is killed where it stands. */
 const LONGEST_FUSE_MS = 20_000
+const SLICE_MS = 400
 
 export function createFeature(world: World): Feature {
   const { network } = world.system
+  const slow = new Set<Node>()
   const areTwo = (one: Node, other: Node): boolean => one !== other
 
   async function restart(node: Node): Promise<void> {
@@ -24,6 +26,16 @@ export function createFeature(world: World): Feature {
     await restart(node)
   }
 
+  async function crawl(node: Node, share: number): Promise<void> {
+    slow.add(node)
+    while (slow.has(node) && node.state !== 'lost') {
+      node.machine.pause()
+      await delay(SLICE_MS * (1 - share / 100))
+      if (!node.isPaused) node.machine.resume()
+      await delay((SLICE_MS * share) / 100)
+    }
+  }
+
   function separate(side: Node[]): void {
     for (const { machine } of world.nodes.filter((one) => !side.includes(one)))
       for (const node of side) {
@@ -33,7 +45,7 @@ export function createFeature(world: World): Feature {
   }
 
   return {
-    faults: { kill: 2, power: 3, absence: 3, pause: 1, network: 3 },
+    faults: { kill: 2, power: 3, absence: 3, pause: 1, slow: 1, network: 3 },
     actions: {
       '{node} is killed at call {1..500}': {
         kind: 'kill',
@@ -74,6 +86,12 @@ export function createFeature(world: World): Feature {
           node.isPaused = false
         },
       },
+      // A slow machine stays slow while its operator follows the advice.
+      '{node} works only {10..50} % of the time': {
+        kind: 'slow',
+        allows: (node) => !slow.has(node),
+        run: (node, share) => void crawl(node, share),
+      },
       '{node} is cut off': { kind: 'network', run: (node) => separate([node]) },
       '{node} and {node} are cut off together': {
         kind: 'network',
@@ -106,5 +124,6 @@ export function createFeature(world: World): Feature {
       network.heal()
       for (const node of world.nodes) node.isOff = false
     },
+    check: async () => slow.clear(),
   }
 }

@@ -3,9 +3,8 @@ import { readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { DAMAGES, damageFile, listFiles } from '../files.ts'
-import { addMember } from '../joining.ts'
-import type { Complaint, Feature, Node, Receipt } from '../types.ts'
-import { canWrite, explain, isFull, isRunning, REPAIR_GRACE_S, SCRUB_PERIOD_S, type World } from '../world.ts'
+import type { Feature, Node, Order, Receipt } from '../types.ts'
+import { canWrite, explain, isRunning, REPAIR_GRACE_S, SCRUB_PERIOD_S, type World } from '../world.ts'
 
 const PIN = '{node} pins a large file with {1|2|2} copies and waits'
 /** A large file is one block in a file of its own. A small one lies in a database, where the model cannot see it. */
@@ -32,13 +31,13 @@ export function createFeature(world: World): Feature {
   const pins = new Set<Pin>()
   /** The CIDs that the operators have unpinned on the advice of `doctor`. */
   const givenUp = new Set<string>()
+  /** The CIDs whose removal was typed, whatever the answer was. */
+  const unpinned = new Set<string>()
   let losses = 0
   const isLarge = ({ content }: Pin): boolean => content.length === SIZES.large
   const pinsAt = ({ cell }: Node): Pin[] =>
     [...pins].filter((pin) => pin.receipt.cell === cell && !pin.isRemoved && world.ledger.owes(pin.receipt))
   const hasSoundDisk = ({ machine: { disk } }: Node): boolean => !disk.faultyPaths && !disk.unreadable
-  // The id of a folder can contain these letters too.
-  const findCid = ({ text }: Complaint) => /\bbaf[ky]\w+/.exec(text)?.[0]
 
   function findCopy(node: Node, { content }: Pin): string | undefined {
     const files = listFiles(join(node.path, 'blocks')).filter(
@@ -164,6 +163,17 @@ export function createFeature(world: World): Feature {
     })
   }
 
+  /** An export asks a person to repeat removals, so it must name none that nobody has made. */
+  async function checkExports(): Promise<void> {
+    for (const node of world.fullNodes().filter(({ cell }) => cell.isRecovered && pins.size > 0)) {
+      const { exports = [] } = (await world.get(node, 'recovery')) ?? {}
+      const manual = exports.flatMap((one) => one.manual).join(' ')
+      for (const { cid, name } of pins)
+        if (manual.includes(cid) && !unpinned.has(cid) && !givenUp.has(cid))
+          world.report('an export invents a removal', `${node.id} lists ${name}: ${manual}`)
+    }
+  }
+
   const isOwed = (node: Node, cid: string): boolean => pinsAt(node).some((pin) => pin.cid === cid && !pin.mayBeLost)
 
   /** @returns the pins whose holders all answer that they have no copy */
@@ -174,8 +184,8 @@ export function createFeature(world: World): Feature {
   }
 
   /** One damaged store can cost dozens of pins, and a person removes them with one command. */
-  async function giveUpLost(complaint: Complaint) {
-    const [{ node }, named] = [complaint, findCid(complaint)!]
+  async function giveUpLost({ complaint: { node }, action }: Order) {
+    const [named] = action.args
     const before = await listUnheld(node)
     await delay(FETCH_MS)
     const unheld = before.intersection(await listUnheld(node))
@@ -201,6 +211,7 @@ export function createFeature(world: World): Feature {
         async run(node) {
           const [pin] = pinsAt(node)
           pins.delete(pin)
+          unpinned.add(pin.cid)
           if ((await world.type(node, `pin rm ${pin.cid} --timeout 10s`)).ok)
             pins.add({ ...pin, isRemoved: true, receipt: await world.acknowledge(node) })
         },
@@ -241,35 +252,18 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    remedies: [
-      {
-        advice: /keep it with `kairos member undrain/,
-        heedsWarning: true,
-        follow: ({ node, text }) => world.type(node, /member undrain \w+/.exec(text)![0]),
-      },
-      { advice: /kairos pin recover --local/, follow: ({ node }) => world.type(node, 'pin recover --local') },
-      {
-        advice: /kairos repo verify --repair/,
-        async follow({ node }) {
-          for (const one of world.fullNodes(node.cell)) await world.type(one, 'repo verify --repair')
-        },
-      },
-      {
-        advice: /kairos pin rm (CID|baf)/,
-        applies: (complaint) => findCid(complaint) && !isOwed(complaint.node, findCid(complaint)!),
-        follow: giveUpLost,
-      },
-      {
-        advice: /add one \(kairos invite/,
-        applies: ({ node, text }) => isFull(node) && /wants (\d+)/.exec(text)![1] > world.fullNodes(node.cell).length,
-        follow: async ({ node }) => void (await addMember(world, world.numbered('new'), node, 'voter')),
-      },
-    ],
+    remedies: {
+      'pin rm': { applies: ({ complaint, action }) => !isOwed(complaint.node, action.args[0]), follow: giveUpLost },
+    },
     // The manual says that this check fails for a day after the owner has removed the pin of a feature.
-    accepts: (complaint) => complaint.source.startsWith('removed pins') && givenUp.has(findCid(complaint)),
+    accepts: ({ source, text }) =>
+      source.startsWith('removed pins') && givenUp.values().some((cid) => text.includes(cid)),
     onLoss,
     afterStep: excuseCached,
-    review: excuseCached,
+    async review() {
+      await excuseCached()
+      await checkExports()
+    },
     async checkDuringFaults() {
       const asked = world.fullNodes().filter(isRunning)
       await Promise.all(

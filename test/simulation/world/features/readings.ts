@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DAY_MS, Period } from '../period.ts'
+import { typeOrder } from '../orders.ts'
 import type { Feature, Node, Receipt } from '../types.ts'
 import { canWrite, explain, isFull, isRunning, type World } from '../world.ts'
 
@@ -287,25 +288,23 @@ export function createFeature(world: World): Feature {
         run: (site) => correct(findSignal(site, 'erased')!, 'imports'),
       },
     },
-    remedies: [
-      {
-        advice: /kept readings is missing.*`kairos signal forget/,
-        async follow({ node, text }) {
-          const [command, name] = /signal forget (\S+) \w+/.exec(text)!
-          const { mayLackBlocks, readings } = signals.get(name)!
-          if (!mayLackBlocks) return undefined
-          for (const one of readings) one.fate = 'open'
-          return world.type(node, `${command} --yes`)
+    remedies: {
+      'signal forget': {
+        applies: ({ action }) => signals.get(action.args[0])?.mayLackBlocks,
+        follow(order) {
+          for (const one of signals.get(order.action.args[0])!.readings) one.fate = 'open'
+          return typeOrder(world, order)
         },
       },
-      {
-        // The disk works again by now, and the site notices that with the sensor's next reading.
-        advice: /new readings are not kept/,
-        async follow({ node }) {
-          for (const signal of signalsAt(node)) await recordBatch(signal, 'receives', 1)
-        },
-      },
-    ],
+    },
+    // The disk works again by now, and a site notices that with the sensor's next reading.
+    async review() {
+      for (const signal of signals.values()) {
+        const { findings = [] } = (await world.get(signal.site, 'doctor')) ?? {}
+        if (findings.some(({ ok, check }) => !ok && check === `readings of ${signal.name}`))
+          await recordBatch(signal, 'receives', 1)
+      }
+    },
     onLoss,
     async afterStep() {
       for (const node of world.nodes) if (node.machine.clockErrorMs !== 0) wrongClocks.add(node)

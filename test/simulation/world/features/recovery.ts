@@ -1,17 +1,16 @@
 /** Machines are lost, and operators back up, restore and recover their cells. */
 import { join } from 'node:path'
-import { Failure } from '../failure.ts'
+import { isDeepStrictEqual } from 'node:util'
 import { canInherit, findValidators, hasHeir, isStandingBy } from '../joining.ts'
-import type { Answer, Backup, Cell, Complaint, Feature, Node } from '../types.ts'
-import { explain, isFull, isRunning, type World } from '../world.ts'
+import { isLast } from '../orders.ts'
+import { watchRecovery } from '../recovery-checks.ts'
+import type { Answer, Backup, Cell, Feature, Node, Order } from '../types.ts'
+import { explain, isFull, isRunning, listActions, type World } from '../world.ts'
 
 const BACKUP = '{node} makes a backup'
 const REFUSED = 4
 /** Once the faults have ended, no node needs more commands that change something, apart from votes for other cells. */
 const MAX_COMMANDS = 5
-const TOLD_REVOKED = /key of this node is revoked.*--new-key/
-const TOLD_ABSENT = /No node of (.*?) is connected/
-const TOLD_TO_CARRY = /Have the line below accepted on (.*?)\. If that node/
 
 export function createFeature(world: World): Feature {
   /** The generation of each cell at the last checks. */
@@ -22,8 +21,6 @@ export function createFeature(world: World): Feature {
   const bereft = new Set<Cell>()
   /** The highest generation of each cell that another operator has accepted, and what each node first saw on the chain. */
   const [accepted, firstSeen] = [new Map<string, number>(), new Map<string, number>()]
-  /** The members whose last `recover` said that they have no copy of their cell's state. */
-  const stateless = new Set<Node>()
   /** The commands on each node since the faults ended; undefined while they last. */
   let commands: Map<Node, number> | undefined
 
@@ -37,32 +34,21 @@ export function createFeature(world: World): Feature {
         !world.members().some(({ peerId }) => peerId === one.peerId),
     )
   const findVoters = (cell: Cell): Node[] => world.members(cell).filter(({ kind }) => kind === 'voter')
-  const findWords = (text: string, words: string[]) => [...new Set(words).intersection(new Set(text.match(/[\w-]+/g)))]
-  const findLostNames = ({ node, text }: Complaint, cell = node.cell): string[] =>
-    findWords(
-      text,
-      findLost(cell).flatMap(({ names, peerId }) => [...names, peerId]),
-    )
-  const findGoneCells = ({ text }: Complaint): string[] =>
-    findWords(
-      text,
-      world.cells.filter(({ isGone }) => isGone).map(({ name }) => name),
-    )
 
   async function typeRecover(node: Node, flags: string[]): Promise<Answer> {
     const answer = await world.type(node, ['recover', ...flags, '--yes'])
-    const { done = [], advice = [], line, introduction } = answer.json
-    stateless[explain(answer).includes('has no copy of its cell’s state') ? 'add' : 'delete'](node)
-    if (findWords(TOLD_ABSENT.exec(explain(answer))?.[1] ?? '', [node.cell.name]).length > 0)
+    const { doneKinds: done = [], advice = [], line, introduction } = answer.json
+    const actions = listActions(answer)
+    // Only a node that cannot continue the cell by itself is told of a backup and of no other way.
+    const lastResorts = actions.filter((one) => one.if === 'last' && one.on === 'here').map(({ args }) => args[0])
+    node.lacksState = String(lastResorts) === '--backup'
+    if (actions.some(({ args }) => args[0] === '--lost' && args.includes(node.cell.name)))
       world.report('recover calls its own cell absent', `${node.id} was told: ${explain(answer)}`)
-    if (answer.code === null || /generation/.test(String(done))) node.cell.isRecovered = true
-    if (/state.* aside/.test(String(done)) && node.cell.isRecovered) world.ledger.yieldHistory(node)
+    if (answer.code === null || done.some((kind) => ['generation', 'restore', 'new-key'].includes(kind)))
+      node.cell.isRecovered = true
+    if (done.includes('rejoin') && node.cell.isRecovered) world.ledger.yieldHistory(node)
     await world.start(node)
-    if (flags.includes('--new-key')) {
-      // Its backups keep the former key.
-      for (const backup of node.cell.backups) if (backup.of === node) backup.of = { ...node }
-      node.peerId = (await world.get(node, 'id'))?.peerId ?? node.peerId
-    }
+    if (flags.includes('--new-key')) await noteNewKey(node)
     if (commands === undefined) return answer
     if (done.length > 0 && commands.set(node, (commands.get(node) ?? 0) + 1).get(node)! > MAX_COMMANDS)
       world.report('a recovery takes too many commands', `${node.id} has needed more than ${MAX_COMMANDS}`)
@@ -72,47 +58,39 @@ export function createFeature(world: World): Feature {
     return answer
   }
 
+  async function noteNewKey(node: Node): Promise<void> {
+    // Its backups keep the former key.
+    for (const backup of node.cell.backups) if (backup.of === node) backup.of = { ...node }
+    node.peerId = (await world.get(node, 'id'))?.peerId ?? node.peerId
+  }
+
   /** Carries the line of one node to another, and the answering line back. */
   async function introduce(from: Node, to: Node): Promise<Answer> {
     const printed = await world.type(from, 'recover --line')
     if (!printed.ok) return printed
     const answer = await recover(to, '--accept', printed.json.introduction)
-    if (/no line revives/.test(explain(answer)) && !(await findLeader(from.cell, from)))
-      return recover(from, '--new-key')
-    if (TOLD_REVOKED.test(explain(answer)) && !to.mayBeOut && world.fullNodes(to.cell).length === 1)
-      return recover(to, '--new-key')
-    if (!answer.json.introduction) return answer
-    const reply = await recover(from, '--accept', answer.json.introduction)
-    return /no line revives/.test(explain(reply)) && !(await findLeader(to.cell, to)) ? recover(to, '--new-key') : reply
+    return answer.json.introduction ? recover(from, '--accept', answer.json.introduction) : answer
   }
 
-  async function findLeader(cell: Cell, apartFrom?: Node): Promise<Node | undefined> {
-    for (const other of world.fullNodes(cell))
-      if (other !== apartFrom && (await world.get(other, 'cell'))?.role === 'leader') return other
-    return undefined
+  /** The operator takes the usual choice between two histories, and brings an export in before giving it up. */
+  function choosesRecovery({ action, complaint, places, holds }: Order): boolean {
+    if (action.args[0] === '--backup') return holds && complaint.node.cell.backups.length > 0
+    if (action.if !== 'chosen') return holds
+    const first = complaint.actions.find((one) => one.verb === 'recover' && one.if === 'chosen')!
+    return places.length > 0 && isDeepStrictEqual(first, action) && /^--(keep|import|discard)$/.test(action.args[0])
   }
 
-  const findNamed = (text: string, pattern: RegExp): Node[] =>
-    world
-      .members()
-      .filter(({ names, peerId }) => findWords(pattern.exec(text)?.[1] ?? '', [...names, peerId]).length > 0)
-
-  /** The full nodes of other operators get their line from `recover`. */
-  const findRefuser = ({ node, text }: Complaint): Node | undefined =>
-    findNamed(text, TOLD_TO_CARRY).find((one) => one !== node && (one.cell === node.cell || !isFull(one)))
-
-  /** The operator keeps the history that the other operators know, or else the latest, and all other members yield. */
-  async function chooseHistory({ node }: Complaint): Promise<void> {
-    const views = await Promise.all(
-      world.fullNodes(node.cell).map(async (one) => ({ one, ...(await world.get(one, 'recovery')) })),
-    )
-    const rank = ({ cell, chain }): number => 2 * cell.generation + Number(chain.unaccepted === null)
-    const kept = views
-      .filter(({ cell }) => cell?.leader)
-      .sort((a, b) => rank(a) - rank(b))
-      .at(-1)
-    for (const { one, cell } of views)
-      if (cell?.rivals.some(({ peerId }) => peerId === kept?.one.peerId)) await recover(one, '--keep', kept.one.peerId)
+  async function followRecovery({ action, places, sources, complaint }: Order): Promise<Answer | undefined> {
+    const answers: Answer[] = []
+    for (const node of places) {
+      const flags = action.args.map((word) => (word === 'NAME' ? node.peerId : word))
+      const judge = await watchRecovery(world, node, complaint)
+      if (action.args[0] === '--backup')
+        answers.push(await restore(node, node.cell.backups.at(-1)!, 'recover --backup'))
+      else answers.push(await (action.from ? introduce(sources[0], node) : recover(node, ...flags)))
+      if (answers.at(-1)!.node === node) await judge(answers.at(-1)!)
+    }
+    return answers.find(({ ok }) => !ok) ?? answers.at(-1)
   }
 
   /** No generation speaks for its cell at another operator before a vote. */
@@ -149,7 +127,9 @@ export function createFeature(world: World): Feature {
         accepted.set(name, Math.max(accepted.get(name) ?? 0, Number(/generation=(\d+)/.exec(line)?.[1] ?? 0)))
       const command = ['recover', '--accept', ...current, '--yes']
       const first = await world.type(other, command)
-      const displace = /--displace( \w+)+/.exec(explain(first))?.[0].split(' ')
+      const displace = listActions(first)
+        .find(({ args }) => args.includes('--displace'))
+        ?.args.slice(2)
       const last = displace ? await world.type(other, [...command, ...displace]) : first
       await world.start(other)
       return last
@@ -165,9 +145,9 @@ export function createFeature(world: World): Feature {
     }
     const asked = others.filter((one) => one !== node)
     const answers = await Promise.all(asked.map(accept))
-    if (answers.some((one) => explain(one).includes(`${node.peerId} is revoked`))) {
+    if (answers.flatMap(listActions).some(({ args, names }) => args[0] === '--new-key' && names?.[0] === node.peerId)) {
       lines.delete(node.cell)
-      return (await findLeader(node.cell, node)) ? answer : recover(node, '--new-key')
+      return isLast(world, node) ? recover(node, '--new-key') : answer
     }
     for (const { json } of answers) if (json.introduction) await typeRecover(node, ['--accept', json.introduction])
     // An operator who has had an accident too answers with a line of their own.
@@ -178,21 +158,9 @@ export function createFeature(world: World): Feature {
     return replies.length > 0 ? accept(node) : answer
   }
 
-  async function giveUpLost(complaint: Complaint): Promise<Answer> {
-    const { node } = complaint
-    const leader = await findLeader(node.cell)
-    const answer = await typeRecover(node, ['--lost', ...findLostNames(complaint)])
-    if (leader !== undefined && String(answer.json.done).includes('Start a new generation'))
-      throw new Failure(
-        'the advice splits a cell that works',
-        `${leader.id} led it, and the ${node.kind} ${node.id} was told: ${complaint.text}`,
-      )
-    return carryLine(node, answer)
-  }
-
   async function restore(node: Node, backup: Backup, command: string, onSpawn?): Promise<Answer> {
     node.cell.isRecovered = node.cell.hadAccident = true
-    stateless.delete(node)
+    node.lacksState = false
     const answer = await world.type(node, `${command} ${backup.file} --yes`, { onSpawn })
     if (answer.ok || answer.code === null) world.ledger.restore(backup, node)
     return answer
@@ -214,7 +182,7 @@ export function createFeature(world: World): Feature {
     const { members = [] } = (await world.get(node, 'members?stale=true')) ?? {}
     // A node with a new key has the name of its former one.
     const others = members.filter(({ isSelf }) => !isSelf).map(({ name }) => name)
-    const lost = findLostNames({ node, source: 'members', text: others.join(' ') })
+    const lost = others.filter((name) => findLost(node.cell).some((one) => [...one.names, one.peerId].includes(name)))
     return lost.length > 0 ? ['--lost', ...lost] : []
   }
 
@@ -296,6 +264,25 @@ export function createFeature(world: World): Feature {
           await Promise.all([...lost.map((node) => world.lose(node)), restoreOnSpare(id, cell, 'restore', call)])
         },
       },
+      'the only full node {node} is stolen, and its backup is restored on {new}': {
+        lastsMs: 15_000,
+        kind: 'theft',
+        needs: [BACKUP],
+        allows: (node) =>
+          node.cell.backups.at(-1)?.of === node &&
+          world.nodes.every((one) => one === node || one.cell !== node.cell || !isFull(one)) &&
+          !node.isBusy,
+        async run(stolen, id) {
+          await world.retire(Object.assign(stolen, { isStolen: true }))
+          world.noteLoss(stolen)
+          const answer = await restoreOnSpare(id, stolen.cell, `recover --stolen ${stolen.peerId} --backup`)
+          if (answer.node.state === 'member') await noteNewKey(answer.node)
+          // The backup has the stolen key, and the operator does not use it again.
+          stolen.cell.backups.length = 0
+          if (!answer.ok || answer.node.peerId === stolen.peerId)
+            world.report('a stolen only node gets no new key', explain(answer))
+        },
+      },
       '{node} recovers its cell': {
         lastsMs: 50_000,
         kind: 'loss',
@@ -327,134 +314,15 @@ export function createFeature(world: World): Feature {
           }),
       },
     },
-    remedies: [
-      {
-        advice: /Every other node of this cell must accept the line/,
-        heedsWarning: true,
-        async follow({ node }) {
-          for (const other of world.members(node.cell)) if (other !== node) await introduce(node, other)
-        },
-      },
-      {
-        advice: /were replaced, run `kairos recover --line`/,
-        applies: ({ node }) =>
-          findLost(node.cell).length > 0 &&
-          world.fullNodes(node.cell).some((one) => one !== node && one.kind === 'voter'),
-        async follow({ node }) {
-          const leader = await findLeader(node.cell, node)
-          return leader ? introduce(leader, node) : recover(node)
-        },
-      },
-      {
-        advice: /is genuine, run `kairos recover --line` there/,
-        heedsWarning: true,
-        applies: ({ text }) => findNamed(text, /node refuses (\S+)/).length > 0,
-        follow: ({ node, text }) => introduce(findNamed(text, /node refuses (\S+)/)[0], node),
-      },
-      {
-        advice: /`kairos recover --line` from here/,
-        applies: ({ text }) =>
-          findWords(
-            TOLD_ABSENT.exec(text)?.[1] ?? '',
-            world.liveCells().map(({ name }) => name),
-          ).length > 0,
-        async follow({ node, text }) {
-          for (const cell of world.liveCells())
-            if (cell !== node.cell && findWords(text, [cell.name]).length > 0)
-              await introduce(node, (await findLeader(cell)) ?? world.fullNodes(cell)[0])
-        },
-      },
-      {
-        advice: /before this operator joined.*Have the line below accepted/,
-        async follow({ node, text }) {
-          const [named] = findNamed(text.toLowerCase(), /(\S+) of cell \S+ has continued/)
-          return named && introduce(node, named)
-        },
-      },
-      {
-        advice: TOLD_REVOKED,
-        applies: ({ node }) => !node.mayBeOut,
-        follow: ({ node }) => recover(node, '--new-key'),
-      },
-      {
-        advice: /If only this node has some work, `kairos recover --new-key`/,
-        applies: ({ node }) => world.fullNodes(node.cell).every((one) => one === node),
-        follow: ({ node }) => recover(node, '--new-key'),
-      },
-      { advice: /To keep this history|into this history/, heedsWarning: true, follow: chooseHistory },
-      {
-        advice: /continue from this node with --keep|on the node whose history you keep/,
-        follow: async ({ node }) => {
-          const leader = await findLeader(node.cell, node)
-          return leader ? undefined : recover(node, '--keep', node.peerId)
-        },
-      },
-      { advice: /`kairos recover --import` to/, heedsWarning: true, follow: ({ node }) => recover(node, '--import') },
-      { advice: /`kairos recover --discard`/, heedsWarning: true, follow: ({ node }) => recover(node, '--discard') },
-      { advice: /`kairos recover --cancel` to withdraw/, follow: ({ node }) => recover(node, '--cancel') },
-      {
-        advice: /--lost NAME|name its voters with --lost/,
-        heedsWarning: true,
-        applies: (complaint) => findLostNames(complaint).length > 0,
-        follow: giveUpLost,
-      },
-      {
-        advice: /does not take part: start it, upgrade it, or remove it with `kairos member rm`/,
-        applies: (complaint) => isFull(complaint.node) && findLostNames(complaint).length > 0,
-        follow: (complaint) => world.type(complaint.node, `member rm ${findLostNames(complaint)[0]}`),
-      },
-      {
-        advice: /--lost CELL/,
-        heedsWarning: true,
-        applies: (complaint) => findGoneCells(complaint).length > 0,
-        follow: (complaint) => recover(complaint.node, '--lost', ...findGoneCells(complaint)),
-      },
-      {
-        advice: /`kairos recover`/,
-        applies: ({ source }) => source !== 'answer',
-        follow: ({ node }) => recover(node),
-      },
-      {
-        advice: /(runs (a later|another) generation|node is refused by|former key|lacks the sender).*`kairos recover`/,
-        heedsWarning: true,
-        applies: ({ source }) => source !== 'answer',
-        follow: ({ node }) => recover(node),
-      },
-      {
-        advice: /on one that still exists, run `kairos recover`/,
-        heedsWarning: true,
-        applies: ({ node, text }) => world.fullNodes(node.cell).some(({ names }) => findWords(text, names).length > 0),
-        async follow({ node, text }) {
-          for (const other of world.fullNodes(node.cell))
-            if (findWords(text, other.names).length > 0) await recover(other)
-        },
-      },
-      {
-        advice: TOLD_TO_CARRY,
-        applies: (complaint) => !complaint.node.mayBeOut && findRefuser(complaint) !== undefined,
-        async follow(complaint) {
-          const answer = await introduce(complaint.node, findRefuser(complaint)!)
-          const isRevoked = explain(answer).includes(`${complaint.node.peerId} is revoked`)
-          return isRevoked ? recover(complaint.node, '--new-key') : answer
-        },
-      },
-      {
-        advice: /--backup FILE/,
-        applies: ({ node }) =>
-          isFull(node) &&
-          node.cell.backups.length > 0 &&
-          world.fullNodes(node.cell).every((one) => one === node || one.isDamaged || stateless.has(one)),
-        follow: ({ node }) => restore(node, node.cell.backups.at(-1)!, 'recover --backup'),
-      },
-      {
-        advice: /kairos chain follow/,
-        async follow({ node }) {
-          const validator = (await findValidators(world)).find((one) => one !== node)
-          const status = validator && (await world.get(validator, 'chain/recovery'))
+    remedies: {
+      recover: { applies: choosesRecovery, follow: followRecovery },
+      'chain follow': {
+        async follow({ complaint: { node }, sources: [source] }) {
+          const status = await world.get(source, 'chain/recovery')
           return status && world.type(node, `chain follow ${status.checkpoint}`)
         },
       },
-    ],
+    },
     onLoss: ({ cell }) => bereft.add(cell),
     /** A cell without a full node has nobody who could print advice, so its operator follows the manual. */
     async endFaults() {
@@ -486,7 +354,7 @@ export function createFeature(world: World): Feature {
         await checkRights(cell)
       }
       lines.clear()
-      stateless.clear()
+      for (const node of world.nodes) node.lacksState = false
       bereft.clear()
     },
   }

@@ -1,7 +1,8 @@
 /** Machines are replaced, whether they still run or not. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { isStandingBy, MAX_MEMBERS, NEW_VOTER, redeem, typeOnAny } from '../joining.ts'
-import type { Complaint, Feature, Node } from '../types.ts'
+import { typeOrder } from '../orders.ts'
+import type { Complaint, Feature, Node, Order } from '../types.ts'
 import { isFull, isRunning, type World } from '../world.ts'
 
 /** The steps of a replacement, by the rows of the old member and its successor in `members`, and by what it waits for. */
@@ -91,10 +92,8 @@ export function createFeature(world: World): Feature {
 
   const isReplaceable = (old: Node): boolean =>
     isFull(old) && !old.isBusy && !old.mayBeOut && !old.replaces && world.members().length <= MAX_MEMBERS
-  const findOld = ({ text }: Complaint): Node =>
-    world.nodes.findLast(({ peerId }) => peerId && text.startsWith(peerId))!
-  const findLostSuccessor = ({ text }: Complaint): Node | undefined =>
-    world.nodes.find(({ state, replaces, names }) => state === 'lost' && replaces && text.includes(` by ${names[0]}:`))
+  const findRetired = ({ names }: Order['action']): Node | undefined =>
+    world.nodes.findLast(({ state, peerId }) => state === 'retired' && names?.includes(peerId))
 
   return {
     work: { replace: 6 },
@@ -134,50 +133,18 @@ export function createFeature(world: World): Feature {
         run: (old) => world.type(old, `member replace ${old.peerId} --cancel`),
       },
     },
-    remedies: [
-      {
-        advice: /removal of \S+ is unfinished.*`kairos recover` on a voter/,
-        heedsWarning: true,
-        applies: ({ node }) => node.kind === 'voter' && !node.mayBeOut,
-        follow: ({ node }) => world.type(node, 'recover --yes'),
-      },
-      {
-        advice: /To keep \S+, stop it and run `kairos cell rejoin` there/,
-        async follow({ node, text }) {
-          const old = world.nodes.findLast(({ peerId }) => peerId && text.includes(`member rm ${peerId}`))!
-          if (old.state === 'lost') return world.type(node, `member rm ${old.peerId}`)
-          await world.stop(old)
+    remedies: {
+      'cell rejoin': {
+        // The operator has switched the old member off, but still has its disk.
+        applies: ({ action, holds }) => holds || findRetired(action),
+        follow(order) {
+          const old = findRetired(order.action) ?? order.places[0]
           // The removal has dropped its labels.
           Object.assign(old, { state: 'member', mayBeOut: false, isOff: false, label: undefined })
-          return world.type(old, 'cell rejoin --yes')
+          return typeOrder(world, { ...order, places: [old] })
         },
       },
-      {
-        advice: /the successor does not answer.*kairos member replace \S+ --cancel/,
-        heedsWarning: true,
-        applies: findLostSuccessor,
-        async follow(complaint) {
-          const { replaces, peerId } = findLostSuccessor(complaint)!
-          const answer = await world.type(complaint.node, `member replace ${replaces!.peerId} --cancel`)
-          return answer.ok ? world.type(complaint.node, `member rm ${peerId}`) : answer
-        },
-      },
-      {
-        advice: /has not taken over from.*kairos member always-on/,
-        heedsWarning: true,
-        follow: ({ node }) => world.type(node, `member always-on ${node.peerId}`),
-      },
-      {
-        advice: /member replace \S+ --agree/,
-        applies: (complaint) => findOld(complaint)?.state === 'member',
-        follow: (complaint) => world.type(findOld(complaint), `member replace ${findOld(complaint).peerId} --agree`),
-      },
-      {
-        advice: /kairos member replace/,
-        applies: (complaint) => findOld(complaint) && findOld(complaint).state !== 'member',
-        follow: (complaint) => world.type(complaint.node, `member replace ${findOld(complaint).peerId} --yes`),
-      },
-    ],
+    },
     /** The manual says to watch the successor until it no longer names the replacement. */
     async review() {
       const complaints: Complaint[] = []
@@ -185,7 +152,12 @@ export function createFeature(world: World): Feature {
         if (await concludes(node)) continue
         const { peerId } = node.replaces!
         const open = (await findOpen(node))?.find((one) => one.peerId === peerId)
-        complaints.push({ node, source: 'replacement', text: `${peerId}: ${open?.waiting ?? 'it has not begun'}` })
+        complaints.push({
+          node,
+          source: 'replacement',
+          text: `${peerId}: ${open?.waiting ?? 'it has not begun'}`,
+          actions: [],
+        })
       }
       return complaints
     },
