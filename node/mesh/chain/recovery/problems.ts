@@ -1,6 +1,6 @@
 import type { MeshState, Obstacle, ReportedRecovery } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Naming } from '../documents.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -91,8 +91,8 @@ export function obstacleText(obstacle: Obstacle, own: string, without: readonly 
     case 'unsigned':
       return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
     case 'unaccepted': {
-      const command = `${recoverCommand(without)} --accept ${peerIdOf(obstacle.key)}`
-      return `${named(obstacle.key).name} speaks for cell ${cell} with other members than the chain has: if its operator confirms that, run \`${command}\``
+      const accept = `${recoverCommand(without)} --accept ${peerIdOf(obstacle.key)}`
+      return `${named(obstacle.key).name} speaks for cell ${cell} with other members than the chain has: if its operator confirms that, run \`${accept}\``
     }
   }
 }
