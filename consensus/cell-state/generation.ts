@@ -32,7 +32,7 @@ import { entries, type Tree } from './tree.ts'
 
 const GENERATION_KEY = 'meta/generation'
 /** The old cell may have gone on without the survivor, but not by this many entries or members. */
-export const INDEX_GAP = 1_000_000_000
+const INDEX_GAP = 1_000_000_000
 const RAFT_ID_GAP = 1_000_000
 /** Two generations that start from one state take their Raft ids from two of this many ranges, chosen at random. */
 const RANGES = 1_000_000

@@ -24,15 +24,7 @@ export {
   type FeatureMap,
 } from './feature-map.ts'
 export { peerIdSchema } from './fields.ts'
-export {
-  findFork,
-  generationOf,
-  INDEX_GAP,
-  isLeftBehind,
-  nextGeneration,
-  withWholeLog,
-  type Generation,
-} from './generation.ts'
+export { findFork, generationOf, isLeftBehind, nextGeneration, withWholeLog, type Generation } from './generation.ts'
 export { memberSleeps } from './members.ts'
 export { sleeps } from './sleepers.ts'
 export { isExpelled, memberExpelled } from './expelled.ts'

@@ -22,6 +22,8 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     unpinned = await add('desk', 'old')
     removed = await add('desk', 'unwanted')
     await mesh.did('desk', 'name', 'set', 'draft', removed)
+    for (const name of ['retired', 'moved']) await mesh.did('desk', 'name', 'set', name, removed)
+    await put('desk', 'revived')
     await eventually('the cell allocates the second copies', async () =>
       (await mesh.json('desk', 'pin', 'ls')).pins.every(({ allocations }) => allocations.length === 2),
     )
@@ -33,6 +35,8 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     cid = await add('desk', 'precious')
     await mesh.did('desk', 'name', 'set', 'site', cid)
     await mesh.did('desk', 'name', 'rm', 'draft')
+    await mesh.did('desk', 'name', 'set', 'moved', cid)
+    await mesh.did('desk', 'kv', 'put', 'revived', 'again')
     await mesh.did('desk', 'pin', 'rm', removed)
     await mesh.stage.did('desk', ['policy', 'set', '-'], { input: POLICY })
     await mesh.stage.did('desk', ['schema', 'add', 'order', '-'], { input: '{"type":"object"}' })
@@ -41,6 +45,9 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.run('laptop')
     await put('laptop', 'stale', 'both')
     await mesh.did('laptop', 'kv', 'rm', 'dropped')
+    await mesh.did('laptop', 'kv', 'rm', 'revived')
+    for (const name of ['retired', 'moved']) await mesh.did('laptop', 'name', 'rm', name)
+    await mesh.stage.did('laptop', ['schema', 'add', 'invoice', '-'], { input: '{"type":"array"}' })
     await mesh.did('laptop', 'pin', 'rm', unpinned)
     await mesh.did('laptop', 'name', 'set', 'fresh', await add('laptop', 'fresh'))
     await mesh.run('desk')
@@ -55,10 +62,11 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.run('desk')
     await mesh.succeeds('desk', 'repo', 'gc')
     const { problems, losses } = await mesh.json('desk', 'recover', '--import', '--dry-run')
-    expect(problems[0]).to.include('lacks: 1 pin, 1 name, 4 keys, 4 changes to check by hand.')
+    expect(problems[0]).to.include('lacks: 1 pin, 2 names, 5 keys, 4 changes to check by hand.')
     expect(losses[0]).to.include('values of both,')
     file = /\S+\.jsonl/.exec(problems[0])![0]
-    expect(losses[1]).to.include(
+    expect(losses[1]).to.include('The cell’s removal of @moved, revived, which the import brings back.')
+    expect(losses[2]).to.include(
       `the policy, the schema order, the removal of the name draft, the removal of the pin ${removed}.`,
     )
   })
@@ -66,7 +74,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
   it('refuses an export with a damaged line', async () => {
     const whole = await readFile(file, 'utf8')
     await appendFile(file, '{"type":\n')
-    expect((await mesh.kairos('desk', 'recover', '--import', '--yes')).stderr).to.include('line 11 of')
+    expect((await mesh.kairos('desk', 'recover', '--import', '--yes')).stderr).to.include('line 13 of')
     await writeFile(file, `\uFEFF${whole.replaceAll('\n', '\r\n')}`)
   })
 
@@ -83,6 +91,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     expect(rows.map(({ key, value }) => `${key}=${value}`)).to.deep.equal([
       'both=desk',
       'later=laptop',
+      'revived=again',
       'stale=laptop',
       'work=desk',
     ])

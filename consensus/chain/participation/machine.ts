@@ -11,7 +11,8 @@ import type { RecoveryRequest } from '../recovery/types.ts'
 import type { MeshState } from '../types.ts'
 import { hasVeto, includesKey, powerOf } from '../validators.ts'
 import { checkTransition } from './transitions.ts'
-import type { Claim, Duty, Effect, Event, Facts, Head, Lag, Outcome, Participation, Refusal, Survey } from './types.ts'
+import type { Claim, Contacts, Duty, Effect, Event, Facts, Head, Lag, Outcome } from './types.ts'
+import type { Participation, Refusal, Survey } from './types.ts'
 
 /** An inquiry is extended while epochs arrive. A peer that lies about its height causes no longer delay than this. */
 const INQUIRY_MS = 10_000
@@ -55,6 +56,7 @@ export const INITIAL: Participation = {
   refused: [],
   refusal: undefined,
   lags: {},
+  fellows: {},
 }
 
 /**
@@ -117,6 +119,10 @@ function react(state: Participation, facts: Facts, event: Event): Outcome {
     case 'connected':
       // A validator's pause lets more peers connect, so that the first one does not end its inquiry alone.
       return { state, effects: when(!isValidator(facts), { type: 'wake' }) }
+    case 'fellow':
+      return { state: noteFellow(state, event.id, event.recoveredAt) }
+    case 'diverged':
+      return { state: noteDivergence(state, facts, event.id, event.height) }
     case 'checkpoint':
       return takeHint({ ...state, given: event.checkpoint }, facts, event.checkpoint.height + 1)
     case 'claims':
@@ -448,6 +454,53 @@ export function trustWithoutPath(
   // One stolen node must not be able to lead its cell away from a chain that is alive.
   const isCutOff = facts.isExpired || (isBlocked && (facts.chain.height === 0 || isStalled(facts)))
   return isCutOff ? findVoucher(state, facts, head) : undefined
+}
+
+/** Whether a full node of the cell is connected, or may still connect because this node has only just started. */
+export function mayBePresent(state: Participation, { nowMs }: Facts, { present }: Contacts, cell: string): boolean {
+  return state.duty === 'starting' || nowMs - state.startedMs < UNTIL_DIALLED_MS || present.includes(cell)
+}
+
+/**
+ * A node that returns to an operator whom its cell had forgotten takes no chain from that cell, whose other nodes still
+ * have the one that it has given up.
+ */
+export function distrustsOwnCell(state: Participation, facts: Facts, contacts: Contacts): boolean {
+  const { chain, self } = facts
+  if (chain.operators.some(({ cell }) => cell !== self.cell)) return false
+  const forgotten = contacts.lines.filter(({ cell }) => cell !== self.cell && !contacts.removed.includes(cell))
+  return forgotten.some(({ cell, height }) => height > chain.height && mayBePresent(state, facts, contacts, cell))
+}
+
+/**
+ * Whether this node may have followed a recovery on the word of one node of its cell, such as a thief. A signer beside
+ * other operators never gives up its epochs for that reason, because they rely on its votes.
+ */
+export function mayHaveStrayed({ chain: { recovery, operators }, self }: Facts): boolean {
+  const isSigner = operators.some(({ cell, members }) => cell === self.cell && includesKey(members, self.key))
+  return recovery !== undefined && (operators.length === 1 || !isSigner)
+}
+
+/** With several operators, a chain that still grows shows that the cell is merely behind. */
+export function mayBeAbandoned(facts: Facts): boolean {
+  return mayHaveStrayed(facts) && (facts.chain.operators.length === 1 || isStalled(facts))
+}
+
+function noteFellow(state: Participation, id: string, recoveredAt: number): Participation {
+  if (state.fellows[id]?.recoveredAt === recoveredAt) return state
+  return { ...state, fellows: { ...state.fellows, [id]: { recoveredAt } } }
+}
+
+/** A fellow is not to blame for its epochs if this node has followed a recovery that the fellow has not. */
+function noteDivergence(state: Participation, facts: Facts, id: string, divergedAt: number): Participation {
+  const { recoveredAt = Infinity } = state.fellows[id] ?? {}
+  if (!mayHaveStrayed(facts) || recoveredAt >= facts.chain.recovery!.height) return state
+  return { ...state, fellows: { ...state.fellows, [id]: { recoveredAt, divergedAt } } }
+}
+
+/** Whether a full node of this cell has continued the chain from this height, without this node's last recovery. */
+export function hasDiverged({ fellows }: Participation, id: string, height: number): boolean {
+  return fellows[id]?.divergedAt === height
 }
 
 // Does this node take part in a recovery? The `Recoverer` agrees on its statement.

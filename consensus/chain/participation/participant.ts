@@ -7,7 +7,7 @@ import type { Effect, Event, Facts, Head, Hint, Notice, Order, Outcome, Particip
 
 /** Each write is durable when its promise resolves. No port may wait for the `Participant`. */
 export interface ParticipantPorts {
-  /** A view whose properties are always current. */
+  /** A view whose properties are always current. Each step gets a copy of its values. */
   readonly facts: Facts
   readonly clock: Pick<Clock, 'after'>
   startEngine(): Promise<void>
@@ -24,7 +24,8 @@ export interface ParticipantPorts {
   wake(): void
   /** Each notice is given once. */
   notify(notice: Notice): void
-  onTransition(from: Participation, to: Participation, cause: Event['type']): void
+  /** Reports each step with all its inputs. */
+  onStep(from: Participation, facts: Facts, event: Event, outcome: Outcome): void
   /** Reports the failure of an event for which no caller waits. */
   onFatal(cause: unknown): void
 }
@@ -159,9 +160,11 @@ export class Participant {
 
   #step(event: Event): Outcome {
     const from = this.#state
-    const outcome = step(from, this.facts, event)
-    const to = (this.#state = outcome.state)
-    if (to.duty !== from.duty || to.route !== from.route) this.#ports.onTransition(from, to, event.type)
+    const { silenceMs, signEveryMs } = this.facts.pace
+    const facts = { ...this.facts, pace: { silenceMs, signEveryMs } }
+    const outcome = step(from, facts, event)
+    this.#state = outcome.state
+    this.#ports.onStep(from, facts, event, outcome)
     return outcome
   }
 

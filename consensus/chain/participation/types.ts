@@ -25,7 +25,7 @@ export type Duty = (typeof DUTIES)[number]
 export const ROUTES = ['idle', 'surveying', 'waiting', 'replaying', 'skipping', 'following'] as const
 export type Route = (typeof ROUTES)[number]
 
-/** What the machine reads and does not own. No fact may change during a step. */
+/** What the machine reads and does not own. A step gets these as values, so it can be replayed. */
 export interface Facts {
   readonly self: { readonly key: Uint8Array; readonly cell: string }
   /** The state after the last final epoch here. */
@@ -53,6 +53,16 @@ export interface Facts {
   readonly pace: { readonly silenceMs: number; readonly signEveryMs: number }
   /** Monotonic time. */
   readonly nowMs: number
+}
+
+/** What a node knows of other cells, apart from its last epoch. */
+export interface Contacts {
+  /** The cells whose lines this node's operator has accepted, with the height of the checkpoint in each line. */
+  readonly lines: readonly { readonly cell: string; readonly height: number }[]
+  /** The cells that the recoveries of this chain have removed. */
+  readonly removed: readonly string[]
+  /** The cells of which a full node is connected. */
+  readonly present: readonly string[]
 }
 
 /** The epochs that a peer claims to have. */
@@ -120,6 +130,8 @@ export interface Participation {
   readonly refused: readonly { readonly id: string; readonly atMs: number }[]
   readonly refusal: string | undefined
   readonly lags: { readonly replay?: Lag; readonly recovery?: Lag }
+  /** For full nodes of this cell: the height of their last recovery, and the height here that their epochs did not continue. */
+  readonly fellows: Readonly<Record<string, { readonly recoveredAt: number; readonly divergedAt?: number }>>
 }
 
 /** These events touch neither the engine nor the disk, so the driver takes them at once. */
@@ -129,6 +141,10 @@ export type Hint =
   /** A peer's status names this height. */
   | { readonly type: 'status'; readonly height: number }
   | { readonly type: 'connected' }
+  /** A full node of this cell names the height of its last recovery, or 0. */
+  | { readonly type: 'fellow'; readonly id: string; readonly recoveredAt: number }
+  /** The epochs of such a node did not continue this height. */
+  | { readonly type: 'diverged'; readonly id: string; readonly height: number }
   | { readonly type: 'checkpoint'; readonly checkpoint: Checkpoint }
   /** The `Recoverer` has asked the peers for their epochs, or for those up to a height. */
   | { readonly type: 'claims'; readonly claims: readonly Claim[]; readonly upTo: number | undefined }

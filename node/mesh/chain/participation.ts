@@ -46,8 +46,7 @@ export function createParticipant(init: ParticipationInit): Participant {
       const [level, message] = NOTICES[notice]
       log[level](message, { height: localChain.state.height })
     },
-    onTransition(from, to, cause) {
-      const { height } = localChain.state
+    onStep(from, { chain: { height } }, { type: cause }, { state: to }) {
       if (to.route !== from.route)
         log.debug('the route to epochs changed', { from: from.route, to: to.route, cause, height })
       if (to.duty === from.duty) return

@@ -143,7 +143,8 @@ export class NodeChain implements ChainService {
   }
 
   async #openRecovery(): Promise<ChainRecovery> {
-    const localChain = this.#localChain
+    // Each step reads the recoverer's memory, so no hint may arrive between the participant and the recoverer.
+    const [localChain, memory] = [this.#localChain, await readMemory(this.#init.directory)]
     const participant = createParticipant({
       ...this.#init,
       localChain,
@@ -158,7 +159,7 @@ export class NodeChain implements ChainService {
       localChain,
       participant,
       epochs: this.#ports,
-      memory: await readMemory(this.#init.directory),
+      memory,
       follow: (recovered) => this.#recover(recovered),
     })
     this.#recovery = recovery

@@ -65,7 +65,7 @@ export interface ChainService extends Service, MeshOperations {
   readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence' | 'isUnconfirmed'>
   readonly recovery: Pick<
     RecoveryOperations,
-    'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'listPledged' | 'mayBeAbandoned' | 'hasDiverged' | 'accepts'
+    'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'listPledged' | 'accepts'
   >
   /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */
   readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>

@@ -58,7 +58,7 @@ import { MemberNames } from './roster/member-names.ts'
 import type { MeshRevocations, Revoked, Taken } from './roster/revocations.ts'
 import { IssuedTickets } from './tickets/issued-tickets.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
-import { isWithdrawn, orUndefined, requireGoodStatus } from './verdict.ts'
+import { isWithdrawn, judge, orUndefined, requireGoodStatus, type Claim } from './verdict.ts'
 import { Verifier, type ChainView, type Credentials, type PeerNetwork } from './verifier.ts'
 
 declareFormat('chain', CHAIN_VERSION)
@@ -233,13 +233,13 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const known = this.member(peerId)
     const certificateOf = (subject: string) => this.#record?.certificateOf(subject)
     const certificate = known === undefined ? certificateOf(peerId) : undefined
-    if (certificate === undefined) return known
+    // The signatures of a former member would be checked in vain at each call.
+    if (certificate === undefined || this.isRevoked(peerId, certificate.cell)) return known
+    if (this.verifier.isKnownAsLeft(peerId, certificate.cell)) return undefined
     return orUndefined(() => {
-      const { isGranted } = this.verifier
-      const isRoot = (issuer: string) => isGranted(issuer, this.self.cell) !== false
+      const isRoot = (issuer: string) => this.verifier.isGranted(issuer, this.self.cell)
       const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isRoot), certificate]
-      requireGoodStatus(this.verifier, peerId, chain)
-      const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#clock.latest(), isGranted)
+      const member = this.#judge({ peer: peerIdFromString(peerId), chain })
       this.#known.add(member, optionalExpiry(chain).expires)
       return this.names.renamed(member)
     })
@@ -403,9 +403,18 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       throw refuse('E_TICKET_RIGHTS', 'a founder keeps the role and the cell that the genesis gives it')
     const issued = await this.#redeem(ticket, remote, { ...hello, name: founder?.name ?? hello.name })
     const certificate = [...this.#authority.chainAbove(issued, ticket), issued]
-    const member = checkChain(this.genesis, certificate, remote, this.#clock.latest(), ANY_ROOT)
+    const member = this.#judge({ peer: remote, chain: certificate, isRedeemed: true })
     const [welcome, hints] = [{ certificate, genesis: this.genesis }, await this.hintsFor(peerId)]
     return { member, ...optionalExpiry(certificate), welcome, ...(hints && { hints }) }
+  }
+
+  /** Judges certificates of this node's own cell, about which no peer has to be asked. @throws {CodedError} the refusal */
+  #judge(claim: Pick<Claim, 'peer' | 'chain' | 'isRedeemed'>): Member {
+    const verdict = judge(this.verifier, { ...claim, lineage: [], answers: new Map() })
+    if ('error' in verdict) throw verdict.error
+    // The limit of a line is kept only for a peer that connects.
+    if (verdict.ground === 'line') throw refuse('E_CERT_NOT_FROM_GENESIS')
+    return verdict.member
   }
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {

@@ -12,6 +12,7 @@ import {
   type Member,
 } from '../../../protocols/admission/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
+import { assertInvariant } from '../../../protocols/shared/invariant.ts'
 import { descends, isSound } from './lineage.ts'
 import { isFellow } from './of-cell.ts'
 import type { Entry } from './roster/learned-entries.ts'
@@ -21,6 +22,17 @@ import { signatureOf } from './roster/short-entry.ts'
 const DOUBTS = new Set(['E_CERT_REVOKED', 'E_CERT_NOT_FROM_GENESIS', 'E_CERT_RIGHTS', 'E_CERT_CROSSES_CELLS'])
 /** The other first nodes of a new operator have this long to join its cell. */
 const FOUNDING_MS = 86_400_000
+/** The members that a node knows have this long to connect before it believes a lineage. */
+const CUT_OFF_MS = 5_000
+
+/** Whom this node reaches at one moment. */
+export interface Reach {
+  /** How long this node has had its network. */
+  readonly onlineMs: number
+  readonly connected: readonly { readonly peerId: string; readonly cell: string }[]
+  /** The leader that this node follows in its cell, which may be this node. */
+  readonly leader: string | undefined
+}
 
 /** What this node knows. Every method only looks something up. */
 export interface Facts {
@@ -28,6 +40,10 @@ export interface Facts {
   readonly self: Member
   readonly ownChain: readonly Certificate[]
   readonly now: number
+  /** The cells of the operators. */
+  readonly operators: readonly string[]
+  /** Whether the last epoch here is beyond the trusting period. */
+  readonly isExpired: boolean
   /** Whether this node has the agreed state of the cell, whose word is then the last one. */
   hasState(cell: string): boolean
   /** The roster's entry, from the state or as this node has learned it. */
@@ -46,10 +62,11 @@ export interface Facts {
   findRevocationTime(peerId: string, cell: string | undefined): number | undefined
   isGranted(peerId: string, cell: string): boolean
   holdsFound(cell: string): boolean
-  /** Whether this node's operator has accepted a line that names the key for the cell. */
-  isCarried(peerId: string, cell: string): boolean
-  /** Whether only this peer could bring this node up to date, and this node is within the trusting period. */
-  mayFollowLineage(peerId: string): boolean
+  /** The line with this key that this node's operator has accepted, and the `since` that the key's entry had then. */
+  findLine(peerId: string): { readonly cell: string; readonly since: number } | undefined
+  /** Whether this node's cell has named the key in its request for a recovery of the chain. */
+  isAcceptedByCell(peerId: string): boolean
+  readReach(): Reach
 }
 
 export interface Claim {
@@ -58,6 +75,8 @@ export interface Claim {
   readonly lineage: readonly Certificate[]
   /** What signers have said during this handshake, by `CELL/PEER`. The value is undefined for a node that they do not know. */
   readonly answers: ReadonlyMap<string, Entry | undefined>
+  /** Whether this node has just given the last certificate for a ticket. Its copy of the roster may not show that yet. */
+  readonly isRedeemed?: true
 }
 
 /** One signer's word is enough for a `check`, which can only refuse. To `confirm` an entry or a grantee takes more. */
@@ -69,7 +88,7 @@ export type Question =
 export interface Admitted {
   kind: 'member' | 'unchecked'
   member: Member
-  ground: 'certificate' | 'lineage' | 'line'
+  ground: 'certificate' | 'ticket' | 'lineage' | 'line'
 }
 
 export interface Refused {
@@ -87,7 +106,22 @@ interface Hearing extends Claim {
   readonly questions: Question[]
 }
 
+/** Nothing else makes a peer a member. @throws {CodedError} E_INVARIANT for a verdict that README.md rules out */
 export function judge(facts: Facts, claim: Claim): Verdict {
+  const verdict = decide(facts, claim)
+  if (!('member' in verdict)) return verdict
+  const { kind, ground, member } = verdict
+  assertInvariant(member.peerId === claim.peer.toString(), 'it would admit a peer by the certificate of another key')
+  assertInvariant(!facts.isRevoked(member.peerId, member.cell), 'it would admit a revoked key')
+  const isProven = ground === 'certificate' || ground === 'ticket'
+  assertInvariant(
+    isProven || (kind === 'unchecked' && member.rights.length === 0),
+    'it would give rights without proof',
+  )
+  return verdict
+}
+
+function decide(facts: Facts, claim: Claim): Verdict {
   const [{ peer, chain }, questions] = [claim, [] as Question[]]
   const peerId = peer.toString()
   try {
@@ -95,13 +129,37 @@ export function judge(facts: Facts, claim: Claim): Verdict {
   } catch (error) {
     const claimed = readClaim(facts, claim)
     if (isOut(facts, peerId, chain)) return { kind: 'revoked', error, claimed, questions: [] }
-    if (claimed?.role === 'full' && facts.isCarried(peerId, claimed.cell))
+    if (claimed?.role === 'full' && isCarried(facts, claimed))
       return { kind: 'unchecked', member: { ...claimed, rights: [] }, ground: 'line', questions: [] }
     return { kind: codeOf(error) === 'E_MEMBER_LEFT' ? 'left' : 'unproven', error, claimed, questions }
   }
 }
 
+/** Whether a line speaks for the node. A line does not outlast a later departure. */
+function isCarried(facts: Facts, { peerId, cell }: Member): boolean {
+  const [entry, line] = [facts.findEntry(cell, peerId), facts.findLine(peerId)]
+  if (line !== undefined) return line.cell === cell && (entry?.status !== 'left' || entry.since <= line.since)
+  // A fellow's request for a recovery names no cell, so the key can stand only for the one other operator, and
+  // only while its signers are silent. With more operators, each validator accepts the line itself.
+  if (facts.operators.length !== 2 || cell === facts.self.cell || !facts.isOperator(cell)) return false
+  const isSigner = (one: { peerId: string }): boolean => facts.signersOf(cell).includes(one.peerId)
+  return facts.isAcceptedByCell(peerId) && !facts.readReach().connected.some(isSigner)
+}
+
+/** Whether nobody but this peer can bring this node up to date. Another member that was away too cannot. */
+export function isCutOff(facts: Facts, apartFrom?: string): boolean {
+  const { onlineMs, connected, leader } = facts.readReach()
+  const isLifeline = ({ peerId, cell }: Reach['connected'][number]): boolean =>
+    peerId !== apartFrom && (facts.hasState(cell) ? peerId === leader : facts.signersOf(cell).includes(peerId))
+  return onlineMs >= CUT_OFF_MS && leader !== facts.self.peerId && !connected.some(isLifeline)
+}
+
 function admit(hearing: Hearing): Admitted {
+  const { facts, peer, chain } = hearing
+  if (hearing.isRedeemed) {
+    if (isOut(facts, peer.toString(), chain)) throw refuse('E_CERT_REVOKED')
+    return { kind: 'member', member: checkChain(facts.genesis, chain, peer, facts.now, ANY_ROOT), ground: 'ticket' }
+  }
   const { member, ground } = identify(hearing)
   const checks = [requireCrossingsAccepted(hearing), requireNoDeparture(hearing, member)]
   if (ground !== 'lineage') requireIssuerEntitled(hearing, member)
@@ -193,7 +251,8 @@ function isFounded({ facts, chain, questions }: Hearing, isVoid: boolean): boole
 
 function hasLineage({ facts, chain, lineage }: Hearing, claimed: Member): boolean {
   const [{ self, genesis, ownChain }, { peerId, cell }] = [facts, claimed]
-  if (!(isFellow(self, claimed) && facts.mayFollowLineage(peerId)) && !wasLost(facts, chain)) return false
+  const isOnlyWay = isFellow(self, claimed) && !facts.isExpired && isCutOff(facts, peerId)
+  if (!isOnlyWay && !wasLost(facts, chain)) return false
   const isGone = (one: string): boolean => facts.isRevoked(one, cell) || facts.findEntry(cell, one)?.status === 'left'
   const isKnown = (one: string): boolean => {
     const isInRoster = facts.findEntry(cell, one)?.role === 'full'

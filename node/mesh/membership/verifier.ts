@@ -24,13 +24,11 @@ import type { OwnRoster } from './roster/own-roster.ts'
 import type { MeshRevocations, MeshView } from './roster/revocations.ts'
 import { entryOf } from './roster/short-entry.ts'
 import type { LedgerStore } from './ticket-ledger.ts'
-import { isEntryFor, judge, listCrossings, wasLost } from './verdict.ts'
-import type { Admitted, Claim, Facts, Question, Refused } from './verdict.ts'
+import { isCutOff, isEntryFor, judge, listCrossings, wasLost } from './verdict.ts'
+import type { Admitted, Claim, Facts, Question, Reach, Refused } from './verdict.ts'
 
 /** A node that has just started waits this long for its network; the whole handshake has 10 s. */
 const NETWORK_WAIT_MS = 3_000
-/** The members that a node knows have this long to connect before it believes a lineage. */
-const CUT_OFF_MS = 5_000
 const BRIEF_MS = 600_000
 const MAX_INVITED = 1024
 const MAX_REFUSED = 64
@@ -62,7 +60,6 @@ export class Verifier implements Facts {
   readonly ownChain: readonly Certificate[]
   /** Set on a full node as soon as it has opened its cell's state. */
   roster: OwnRoster | undefined
-  /** Whether this node's cell has named the key in its request for a recovery of the chain. */
   isAcceptedByCell = (_peerId: string): boolean => false
   readonly carried: CarriedKeys
   /** The full nodes that this node has refused and not admitted since, oldest first. `at` is monotonic. */
@@ -130,6 +127,10 @@ export class Verifier implements Facts {
     return this.#issuers.membersOf(cell)
   }
 
+  get operators(): string[] {
+    return (this.#view ?? this.#init.genesis).operators.map(({ cell }) => cell)
+  }
+
   isOperator(cell: string): boolean {
     return (this.#view ?? this.#init.genesis).operators.some((operator) => operator.cell === cell)
   }
@@ -145,19 +146,15 @@ export class Verifier implements Facts {
     return isBeyondTrust(this.#init.clock.latest() - time, { trustingMs, idleEpochMs })
   }
 
-  /** Whether nobody but this peer can bring this node up to date. Another member that was away too cannot. */
-  isCutOff(apartFrom?: string): boolean {
-    if (this.#network === undefined || performance.now() - this.#network.since < CUT_OFF_MS) return false
-    const isLifeline = (peerId: string): boolean => {
-      const { cell = '' } = this.#init.member(peerId) ?? {}
-      if (peerId === apartFrom) return false
-      return this.hasState(cell) ? peerId === this.roster!.leader : this.signersOf(cell).includes(peerId)
-    }
-    return this.roster?.isLeader !== true && !this.#network.peers.connected().some(isLifeline)
+  isCutOff(): boolean {
+    return isCutOff(this)
   }
 
-  mayFollowLineage(peerId: string): boolean {
-    return this.isCutOff(peerId) && !this.isExpired
+  readReach(): Reach {
+    const { peers, since = performance.now() } = this.#network ?? {}
+    const connected = peers?.connected().map((peerId) => ({ peerId, cell: this.#init.member(peerId)?.cell ?? '' }))
+    const leader = this.roster?.isLeader === true ? this.self.peerId : this.roster?.leader
+    return { onlineMs: performance.now() - since, connected: connected ?? [], leader }
   }
 
   hasState(cell: string): boolean {
@@ -193,20 +190,13 @@ export class Verifier implements Facts {
 
   /** Stores an accepted line. A brief one only lets this node reach the members that it is about to join. */
   async carry(key: Omit<CarriedKey, 'since' | 'briefFrom'>, isBrief: boolean): Promise<void> {
-    const { addresses = [] } = this.carried.all.find(({ peerId }) => peerId === key.peerId) ?? {}
+    const { addresses = [] } = this.findLine(key.peerId) ?? {}
     const since = this.findEntry(key.cell, key.peerId)?.since ?? 0
     await this.carried.add({ ...key, since, ...(isBrief && { briefFrom: this.now, addresses }) })
   }
 
-  /** A line does not outlast a later departure. */
-  isCarried(peerId: string, cell: string): boolean {
-    const [entry, key] = [this.findEntry(cell, peerId), this.carried.all.find((one) => one.peerId === peerId)]
-    if (key !== undefined) return key.cell === cell && (entry?.status !== 'left' || entry.since <= key.since)
-    // A fellow's request for a recovery names no cell, so the key can stand only for the one other operator, and
-    // only while its signers are silent. With more operators, each validator accepts the line itself.
-    if (this.#view?.operators.length !== 2) return false
-    if (cell === this.self.cell || !this.isOperator(cell) || !this.isAcceptedByCell(peerId)) return false
-    return !this.#network?.peers.connected().some((one) => this.signersOf(cell).includes(one))
+  findLine(peerId: string): CarriedKey | undefined {
+    return this.carried.all.find((one) => one.peerId === peerId)
   }
 
   /** Whether this node has met nodes of the cell that are members only by another cell's invitation. */

@@ -169,11 +169,14 @@ export function exportPlan({ exports, isExportDue, cell }: RunningFacts, { wish,
       ],
     })
   const replaced = `The cell’s values of ${someOf(conflicts)}, which both histories have changed. To keep one, delete its line in the export.`
+  const removed = exports.flatMap((one) => one.removed ?? [])
+  const revived = `The cell’s removal of ${nameManual(removed)}, which the import brings back. To keep one removed, delete its line in the export, which has "isRemoved".`
   return planOf({
     problems,
     steps: [{ kind: 'import', text: 'Bring the pins, names, keys and revocations of the export into the cell.' }],
     losses: [
       ...(conflicts.length > 0 ? [replaced] : []),
+      ...(removed.length > 0 ? [revived] : []),
       ...ifAny(
         'manual',
         `Removals and differing settings, unless you repeat them: ${nameManual(exports.flatMap((one) => one.manual))}.`,

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { z } from 'zod'
+import { hasDiverged, mayBeAbandoned } from '../../../consensus/chain/participation/machine.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isAway, namesOf } from '../../mesh/cell/index.ts'
@@ -94,12 +95,12 @@ function listOwnAddresses({ network, membership }: NodeContext): string[] {
 /** Each history of a cell may recover the chain, and this node may have followed one that has yielded since. */
 function isAbandoned(node: NodeContext): boolean {
   const { chain, cell, membership } = node
-  const { recovery } = chain.state
+  const { recovery, height } = chain.state
   const fellows = connectedFullNodes(node, membership.self.cell).filter((peerId) => peerId !== membership.self.peerId)
   const sources = fellows.filter((peerId) => cell === undefined || peerId === cell.status.leader)
   const lacksRecovery = (peerId: string): boolean =>
-    readHeight(node, peerId) < (recovery?.height ?? 0) || chain.recovery.hasDiverged(peerId)
-  return chain.recovery.mayBeAbandoned && sources.length > 0 && sources.every(lacksRecovery)
+    readHeight(node, peerId) < (recovery?.height ?? 0) || hasDiverged(chain.participation.state, peerId, height)
+  return mayBeAbandoned(chain.participation.facts) && sources.length > 0 && sources.every(lacksRecovery)
 }
 
 /** @returns the height that a peer announces, or NaN */

@@ -60,6 +60,7 @@ export function takeNewKey(io: Io, isStolen: boolean): Promise<string[]> {
         directory: stagedOf(cell),
         owner,
         tree,
+        committed: survived.committed.tree,
         cause: 'recover',
         above,
         revoke: [old],

@@ -136,6 +136,7 @@ const exported = z.object({
     gap: count,
   }),
   conflicts: z.array(z.string()).describe('The first names and keys that both histories have changed'),
+  removed: z.array(z.string()).exactOptional().describe('The first pins, names and keys that the cell has removed'),
   revoked: z.array(z.string()).describe('The first members that only the other history has revoked'),
   manual: z.array(z.string()).describe('The first removals and differing settings, which a person must repeat'),
   isDamaged: z.boolean(),

@@ -41,6 +41,7 @@ import { showFacts, takeStep, trustKey } from './routes.ts'
 /** Nodes redial a lost peer every 30 s, so every running member has connected by this time. */
 export const UNTIL_DIALLED_MS = 35_000
 export const POLL_MS = 500
+const PATIENCE_WITH_LEADER = 5
 
 export interface Work {
   io: Io
@@ -216,18 +217,24 @@ async function rejoin(
   })
 }
 
-/** @param mustJoin - whether the cell has several generations, so that the word of just any leader is not enough */
+/**
+ * Only the pauses count as waiting, so a machine that starts or answers slowly gets as many looks as a fast one.
+ *
+ * @param mustJoin - whether the cell has several, so that the word of just any leader is not enough
+ */
 async function leaderAnswers({ io, node, request }: Work, directory: string, mustJoin: boolean): Promise<boolean> {
   io.note('Asking the other members, which can take a minute.')
-  for (;;) {
+  for (let waitedMs = 0; waitedMs <= UNTIL_DIALLED_MS;) {
     const facts = await node.facts()
     if ('fault' in facts) throw new CodedError(facts.fault.code, facts.fault.message, { hint: hintOf(facts.fault) })
-    const { cell, self, uptimeMs } = facts
+    const { cell, self } = facts
     // A node that leads without its stores has begun an empty cell.
     const isLed = cell!.leader?.peerId !== self.peerId && liveLeader(cell!, request) !== undefined
     // Only a leader lets a node in, but that may be a stolen one.
     if (isAdmittedOnTrial(directory) ? isLed || request.stolen.length === 0 : isLed && !mustJoin) return true
-    if (uptimeMs > UNTIL_DIALLED_MS) return false
     await sleep(POLL_MS, io.signal)
+    // A leader that runs may be slow too. It may also never let this node in, so even this wait ends.
+    waitedMs += isLed ? POLL_MS / PATIENCE_WITH_LEADER : POLL_MS
   }
+  return false
 }

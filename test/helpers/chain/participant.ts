@@ -34,7 +34,7 @@ export function startParticipant(facts: Partial<Facts>, given: Partial<Participa
     askForRecoveries: ignore,
     wake: ignore,
     notify: ignore,
-    onTransition: ignore,
+    onStep: ignore,
     onFatal(cause) {
       throw cause
     },

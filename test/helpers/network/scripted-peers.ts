@@ -153,10 +153,14 @@ export class ScriptedNode {
       this.looks++
       return { height: this.height, validators: this.isValidator ? [{ key: new Uint8Array(32), power: 1 }] : [] }
     }
-    this.participant = startParticipant(Object.defineProperty({ logHeight: 0 }, 'chain', { get: readChain }), {
-      wake: () => this.follow.wake(),
-      onTransition: (_from, { route }) => void this.routes.push(route),
-    })
+    this.participant = startParticipant(
+      Object.defineProperty({ logHeight: 0 }, 'chain', { get: readChain, enumerable: true }),
+      {
+        wake: () => this.follow.wake(),
+        onStep: (from, _facts, _event, { state: { duty, route } }) =>
+          void ((duty !== from.duty || route !== from.route) && this.routes.push(route)),
+      },
+    )
     const init: FollowInit = {
       participant: this.participant,
       describe: () => ({ isFellow: false, isAcross: false }),

@@ -110,7 +110,8 @@ function connectMachine(world: World, node: MeshNode, life: Life): Participant {
     moveLog: (height) => disk.append(height, [], []),
     renewRequest: (height) => recovering!.recoverer.renew(height),
     wake: () => life.sync.wake(),
-    onTransition: (from, to) => from.duty !== to.duty && world.trace.note(to.duty, world.time.now, node.id),
+    onStep: (from, _facts, _event, { state: to }) =>
+      from.duty !== to.duty && world.trace.note(to.duty, world.time.now, node.id),
     onFatal: life.fail,
   })
 }

@@ -94,8 +94,10 @@ export class HomeServer {
     if (op === 'remove' && isSelf && orphansOf(this.#node).some((orphan) => orphan.id === id)) return folder
     const message =
       role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`
+    // A writer that a restore has dropped also begins by reading, so the advice must not make it a reader.
+    const flag = needed === 'reader' ? '`, and add --as reader if that node must not write' : ` --as ${needed}\``
     throw new CodedError('E_FOLDER_DENIED', message, {
-      hint: `an owner can run \`kairos folder share FOLDER ${peerId} --as ${needed}\``,
+      hint: `an owner can run \`kairos folder share FOLDER ${peerId}${flag}`,
     })
   }
 

@@ -36,8 +36,9 @@ export function hasLostSeat({ chain, cellState, membership }: NodeContext): bool
   if (genesis.operators.some(({ cell }) => cell === self.cell)) return true
   const attested = cellState && attestedOf(cellState.tree)
   if (attested !== undefined) return attested.epoch <= chain.state.height
-  const isAdmittedByCell = certificate !== undefined && membership.recall(certificate.issuer)?.cell === self.cell
-  return isAdmittedByCell && chain.state.time > certificate.issued
+  if (certificate === undefined || chain.state.time <= certificate.issued) return false
+  const { issuer } = certificate
+  return membership.recall(issuer)?.cell === self.cell || membership.verifier.isKnownAsLeft(issuer, self.cell)
 }
 
 /** Stops this node once an epoch is final without the cell. A repeated call goes on with the same motion. */

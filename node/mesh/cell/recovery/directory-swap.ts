@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { existsSync, lstatSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { assertInvariant } from '../../../../protocols/shared/invariant.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { requireMovable, storageError } from '../../../base/storage/storage-error.ts'
 import { rename } from '../../../base/system/files.ts'
@@ -64,6 +65,7 @@ export async function finishSwap(directory: string): Promise<string | undefined>
 
 /** Moves the directory away until {@link endTrial}. If this process ends before that, the next start puts it back. */
 export async function beginTrial(directory: string, generation?: string): Promise<undefined> {
+  assertInvariant(!existsSync(trialOf(directory)), 'a trial would replace the stores that an earlier one has put away')
   ON_TRIAL.set(directory, { generation, isAdmitted: false, passed: Promise.withResolvers() })
   if (existsSync(directory)) await move(directory, trialOf(directory))
 }

@@ -59,7 +59,7 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingStat
   if (yes === undefined) await confirm(io, 'The other members lose their votes.')
   io.signal.throwIfAborted()
   const revoke = plan.revoked.map(({ peerId }) => peerId)
-  const source = { tree: survived.state.tree, beforeSwap: survived.close }
+  const source = { tree: survived.state.tree, committed: survived.committed.tree, beforeSwap: survived.close }
   const { number, kept } = await startGeneration({ ...stopped, ...source, cause: 'recover', revoke, stolen })
   const document = { ...plan, generation: number, kept, warnings: planText(plan) }
   await io.document(document, () => printable(`cell ${plan.cell} is at generation ${number}; ${keptText(kept)}`))

@@ -1,14 +1,19 @@
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import {
+  configurationOf,
   entries,
   generationOf,
   nextGeneration,
+  revocationOf,
+  revocations,
   stateOf,
   type Generation,
   type State,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
+import { recordFork } from '../../../../consensus/cell-state/common-state.ts'
+import { assertInvariant } from '../../../../protocols/shared/invariant.ts'
 import { commitSwap, draftOf, finishSwap } from './directory-swap.ts'
 import type { LogOwner } from '../log/log.ts'
 import { CellMachine } from '../state/machine.ts'
@@ -21,6 +26,8 @@ export interface GenerationInit {
   owner: LogOwner
   /** The agreed state to continue from. */
   tree: Tree
+  /** That state without the entries that may never have been committed, if it has any. */
+  committed?: Tree
   /** Must close the stores in `directory`, if `tree` is read from them. */
   beforeSwap?: () => Promise<void>
   cause: Generation['cause']
@@ -51,7 +58,10 @@ export async function startGeneration(init: GenerationInit): Promise<Generation 
     const start = { by: owner.peerId, cause, above, revoke, stolen, time: Date.now(), id: randomBytes(16) }
     const state = nextGeneration(stateOf(tree), { ...start, incarnation: stores.log.incarnation })
     generation = generationOf(state.tree)!
-    await writeFirstState(stores, state)
+    const isRevoked = ({ peerId }: { peerId: string }): boolean => revocationOf(state.tree, peerId) !== undefined
+    assertInvariant([...revocations(tree)].every(isRevoked), 'a new generation would revive a revoked key')
+    assertInvariant(configurationOf(state.tree).voters.length === 1, 'a new generation would count on an old vote')
+    await writeFirstState(stores, { ...state, tree: recordFork(state.tree, init.committed ?? tree) })
     await stores.close()
   } catch (error) {
     await stores.close()

@@ -91,6 +91,8 @@ export interface SurvivingState {
   readonly state: State
   /** How many of those entries the node did not know to be committed. */
   readonly unconfirmed: number
+  /** Without those entries. */
+  readonly committed: State
   /** Without the entries that only the log has. */
   readonly stored: State
   /** The log could not be read, so `state` is the stored state alone. */
@@ -113,7 +115,7 @@ export async function openSurvived(
   const stored = await openStoredState(directory)
   if (stored === undefined) return undefined
   const state = stateOf(stored.tree)
-  return { state, stored: state, unconfirmed: 0, isLogDamaged: true, close: stored.close }
+  return { state, committed: state, stored: state, unconfirmed: 0, isLogDamaged: true, close: stored.close }
 }
 
 async function openWithLog({
@@ -128,11 +130,17 @@ async function openWithLog({
     let start = tree === undefined ? initialState() : stateOf(tree)
     if (snapshot.index > applied)
       start = await readSnapshot({ index: snapshot.index, root: CID.decode(snapshot.root) }, stores)
-    const state = withWholeLog(start, entries, await loadCommands())
+    const commands = await loadCommands()
+    const committed = withWholeLog(
+      start,
+      entries.filter(({ index }) => index <= hardState.commit),
+      commands,
+    )
+    const state = withWholeLog(committed, entries, commands)
     stores.state.throwIfFailed()
     const { index } = state.applied
     const unconfirmed = index - Math.max(hardState.commit, start.applied.index)
-    if (index > 0) survived = { state, stored: start, unconfirmed, close: () => stores.close() }
+    if (index > 0) survived = { state, committed, stored: start, unconfirmed, close: () => stores.close() }
     return survived
   } finally {
     if (survived === undefined) await stores.close()

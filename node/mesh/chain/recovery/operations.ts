@@ -261,15 +261,6 @@ export class RecoveryOperations {
     return findRequest(this.#facts)?.accept.some((key) => peerIdOf(key) === peerId) === true
   }
 
-  /** With several operators, a chain that still grows shows that the cell is merely behind. */
-  get mayBeAbandoned(): boolean {
-    return this.#init.recovery.mayHaveStrayed && (this.#state.operators.length === 1 || isStalled(this.#facts))
-  }
-
-  hasDiverged(peerId: string): boolean {
-    return this.#init.recovery.hasDiverged(peerId)
-  }
-
   /** The other nodes that have stopped voting for a recovery. */
   listPledged(): { cell: string; peerId: string }[] {
     return this.#init.recovery.recoverer.pledges.map(({ cell, key }) => ({ cell, peerId: peerIdOf(key) }))

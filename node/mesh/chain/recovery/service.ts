@@ -13,15 +13,19 @@ import {
   type RecoveryStatus,
 } from '../../../../consensus/chain/index.ts'
 import {
+  distrustsOwnCell,
+  hasDiverged,
   isAcross,
   isBeginning,
   isCurrent,
   isStalled,
+  mayBePresent,
+  mayHaveStrayed,
   maySupply,
-  UNTIL_DIALLED_MS,
   type Told,
 } from '../../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
+import type { Contacts } from '../../../../consensus/chain/participation/types.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
@@ -60,8 +64,6 @@ export class ChainRecovery {
   /** Whether the recoverer has taken the step with which each series of rounds begins. */
   #hasBegun = false
   #ends: (() => void)[] = []
-  /** For full nodes of this cell: the height of their last recovery, and the height here that their epochs did not continue. */
-  readonly #fellows = new Map<string, { recoveredAt: number; divergedAt?: number }>()
 
   constructor(init: ChainRecoveryInit) {
     const { libp2p, membership, localChain, judge } = init
@@ -124,38 +126,31 @@ export class ChainRecovery {
   /** Connected nodes that can have this node's next epoch. */
   epochSources(): PeerId[] {
     const { state, facts } = this.#init.participant
-    const told = this.#told
+    const [told, isSetAside] = [this.#told, this.#selectSetAside()]
     return epochSources(this.#init).filter(
       (peer) =>
-        !this.#isSetAside(peer.toString()) &&
+        !isSetAside(peer.toString()) &&
         !this.recoverer.hasStrayed(peer.publicKey!.raw) &&
         maySupply(state, facts, told, peer.toString()),
     )
   }
 
-  /**
-   * A node that returns to an operator whom its cell had forgotten takes no chain from that cell, whose other nodes still
-   * have the one that it has given up.
-   */
-  #isSetAside(peerId: string): boolean {
-    const { localChain, membership } = this.#init
-    const { height, operators } = localChain.state
-    if (operators.length > 1 || operators[0]!.cell !== this.#cell) return false
-    const isForgotten = (cell: string): boolean =>
-      cell !== this.#cell && !localChain.recoveries.some(({ statement }) => statement.record.removed.includes(cell))
-    const isReturning = membership.verifier.carried.all.some(
-      ({ cell, checkpoint = '' }) =>
-        Number.parseInt(checkpoint) > height && isForgotten(cell) && this.#mayBePresent(cell),
-    )
-    return isReturning && membership.member(peerId)?.cell === this.#cell
+  /** @returns a test for the nodes whose chain this node has given up */
+  #selectSetAside(): (peerId: string) => boolean {
+    const { participant, membership } = this.#init
+    const isDistrusted = distrustsOwnCell(participant.state, participant.facts, this.#readContacts())
+    return (peerId) => isDistrusted && membership.member(peerId)?.cell === this.#cell
   }
 
-  #mayBePresent(cell: string): boolean {
-    const { libp2p, membership, participant } = this.#init
-    const { duty, startedMs } = participant.state
-    if (duty === 'starting' || participant.facts.nowMs - startedMs < UNTIL_DIALLED_MS) return true
-    const members = libp2p.getPeers().map((peer) => membership.member(peer))
-    return members.some((member) => member?.role === 'full' && member.cell === cell)
+  #readContacts(): Contacts {
+    const { libp2p, membership, localChain } = this.#init
+    const { all } = membership.verifier.carried
+    const connected = libp2p.getPeers().map((peer) => membership.member(peer))
+    return {
+      lines: all.map(({ cell, checkpoint = '0' }) => ({ cell, height: Number.parseInt(checkpoint) })),
+      removed: localChain.recoveries.flatMap(({ statement }) => statement.record.removed),
+      present: connected.flatMap((member) => (member?.role === 'full' ? member.cell : [])),
+    }
   }
 
   isAcross(peerId: string): boolean {
@@ -167,32 +162,16 @@ export class ChainRecovery {
     void this.#wire.exchange(peer)
   }
 
-  /**
-   * Whether this node may have followed a recovery on the word of one node of its cell, such as a thief. A signer beside
-   * other operators never gives up its epochs for that reason, because they rely on its votes.
-   */
-  get mayHaveStrayed(): boolean {
-    const { localChain, membership } = this.#init
-    const { recovery, operators } = localChain.state
-    if (recovery === undefined) return false
-    return operators.length === 1 || !membership.verifier.signersOf(this.#cell).includes(membership.self.peerId)
-  }
-
-  /** The cell is not to blame if this node has followed a recovery that the cell has not. */
+  /** Passes a verdict on, unless the machine finds that this node has strayed from its cell. */
   judgeSource(peer: PeerId, verdict: Parameters<ChainRecoveryInit['judge']>[1]): void {
-    const [{ judge, localChain }, peerId] = [this.#init, peer.toString()]
-    const { recovery, height } = localChain.state
-    if (verdict.kind !== 'reject' || !this.mayHaveStrayed || !this.isFellow(peerId)) return judge(peer, verdict)
+    const [{ judge, localChain, participant }, id] = [this.#init, peer.toString()]
+    const { height } = localChain.state
+    if (verdict.kind !== 'reject' || !mayHaveStrayed(participant.facts) || !this.isFellow(id))
+      return judge(peer, verdict)
     void this.#wire.exchange(peer).then(() => {
-      const fellow = this.#fellows.get(peerId)
-      if (fellow !== undefined && fellow.recoveredAt < recovery!.height) fellow.divergedAt = height
-      else if (!this.#stopped.signal.aborted) judge(peer, verdict)
+      participant.hint({ type: 'diverged', id, height })
+      if (!hasDiverged(participant.state, id, height) && !this.#stopped.signal.aborted) judge(peer, verdict)
     })
-  }
-
-  /** Whether a full node of this cell has continued the chain without this node's last recovery. */
-  hasDiverged(peerId: string): boolean {
-    return this.#fellows.get(peerId)?.divergedAt === this.#init.localChain.state.height
   }
 
   /** Exchanges statuses with all connected members. @returns those whose release knows no recoveries */
@@ -233,9 +212,8 @@ export class ChainRecovery {
     if (member?.role !== 'full' && member?.role !== 'witness') return
     const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }
     this.recoverer.hear({ key: strictKeyOf(peer), cell: member.cell }, told)
-    const [peerId, recoveredAt] = [peer.toString(), standing.followed.at(-1)?.height ?? 0]
-    if (this.isFellow(peerId) && this.#fellows.get(peerId)?.recoveredAt !== recoveredAt)
-      this.#fellows.set(peerId, { recoveredAt })
+    const [id, recoveredAt] = [peer.toString(), standing.followed.at(-1)?.height ?? 0]
+    if (this.isFellow(id)) this.#init.participant.hint({ type: 'fellow', id, recoveredAt })
     this.splits.check().catch(this.#init.onFatal)
     this.wake()
   }
@@ -303,9 +281,11 @@ export class ChainRecovery {
       isDue: () => facts.ownRecovery === 'due',
       speaksForCell: (peer) => this.#speaksForCell(peer),
       isDistrusted: ({ key, cell }) =>
-        this.#init.membership.isRevoked(peerIdOf(key), cell) || this.#isSetAside(peerIdOf(key)),
+        this.#init.membership.isRevoked(peerIdOf(key), cell) || this.#selectSetAside()(peerIdOf(key)),
       // A node that is no member of its cell signs nothing, so it goes wherever that cell goes.
-      ...(cell && { mayBePresent: (name: string) => this.#mayBePresent(name) }),
+      ...(cell && {
+        mayBePresent: (name: string) => mayBePresent(participant.state, facts, this.#readContacts(), name),
+      }),
       isStalled: () => isStalled(facts),
       isCurrent: (upTo) => this.#isCurrent(upTo),
       save: (memory) => writeMemory(directory, memory),

@@ -3,18 +3,19 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import {
+  featureMapKeys,
   findFork,
-  generationOf,
-  INDEX_GAP,
+  get,
   isMemoryPin,
   pinOf,
   pins,
   revocations,
   rosterEntry,
-  stateOf,
   versionOfPin,
 } from '../../../../consensus/cell-state/index.ts'
 import type { AgreedPin, Origin, Tree } from '../../../../consensus/cell-state/index.ts'
+import { findCommonState, type CommonState } from '../../../../consensus/cell-state/common-state.ts'
+import { KEY } from '../../../../consensus/cell-state/records.ts'
 import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { agreedNames } from '../../../files/names/index.ts'
@@ -25,11 +26,15 @@ import { compareSettings } from './settings.ts'
 const ALL_KEYS = { from: '', to: undefined }
 /** Other claims belong to records of features, which are not brought over. */
 const OF_PEOPLE = /^(owner|glyph|name:|token:)/
+const NAMES = featureMapKeys('names')
 const base64 = z.string().nullable()
+/** Both histories had the entry when they parted, and the kept one has removed it since. */
+const isRemoved = z.literal(true).optional()
+const markRemoved = (holds: boolean) => holds && ({ isRemoved: true } as const)
 
 /** `was` is what the cell had at the time of the export. `isConflict` says that the cell may have changed it too. */
 export const exportRow = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('pin'), pin: pinExportRow }),
+  z.object({ type: z.literal('pin'), pin: pinExportRow, isRemoved }),
   z.object({ type: z.literal('blocks'), cid: z.string(), of: z.string() }),
   z.object({
     type: z.literal('name'),
@@ -37,6 +42,7 @@ export const exportRow = z.discriminatedUnion('type', [
     cid: z.string(),
     was: z.string().nullable(),
     isConflict: z.boolean(),
+    isRemoved,
   }),
   z.object({
     type: z.literal('key'),
@@ -45,6 +51,7 @@ export const exportRow = z.discriminatedUnion('type', [
     expires: z.number(),
     was: base64,
     isConflict: z.boolean(),
+    isRemoved,
   }),
   z.object({ type: z.literal('revocation'), peerId: z.string(), name: z.string() }),
   z.object({ type: z.literal('token'), revoked: z.string().regex(/^[a-z0-9._-]{1,64}\/[0-9a-f]{16}$/) }),
@@ -62,11 +69,18 @@ export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin): Row
   yield* despiteDamage('revocations', compareRevocations(yielded, kept, origin))
   const { sharedIndex, isContained } = findFork(yielded, kept)
   if (isContained) return
-  yield* despiteDamage('pins', comparePins(yielded, kept, sharedIndex))
-  yield* despiteDamage('names', compareNames(yielded, kept))
+  const recorded = findCommonState(yielded, kept)
+  const common = {
+    has: () => false,
+    lacks: () => false,
+    ...recorded,
+    index: Math.max(sharedIndex, recorded?.index ?? 0),
+  }
+  yield* despiteDamage('pins', comparePins(yielded, kept, common))
+  yield* despiteDamage('names', compareNames(yielded, kept, common))
   yield* despiteDamage('keys', compareKeys(new KeyView(yielded), new KeyView(kept)))
-  yield* despiteDamage('settings', compareSettings(yielded, kept))
-  yield* despiteDamage('removals', listRemovals(yielded, kept, sharedIndex))
+  yield* despiteDamage('settings', compareSettings(yielded, kept, common))
+  yield* despiteDamage('removals', listRemovals(yielded, kept, common))
 }
 
 function* despiteDamage(part: string, rows: Rows): Rows {
@@ -89,52 +103,39 @@ function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin): Rows {
 }
 
 /** A pin whose copies have moved since the fork counts as changed, because the state does not tell the two apart. */
-function* comparePins(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
+function* comparePins(yielded: Tree, kept: Tree, common: CommonState): Rows {
   for (const pin of pins(yielded))
-    yield versionOfPin(yielded, pin.cid)! > sharedIndex ? comparePin(pin, yielded, kept) : undefined
+    yield versionOfPin(yielded, pin.cid)! > common.index ? comparePin(pin, yielded, kept, common) : undefined
 }
 
-function* compareNames(yielded: Tree, kept: Tree): Rows {
+function* compareNames(yielded: Tree, kept: Tree, common: CommonState): Rows {
   for (const [name, versions] of agreedNames.entries(yielded)) {
     const [own, theirs] = [versions[0]!, agreedNames.get(kept, name) ?? []]
     const [was = null] = theirs[0] ?? []
-    const isKnown = was === own[0] || theirs.some((one) => isDeepStrictEqual(one, own))
+    const key = NAMES + name
+    const isKnown =
+      was === own[0] || common.has(key, get(yielded, key)) || theirs.some((one) => isDeepStrictEqual(one, own))
     const isConflict = was !== null && !versions.some((one) => isDeepStrictEqual(one, theirs[0]))
-    yield isKnown ? undefined : { type: 'name', name, cid: own[0], was, isConflict }
+    yield isKnown
+      ? undefined
+      : { type: 'name', name, cid: own[0], was, isConflict, ...markRemoved(was === null && common.has(key)) }
   }
 }
 
-/**
- * A state remembers only its last recovery. If the kept history was recovered more than once since the fork, the time of
- * the fork is not known.
- */
-function findForkMs(yielded: Tree, kept: Tree, sharedIndex: number): number {
-  const [own, theirs] = [generationOf(yielded), generationOf(kept)]
-  // The logs of two generations lie far apart.
-  const isOfLog = (index: number, last: number): boolean => Math.abs(index - last) < INDEX_GAP / 1000
-  const known = [sharedIndex, stateOf(yielded).applied.index, ...(own ? [own.previous.index] : [])]
-  const isLater = theirs !== undefined && theirs.index > sharedIndex
-  if (isLater && !known.some((last) => isOfLog(theirs.previous.index, last))) return -Infinity
-  const forks = [own, theirs].flatMap((one) => (one !== undefined && one.index > sharedIndex ? one.previous.time : []))
-  return Math.min(stateOf(yielded).applied.time, ...forks)
-}
-
-/** Often only its time suggests that an entry is older than the fork, so a person confirms each removal by repeating it. */
-function* listRemovals(yielded: Tree, kept: Tree, sharedIndex: number): Rows {
-  const forkMs = findForkMs(yielded, kept, sharedIndex)
-  for (const [name, [newest]] of agreedNames.entries(kept)) {
-    const isRemoved = newest![2] <= forkMs && agreedNames.get(yielded, name) === undefined
-    yield isRemoved ? { type: 'manual', what: `the removal of the name ${name}` } : undefined
+function* listRemovals(yielded: Tree, kept: Tree, common: CommonState): Rows {
+  for (const [name] of agreedNames.entries(kept)) {
+    const isGone = agreedNames.get(yielded, name) === undefined && common.has(NAMES + name)
+    yield isGone ? { type: 'manual', what: `the removal of the name ${name}` } : undefined
   }
   for (const pin of pins(kept)) {
-    const wasShared = pin.created <= forkMs || versionOfPin(kept, pin.cid)! <= sharedIndex
-    const isGone = wasShared && pin.metadata['kind'] !== 'epochs' && pinOf(yielded, pin.cid) === undefined
-    const isRemoved = isGone && !isMemoryPin(pin) && claimsOn(kept, pin).some(({ by }) => OF_PEOPLE.test(by))
-    yield isRemoved ? { type: 'manual', what: `the removal of the pin ${pin.cid}` } : undefined
+    const isGone = pin.metadata['kind'] !== 'epochs' && pinOf(yielded, pin.cid) === undefined && !isMemoryPin(pin)
+    const wasShared = isGone && (common.has(KEY.pin(pin.cid)) || versionOfPin(kept, pin.cid)! <= common.index)
+    const isRepeatable = wasShared && claimsOn(kept, pin).some(({ by }) => OF_PEOPLE.test(by))
+    yield isRepeatable ? { type: 'manual', what: `the removal of the pin ${pin.cid}` } : undefined
   }
 }
 
-function comparePin(pin: AgreedPin, yielded: Tree, kept: Tree): ExportRow | undefined {
+function comparePin(pin: AgreedPin, yielded: Tree, kept: Tree, common: CommonState): ExportRow | undefined {
   if (pin.metadata['kind'] === 'epochs' && /^epochs \d+-\d+$/.test(pin.name)) return undefined
   const describe = (tree: Tree, one: AgreedPin) => {
     const claims = claimsOn(tree, one).filter(({ by }) => OF_PEOPLE.test(by))
@@ -142,7 +143,8 @@ function comparePin(pin: AgreedPin, yielded: Tree, kept: Tree): ExportRow | unde
   }
   const [own, theirs] = [describe(yielded, pin), pinOf(kept, pin.cid)]
   if (own === undefined) return theirs ? undefined : { type: 'blocks', cid: pin.cid, of: claimsOn(yielded, pin)[0]!.by }
-  return theirs && isDeepStrictEqual(own, describe(kept, theirs)) ? undefined : { type: 'pin', pin: own }
+  if (theirs && isDeepStrictEqual(own, describe(kept, theirs))) return undefined
+  return { type: 'pin', pin: own, ...markRemoved(theirs === undefined && common.has(KEY.pin(pin.cid))) }
 }
 
 /** A key with a lease is left out, because its holder has lost the lease with the generation. */
@@ -160,7 +162,8 @@ function* compareKeys(yielded: KeyView, kept: KeyView): Rows {
   const compare = (name: string, own?: KeyRecord, theirs?: KeyRecord): ExportRow | undefined => {
     const [key, value, was] = [Buffer.from(bytesOfKey(name)).toString('base64'), read(yielded, own), read(kept, theirs)]
     if (value === was || (own ?? theirs)![3] !== '') return undefined
-    return { type: 'key', key, value, expires: own?.[4] ?? 0, was, isConflict: (theirs?.[1] ?? 0) > shared }
+    const marks = { isConflict: (theirs?.[1] ?? 0) > shared, ...markRemoved(theirs === undefined && own![0] <= shared) }
+    return { type: 'key', key, value, expires: own?.[4] ?? 0, was, ...marks }
   }
   for (const [key, own] of yielded.records(ALL_KEYS))
     yield own[1] > shared ? compare(key, own, kept.record(key)) : undefined

@@ -163,12 +163,13 @@ async function* readRows(file: string): AsyncGenerator<ExportRow> {
 
 async function describeFile(file: string, rows: AsyncIterable<ExportRow>): Promise<ExportFacts> {
   const counts = { pin: 0, blocks: 0, name: 0, key: 0, revocation: 0, token: 0, manual: 0, gap: 0 }
-  const found: ExportFacts = { file, counts, conflicts: [], revoked: [], manual: [], isDamaged: false }
+  const found: ExportFacts = { file, counts, conflicts: [], removed: [], revoked: [], manual: [], isDamaged: false }
   try {
     for await (const row of rows) {
       counts[row.type]++
       if (row.type === 'revocation' && found.revoked.length < MAX_NAMED) found.revoked.push(row.name)
       if (row.type === 'manual' && found.manual.length < MAX_NAMED) found.manual.push(row.what)
+      if ('isRemoved' in row && found.removed!.length < MAX_NAMED) found.removed!.push(labelRow(row))
       if ('was' in row && row.isConflict && found.conflicts.length < MAX_NAMED) found.conflicts.push(labelRow(row))
     }
   } catch (error) {

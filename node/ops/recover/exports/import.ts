@@ -12,7 +12,8 @@ const AT_ONCE = 16
 
 type Row<Type> = Extract<ExportRow, { type: Type }>
 
-export function labelRow(row: Row<'name' | 'key'>): string {
+export function labelRow(row: Row<'name' | 'key' | 'pin'>): string {
+  if (row.type === 'pin') return row.pin.cid
   return row.type === 'name' ? `@${row.name}` : Buffer.from(row.key, 'base64').toString('utf8', 0, 100)
 }
 

@@ -1,5 +1,6 @@
-// Two states do not show which history has changed a setting. So the export lists those that differ, and a person repeats them.
+// The export lists the settings that differ, unless the common state shows that only the cell has changed them. A person repeats them.
 import { entries, featureMapKeys, get, type Tree } from '../../../../consensus/cell-state/index.ts'
+import type { CommonState } from '../../../../consensus/cell-state/common-state.ts'
 import { agreedPolicy } from '../../../state/tokens/index.ts'
 import type { Rows } from './differences.ts'
 
@@ -23,18 +24,24 @@ const SETTINGS: { map: string; label: string; start?: string; isBusy?: true }[] 
   { map: 'agents', label: 'the agent', isBusy: true },
 ]
 
-export function* compareSettings(yielded: Tree, kept: Tree): Rows {
+export function* compareSettings(yielded: Tree, kept: Tree, common: CommonState): Rows {
   const [text, other] = [yielded, kept].map((tree) => agreedPolicy(tree)?.text ?? '')
-  if (text !== other) yield { type: 'manual', what: 'the policy', text }
+  const parts = (tree: Tree) => [...entries(tree, { prefix: featureMapKeys('policy') })]
+  const isOldPolicy =
+    text !== '' ? parts(yielded).every((part) => common.has(...part)) : parts(kept).every(([key]) => common.lacks(key))
+  if (text !== other && !isOldPolicy) yield { type: 'manual', what: 'the policy', text }
   for (const { map, label, start = '', isBusy } of SETTINGS) {
     const prefix = featureMapKeys(map) + start
     const describe = (key: string): string => `${label} ${key.slice(prefix.length)}`.trim()
     for (const [key, own] of entries(yielded, { prefix })) {
       const theirs = get(kept, key)
       const isSame = theirs !== undefined && (isBusy ?? Buffer.compare(own, theirs) === 0)
-      yield isSame ? undefined : { type: 'manual', what: describe(key) }
+      const isOld = isBusy ? common.has(key) : common.has(key, own)
+      yield isSame || isOld ? undefined : { type: 'manual', what: describe(key) }
     }
     for (const [key] of entries(kept, { prefix }))
-      yield get(yielded, key) ? undefined : { type: 'manual', what: `${describe(key)} (only the cell has it)` }
+      yield get(yielded, key) || common.lacks(key)
+        ? undefined
+        : { type: 'manual', what: `${describe(key)} (only the cell has it)` }
   }
 }

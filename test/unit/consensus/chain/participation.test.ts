@@ -1,7 +1,14 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { NO_RECOVERY } from '../../../../consensus/chain/index.ts'
-import { INITIAL, isCurrent, step } from '../../../../consensus/chain/participation/machine.ts'
+import {
+  distrustsOwnCell,
+  hasDiverged,
+  INITIAL,
+  isCurrent,
+  mayHaveStrayed,
+  step,
+} from '../../../../consensus/chain/participation/machine.ts'
 import { NEXT_DUTIES, NEXT_ROUTES } from '../../../../consensus/chain/participation/transitions.ts'
 import { DUTIES } from '../../../../consensus/chain/participation/types.ts'
 import { completeFacts, startParticipant } from '../../../helpers/chain/participant.ts'
@@ -191,6 +198,54 @@ describe('the state machine of a node’s part in the chain', () => {
     expect(answers).to.deep.equal([false, false, true])
   })
 
+  it('gives each step its facts as values, so that the steps can be replayed later', async () => {
+    const steps = []
+    const node = await startNode({ knowsPeers: true }, { onStep: (...inputs) => steps.push(inputs) })
+    await node.survey({ height: 4 })
+    await node.replay(3, true)
+    node.facts.pace.silenceMs = 9000
+    await node.skip(HEAD, 0)
+    expect(new Set(steps.map(([, { chain }]) => chain.height)))
+      .to.include(1)
+      .and.include(HEAD)
+    expect(steps[0][1].pace.silenceMs).to.equal(0)
+    for (const [from, facts, event, outcome] of steps) expect(step(from, facts, event)).to.deep.equal(outcome)
+  })
+
+  it('distrusts its own cell only while a forgotten operator with later epochs may be present', () => {
+    const chain = { height: 5, operators: [{ cell: 'home' }] }
+    const contacts = { lines: [{ cell: 'beta', height: 6 }], removed: [], present: ['beta'] }
+    for (const [isDistrusted, known, facts] of [
+      [true, {}, {}],
+      [true, { present: [] }, { nowMs: 44_999 }],
+      [false, { present: [] }, {}],
+      [false, { removed: ['beta'] }, {}],
+      [false, { lines: [{ cell: 'beta', height: 5 }] }, {}],
+      [false, { lines: [{ cell: 'home', height: 6 }], present: ['home'] }, {}],
+      [false, {}, { chain: { ...chain, operators: [{ cell: 'home' }, { cell: 'gamma' }] } }],
+    ]) {
+      const all = completeFacts({ chain, nowMs: 45_000, ...facts })
+      expect(distrustsOwnCell({ ...INITIAL, duty: 'voting' }, all, { ...contacts, ...known })).to.equal(isDistrusted)
+    }
+  })
+
+  it('takes a fellow for diverged only if this node may have strayed by a recovery that the fellow lacks', () => {
+    const self = { key: states[1].operators[0].members[0], cell: states[1].operators[0].cell }
+    const chain = { ...states[1], recovery: { height: 1 } }
+    expect(mayHaveStrayed(completeFacts({ chain: states[1] }))).to.equal(false)
+    for (const [isDiverged, recoveredAt, given] of [
+      [true, 0, { chain }],
+      [false, 1, { chain }],
+      [false, 0, { chain, self }],
+      [true, 0, { chain: { ...chain, operators: chain.operators.slice(0, 1) }, self }],
+    ]) {
+      const take = (state, event) => step(state, completeFacts(given), { id: 'nas', ...event }).state
+      const state = take(take(INITIAL, { type: 'fellow', recoveredAt }), { type: 'diverged', height: 1 })
+      expect([hasDiverged(state, 'nas', 1), hasDiverged(state, 'nas', 2)]).to.deep.equal([isDiverged, false])
+      expect(hasDiverged(take(state, { type: 'fellow', recoveredAt: 7 }), 'nas', 1)).to.equal(false)
+    }
+  })
+
   it('refuses a transition that its table lacks', () => {
     const facts = completeFacts({ chain: states[1], logHeight: 9 })
     expect(() => step({ ...INITIAL, duty: 'voting' }, facts, { type: 'changed' }))
@@ -211,7 +266,7 @@ describe('the state machine of a node’s part in the chain', () => {
           configured: dice.pick([undefined, { height: 2 }]),
           ...(dice.chance(0.2) && { self: { key: new Uint8Array(32), cell: 'a' } }),
         },
-        { onTransition: (from, to) => seen.add(from.duty).add(to.duty) },
+        { onStep: (from, _facts, _event, { state }) => seen.add(from.duty).add(state.duty) },
       )
       const { facts } = node
       const near = () => Math.min(HEAD, facts.chain.height + dice.whole(0, 2))

@@ -259,16 +259,16 @@ describe('admission: the lineage of a full node', () => {
     const node = membership(m, self, { chain, store, revocations: await MeshRevocations.open(store) })
     const operators = [{ cell: 'alpha', members: [strictKeyFrom(m.alpha.id)] }]
     node.noteRecord({ time: NOW, revoked: [], operators, policy: { trustingMs: 1000 }, ...view })
-    node.verifier.isCutOff = () => true
+    node.verifier.readReach = () => ({ onlineMs: 60_000, connected: [] })
     const verdict = (lineage = links.slice(0, -1)) =>
       codeThrownBy(() => node.host.admit(heirs.at(-1).peerId, helloOf(m, { chain: links.slice(-1), lineage })))
     return { m, node, heirs, links, verdict }
   }
 
   it('counts only while the node reaches no member that it knows', async () => {
-    const { node, verdict } = await returning()
+    const { m, node, verdict } = await returning()
     expect(await verdict()).to.equal('none')
-    node.verifier.isCutOff = () => false
+    node.verifier.readReach = () => ({ onlineMs: 60_000, connected: [{ peerId: m.alpha.id, cell: 'alpha' }] })
     expect(await verdict()).to.equal('E_CERT_NOT_FROM_GENESIS')
   })
 
