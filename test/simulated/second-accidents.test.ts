@@ -3,7 +3,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { Household } from '../helpers/cell/household.ts'
 import { kairosHere } from '../helpers/here.ts'
+import { ended, startKairos } from '../helpers/kairos.ts'
 import { eventually } from '../helpers/processes.ts'
+import { processes } from '../simulation/system/process/process.ts'
 
 describe('a household with a second accident', function () {
   this.timeout(300_000)
@@ -61,6 +63,33 @@ describe('a household with a second accident', function () {
     await mesh.run('nas')
     await mesh.succeeds('desk', 'kv', 'put', 'after', '1')
     await eventually('both vote again', async () => (await countVoters()) === 2)
+  })
+
+  it('lets a returning node pass its trial although its machine stalls for a minute', async () => {
+    await mesh.join('nas', 'desk')
+    await mesh.signers('desk', ['desk', 'nas'])
+    for (const name of ['nas', 'desk']) await mesh.end(name)
+    await mesh.did('desk', 'cell', 'recover', '--yes')
+    await mesh.run('desk')
+    await mesh.succeeds('desk', 'kv', 'put', 'before', '1')
+    const child = startKairos(['--path', mesh.stage.path('nas'), 'recover', '--yes'])
+    const end = ended(child)
+    const findMachine = (name) => [...processes.values()].find(({ machine }) => machine.name === name)!.machine
+    const [nas, desk] = [findMachine('nas'), findMachine('desk')]
+    while (!existsSync(mesh.stage.path('nas', 'cell.trial'))) await delay(1)
+    // The leader is held back until the trial has taken its first look, and answers only after the stall.
+    desk.pause()
+    await delay(2000)
+    nas.pause()
+    await delay(60_000)
+    nas.resume()
+    await delay(2000)
+    desk.resume()
+    const { stdout, stderr } = await end
+    expect(stdout, stderr).to.include('join the history of desk')
+    expect(stderr).not.to.include('E_NO_QUORUM')
+    await mesh.run('nas')
+    await mesh.succeeds('nas', 'kv', 'get', 'before')
   })
 
   for (const [how, lines] of [

@@ -3,10 +3,10 @@ import { adviceOf, command, onNodes, phrase, RECOVER, suggest } from '../../../p
 import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
-import { giveUp, listNames, recoverWith, sendLine } from './advice.ts'
+import { giveUp, listNames, recoverWith, sendLine, startThem } from './advice.ts'
 import { CAUTION, introduce } from './diagnose-trust.ts'
 import { lineOf, type Terms } from './line.ts'
-import { asSentence, mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import { asSentence, isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Advice, Change, Plan, Request, Step } from './plan.ts'
 import type { ChainFacts, RunningFacts } from './routes.ts'
 
@@ -122,18 +122,23 @@ function ownCopyPlan(facts: RunningFacts, request: Request): Plan | undefined {
 /** This node has voted on later epochs than it has. */
 function missingEpochsPlan(facts: RunningFacts, request: Request, problem: string): Plan {
   const [{ chain, cell }, { isFollowUp }] = [facts, request]
-  const isAway = cell?.members.some(({ seat, isConnected }) => seat !== 'none' && !isConnected) ?? true
+  const away = cell?.members.filter(({ seat, isConnected }) => seat !== 'none' && !isConnected) ?? []
+  const isAway = cell === null || away.length > 0
   const isCutOff = chain.operators.length > 1 && chain.operators.filter(({ isPresent }) => isPresent).length === 1
-  if (isCutOff && !isAway && chain.behind === 0) {
+  if ((isCutOff || request.without.length > 0) && !isAway && chain.behind === 0) {
     // The other operators have those epochs, so they count as gone only if they are named.
     return haltedPlan(facts, { ...request, isAttended: false }, problem, MISSING)
   }
-  if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1)
-    return stuck(
-      problem,
-      suggest`Start the nodes that have those epochs. If no node has them, run ${RECOVER} again.`,
-      'wait',
-    )
+  if (isAway || isFollowUp || chain.behind > 0 || chain.operators.length > 1) {
+    // A node that refuses this one runs, so --lost would be refused.
+    const silent = away.filter((one) => !isAmong(facts.refusals, one))
+    const exits =
+      silent.length > 0
+        ? [suggest`${startThem(silent)}, which may have those epochs. ${giveUp(listNames(silent))}.`]
+        : adviseOnAbsent(facts, [])
+    const again = suggest`Start the nodes that have those epochs. If no node has them, run ${RECOVER} again.`
+    return planOf({ problems: [problem], advice: exits.length > 0 ? exits : [again], outlook: 'wait' })
+  }
   const problems = [`${problem} No other member has the later ones.`]
   // Without its log, the only validator would sign other epochs at the same heights, and no verifier would see a break.
   // Release 0.6.0 names no duty, and would refuse that recovery.

@@ -38,7 +38,7 @@ export function choicePlan(facts: RunningFacts, cell: CellFacts, request: Reques
         `this node has revoked ${keep}, which is final`,
         'that node first takes another key, with `recover --new-key`',
       )
-    const advice = suggest`Check the name, and start that node. If it runs, ${fetchLine('there', onNodes(keep))}.`
+    const advice = suggest`Check the name, and start that node. If it runs, ${fetchLine('there', onNodes(keep))}. If it is gone for good, ${recoverWith(['--keep', facts.self.name], { if: 'chosen' })} keeps the history of this node.`
     return stuck(`No full node of this cell that is called ${keep} is connected.`, advice, 'wait')
   }
   const open = listLedRivals(cell, request).filter(({ isOverruled }) => !isOverruled)

@@ -8,7 +8,9 @@ import {
   phrase,
   RECOVER,
   suggest,
+  type Advice as Suggestion,
 } from '../../../protocols/shared/advice.ts'
+import { describeEstranged, type Estranged } from '../../mesh/cell/index.ts'
 import { describeRefusal } from '../../mesh/membership/index.ts'
 import { fetchLine, listNames, NEW_KEY, recoverWith, sendLine } from './advice.ts'
 import { lineOf, type Terms } from './line.ts'
@@ -118,10 +120,14 @@ export function introductionPlan(facts: RunningFacts, request: Request): Plan | 
     accept: request.accept.filter((terms) => !asksForVote(facts, terms)),
   })
   const absent = senders.find(({ key }) => !connected.includes(key))
+  const problem = `This node admits ${absent?.key} now, but is not connected to it.`
+  // A sender that refuses this node runs, and `withRefusals` says what it needs.
+  if (absent !== undefined && facts.refusals.some(({ peerId, side }) => peerId === absent.key && side === 'remote'))
+    return planOf({ problems: [problem], outlook: 'wait' })
   if (absent !== undefined)
     return stuck(
-      `This node admits ${absent.key} now, but is not connected to it.`,
-      suggest`Start that node. If it has another address by now, use ${connectTo(onNodes(absent.key))}.`,
+      problem,
+      suggest`Start that node. If it has another address by now, use ${connectTo(onNodes(absent.key))}. If it is gone for good, ${recoverWith(['--cancel'], { if: 'chosen' })} forgets the accepted lines.`,
       'wait',
     )
   if (facts.forgottenOperator && !request.isFollowUp && namesNobody({ ...request, accept: [] }))
@@ -218,7 +224,7 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
   const isRevoked = isListed || remote.some((one) => one.isRevoked)
   if (cell === null) return { ...plan, problems, advice: [...advice, adviseOnTicket(isRevoked)], outlook: 'stuck' }
   if (cell.expelled !== null && cell.leader === null) return { ...plan, advice }
-  const mistaken = remote.filter((one) => one.cell === self.cell)
+  const mistaken = remote.filter((one) => one.cell === self.cell && isAmong(cell.members, one))
   const removal =
     mistaken.length > 0 && cell.leader !== null
       ? mistaken.map(
@@ -255,6 +261,32 @@ function adviseOnTicket(isRevoked: boolean): Advice {
     : suggest`Stop this node, and run ${JOIN_AGAIN} with a new ticket. If its key is revoked, ${phrase('use an empty directory', JOIN_ANEW)}.`
 }
 
+/** Two histories have revoked each other. No line revives a key, so both sides need a new one before a person can choose. */
+export function estrangedPlan(facts: RunningFacts, request: Request): Plan | undefined {
+  const { cell } = facts
+  const other = cell?.estranged?.find(({ name, peerId }) => [undefined, name, peerId].includes(request.keep))
+  // The word of a revoked node must not hold up any other recovery.
+  if (other === undefined || request.isFollowUp || !namesNobody({ ...request, keep: undefined })) return undefined
+  if (cell!.leader === null || facts.chain.problem !== null) return undefined
+  const newKey = recoverWith(['--new-key'], { if: 'genuine' })
+  const first = other.hasRevokedThis ? suggest`Run ${newKey} here. ` : ''
+  return stuck(
+    `The cell is split. ${sentence(describeEstranged(other))}`,
+    suggest`A revoked key never returns, so both nodes need a new one. ${first}${adviseOnReunion(other, !other.hasRevokedThis)} If ${other.name} is in the wrong hands, do nothing, because it cannot connect.`,
+  )
+}
+
+/** @param isNext - whether this node has its new key, so that the first of these steps is the next action */
+function adviseOnReunion({ name, hasNewKey }: Estranged, isNext: boolean): Suggestion {
+  const there = onNodes(name)
+  const newKey = recoverWith(['--new-key'], { ...there, if: 'genuine' })
+  const accept = recoverWith(['--accept', 'LINE'], { ...there, from: recoverWith(['--line']), if: 'genuine' })
+  const renew = hasNewKey ? '' : suggest`Run ${newKey} on ${name}. `
+  const { text, actions } =
+    suggest`${renew}With both new keys, run ${accept} on the node whose history you keep, with the line that the other node has printed. On the other node, then accept the first one’s line with --keep and the first one’s name added, and import the export that it makes.`
+  return { text, actions: isNext ? actions.slice(0, 1) : [] }
+}
+
 /** Carries out `--new-key`. @param running - undefined for a node that does not start */
 export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Plan {
   if (cell === null || cell.appliedIndex === 0)
@@ -268,7 +300,8 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
       suggest`run ${RECOVER} to finish that, or ${recoverWith(['--cancel'], { if: 'content-lost' })}`,
     )
   const { leader, generation } = running?.cell ?? {}
-  const isInUse = leader && (leader.peerId !== running!.self.peerId || generation === 0)
+  const estranged = running?.cell?.estranged?.find(({ hasRevokedThis }) => hasRevokedThis)
+  const isInUse = leader && estranged === undefined && (leader.peerId !== running!.self.peerId || generation === 0)
   if (isInUse && !running!.refusals.some(({ side, code }) => side === 'remote' && code === 'E_CERT_REVOKED'))
     return stuck(
       'The cell works, and no member refuses this node as revoked.',
@@ -293,6 +326,7 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
       VOID,
     ],
     advice: [
+      ...(estranged ? [adviseOnReunion(estranged, true)] : []),
       sendLine(
         'Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.',
         { on: 'members' },

@@ -19,6 +19,7 @@ import { LOSSES, newStoresPlan } from './diagnose-stores.ts'
 import {
   asksForVote,
   cancelPlan,
+  estrangedPlan,
   introduce,
   introductionPlan,
   newKeyPlan,
@@ -26,6 +27,7 @@ import {
   trustPlan,
   withRefusals,
 } from './diagnose-trust.ts'
+import { checkPlan } from './invariants.ts'
 import { asSentence, isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
 import type { Facts, Fault, Plan, Request, StoppedFacts, Store } from './plan.ts'
 import type { RunningFacts } from './routes.ts'
@@ -58,12 +60,21 @@ export function isKnownFault(code: string): boolean {
  * @throws {CodedError} E_RECOVERY_REFUSED if the request contradicts the facts
  */
 export function diagnose(facts: Facts, request: Request): Plan {
+  const plan = decide(facts, request)
+  checkPlan(plan, facts, request)
+  const owesLine = request.hasNewKey && plan.line === null && !('fault' in facts)
+  return owesLine ? { ...plan, introduction: introduce(facts) } : plan
+}
+
+function decide(facts: Facts, request: Request): Plan {
   if ('fault' in facts) return diagnoseFault(facts, request)
   if (request.isCopy) return copyPlan(facts)
   const fault = [facts.cell?.problem, facts.chain.problem].find((one) => one && isKnownFault(one.code))
   if (fault) return diagnoseFault({ fault, cell: facts.cell }, request)
   if (request.wish !== undefined) return wishPlan(facts, request)
   requireSilent(facts, request)
+  const estranged = estrangedPlan(facts, request)
+  if (estranged !== undefined) return estranged
   const first =
     trustPlan(facts, request) ??
     formerKeyPlan(facts, request) ??

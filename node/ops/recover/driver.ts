@@ -12,6 +12,7 @@ import { recoverWith } from './advice.ts'
 import { diagnose } from './diagnose.ts'
 import { LocalNode } from './local-node.ts'
 import {
+  needsDirectory,
   planOf,
   refusal,
   UNTIL_CONNECTED_MS,
@@ -22,7 +23,7 @@ import {
   type Step,
 } from './plan.ts'
 import { requestOf, type RecoverFlags } from './request.ts'
-import { carryOut, needsDirectory, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
+import { carryOut, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
 
 /** A leader that has just gone is missed within this time. */
 const UNTIL_MISSED_MS = 3_000
@@ -81,7 +82,7 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     request.isFollowUp ||= !['trust-time', 'trust', 'folders'].includes(first)
     request.isTrusted ||= first === 'trust' || request.isFollowUp
     request.hasTriedFolders ||= first === 'folders'
-    if (first === 'new-key') request.wish = undefined
+    if (first === 'new-key') Object.assign(request, { wish: undefined, hasNewKey: true })
     const isRestored = plan.steps.some(({ kind }) => kind === 'restore')
     if (isRestored) request.backup = undefined
     // A retired node cannot start. A restored one would pause the members that still run, so its operator starts it.
@@ -162,9 +163,10 @@ function planText({ problems, steps, losses }: Plan): string[] {
 function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Report): Promise<void> {
   const { done, problems, line, introduction } = report
   const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
-  const given = [...(canStart ? [suggest`Start this node with ${command('run')}.`] : []), ...report.advice].map(
-    toAdvice,
-  )
+  const next = report.advice.map(toAdvice)
+  // What needs a stopped node comes before its start. The map keeps each sentence in its first place.
+  const early = next.filter(({ actions }) => actions.some(({ on, needs }) => on === 'here' && needs === 'stop'))
+  const given = canStart ? [...early, suggest`Start this node with ${command('run')}.`, ...next] : next
   const all = [...new Map(given.map((one) => [one.text, one])).values()]
   const [advice, asTyped] = [all.map(({ text }) => text), all.map((one) => asTypedHere(io, one))]
   const actions = [

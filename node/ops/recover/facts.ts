@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { hasDiverged, mayBeAbandoned } from '../../../consensus/chain/participation/machine.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { isAway, namesOf } from '../../mesh/cell/index.ts'
+import { isAway, listEstranged, namesOf } from '../../mesh/cell/index.ts'
 import { changeToAccept } from '../../mesh/chain/index.ts'
 import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
 import { givenFound, isStranded, listRefusals, rankOf } from '../../mesh/membership/index.ts'
@@ -145,6 +145,7 @@ async function cellFacts(node: NodeContext): Promise<CellFacts | null> {
     problem,
     fellows: await Promise.all(fellows),
     rivals,
+    estranged: listEstranged(node),
     expelled: by === undefined ? null : { ...named(node, by), status: code === 'E_MEMBER_LEFT' ? 'left' : 'revoked' },
     ...(disowning && { disownedBy: namesOf(node)(disowning.peerId ?? 'a peer') }),
     hasMetUnknownFellow: membership.verifier.hasMetUnknownFellow && membership.verifier.isCutOff(),

@@ -66,6 +66,8 @@ export interface Request {
   isTrusted: boolean
   /** Whether this command has tried to give the folders a new key. */
   hasTriedFolders: boolean
+  /** Whether this command has given the node a new key, which other nodes admit only by its line. */
+  hasNewKey: boolean
   /** Whether a person reads the plan before it is carried out. */
   isAttended: boolean
   /**
@@ -135,6 +137,10 @@ export function stuck(problem: string, advice: Advice, outlook: Plan['outlook'] 
 
 export function refusal(message: string, hint: Advice): CodedError {
   return new CodedError('E_RECOVERY_REFUSED', message, { hint })
+}
+
+export function needsDirectory({ kind }: Step): boolean {
+  return ['rejoin', 'generation', 'restore', 'set-aside', 'new-stores', 'retire', 'new-key'].includes(kind)
 }
 
 export function namesIn(nodes: readonly { name: string }[]): string {

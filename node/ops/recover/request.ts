@@ -71,6 +71,7 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     wish,
     isTrusted: false,
     hasTriedFolders: false,
+    hasNewKey: false,
     isCopy: flags.copy === true,
     newStores: wordsIn(flags.newStore),
     isAttended: flags.yes === undefined,

@@ -53,6 +53,10 @@ const cell = storedCell.extend({
       }),
     )
     .describe('The fellows that run another generation'),
+  estranged: z
+    .array(named.extend({ hasRevokedThis: z.boolean(), hasNewKey: z.boolean() }))
+    .exactOptional()
+    .describe('The full nodes that this node has revoked, and that run another history'),
   expelled: named
     .extend({ status: z.enum(['left', 'revoked']) })
     .nullable()

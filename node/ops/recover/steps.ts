@@ -35,7 +35,7 @@ import { FROM_BACKUP, recoverWith } from './advice.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
 import { beginNewStores } from './new-stores.ts'
-import type { Request, Step, Store } from './plan.ts'
+import { needsDirectory, type Request, type Step, type Store } from './plan.ts'
 import { showFacts, takeStep, trustKey } from './routes.ts'
 
 /** Nodes redial a lost peer every 30 s, so every running member has connected by this time. */
@@ -53,10 +53,6 @@ interface Outcome {
   notes: string[]
   /** Whether the rest of the plan is not needed any more. */
   endsPlan?: boolean
-}
-
-export function needsDirectory({ kind }: Step): boolean {
-  return ['rejoin', 'generation', 'restore', 'set-aside', 'new-stores', 'retire', 'new-key'].includes(kind)
 }
 
 /** @param isLast - whether the plan has no step after this one */

@@ -59,7 +59,9 @@ export function rowOf(node: NodeContext, old: string, record: Replacement | unde
       : 'stop this node once `kairos status` on the successor no longer names it'
     return { ...row, successor, waiting }
   }
-  const waiting = isAway(node, peerId) ? 'the successor does not answer; start it' : record.waiting
+  const waiting = isAway(node, peerId)
+    ? 'the successor does not answer; start it, or cancel the replacement if it is gone for good'
+    : record.waiting
   return { ...row, successor, waiting: waiting || 'the successor is taking over' }
 }
 

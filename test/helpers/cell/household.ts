@@ -80,6 +80,11 @@ export class Household {
     await this.#running.get(name).stop('SIGKILL')
   }
 
+  /** Writes the address of a node into its configuration, so that it also has it while `kairos recover` runs it. */
+  async keepAddress(name: string): Promise<void> {
+    await this.did(name, 'config', 'set', 'network.listen', this.#address(name))
+  }
+
   /** Gives a node that does not run the address of one that is gone. */
   move(name: string, gone: string): void {
     this.#ports.set(name, this.#ports.get(gone)!)

@@ -18,7 +18,10 @@ export function checkFolder(folder: Joined): Finding {
     return warning(
       CHECK,
       `folder ${id} is waiting for ${names}`,
-      phrase(`start ${names}, or check the connection`, command('run', [], onNodes(...waitingFor!))),
+      phrase(
+        `start ${names}, or check the connection; if a full node is gone for good, its cell must be recovered, as the manual says under Recovery`,
+        command('run', [], onNodes(...waitingFor!)),
+      ),
     )
   if (state === 'failed') return bad(CHECK, `folder ${id} cannot sync`, suggest`${look} says why`)
   if (state === 'paused')

@@ -57,7 +57,7 @@ export async function requireRoom(
     const names = namesOf(node, waited)
     const other = isGrant ? 'access can still be taken away' : 'with --force, older devices stop syncing until then'
     throw new CodedError('E_MEMBER_OUTDATED', `this change must wait for ${names}, because ${reason}`, {
-      hint: `upgrade and start ${names}; ${other}`,
+      hint: `upgrade and start ${names}; ${other}; if one is gone for good, unshare the folder from it, or have its cell remove it`,
     })
   }
   return doubtful.length === 0 ? [] : [`Make sure that you upgrade ${namesOf(node, doubtful)}, because ${reason}.`]

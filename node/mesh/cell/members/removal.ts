@@ -183,7 +183,7 @@ export class Removals {
           joiner === undefined
             ? 'first invite a full node (`kairos invite --role full`) and start it, or run `kairos member always-on NAME` for a member that sleeps' +
               exit
-            : `start ${this.#nameOf(joiner)} if it is stopped, and wait until \`kairos members\` shows it as a voter`,
+            : `start ${this.#nameOf(joiner)} if it is stopped, and wait until \`kairos members\` shows it as a voter; if it is gone for good, invite another full node`,
       })
     }
     await this.#requireQuorumWithout(peerId)

@@ -1,10 +1,17 @@
 import { bad, diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { isOutdated } from '../members/outdated.ts'
+import { describeEstranged, listEstranged, type EstrangedParts } from './estranged.ts'
 
 /** What `doctor` says about recoveries of the cell; nothing if there has been none. */
-export function checkGeneration({ cell, network }: Pick<Parts, 'cell' | 'network'>): Finding[] {
+export function checkGeneration(parts: Pick<Parts, 'cell' | 'network'> & EstrangedParts): Finding[] {
+  const { cell, network } = parts
   if (cell === undefined) return []
+  const [estranged] = listEstranged(parts)
+  if (estranged !== undefined) {
+    const message = `the cell is split: ${describeEstranged(estranged)}`
+    return [diagnosed(warning('cell generation', message, 'see what `kairos doctor` says on that node'))]
+  }
   const rivals = cell.generations.list().filter(({ hasLeader }) => hasLeader)
   if (rivals.length > 0) {
     const message = `${namesIn(rivals)} runs ${rivals.every(({ isLater }) => isLater) ? 'a later' : 'another'} generation of this cell`

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { aheadOfEpochs } from '../../../../node/mesh/chain/wal.ts'
 import { diagnose } from '../../../../node/ops/recover/diagnose.ts'
+import { checkPlan } from '../../../../node/ops/recover/invariants.ts'
 import { lineOf, readLine } from '../../../../node/ops/recover/line.ts'
 import { adviseByPlan } from '../../../../node/ops/recover/doctor.ts'
 import { requestOf } from '../../../../node/ops/recover/request.ts'
@@ -244,6 +245,45 @@ describe('the diagnosis of kairos recover', () => {
     const bereft = household({ ...alone, others: { beta: 1 }, away: ['beta'] })
     expect(kinds(planFor(bereft))).to.deep.equal([])
     expect(kinds(planFor(bereft, { lost: ['beta'] }))).to.deep.equal(['recover-chain'])
+  })
+
+  it('names a way out of each wait for a node that may be gone for good', () => {
+    const listExits = (plan) => plan.advice.flatMap(({ actions = [] }) => actions.map(({ args }) => args.join(' ')))
+    const bereft = household({ chain: { problem: aheadOfEpochs(21, 30) }, away: ['three'] })
+    expect(listExits(planFor(bereft, { yes: true }))).to.include('--lost three')
+    expect(kinds(planFor(bereft, { yes: true, lost: ['three'] }))).to.deep.equal(['remove'])
+    const chain = { problem: aheadOfEpochs(21, 30) }
+    const halted = household({ chain, powers: { two: 1 }, others: { beta: 1, gamma: 1 }, away: ['gamma'] })
+    expect(listExits(planFor(halted, { yes: true }))).to.include('--lost gamma')
+    expect(kinds(planFor(halted, { yes: true, lost: ['gamma'] }))).to.deep.equal(['recover-chain'])
+    expect(listExits(planFor(survivor(), { keep: 'nine' }))).to.include('--keep two')
+    expect(kinds(planFor(survivor(), { keep: 'two', yes: true }))).to.deep.equal(['generation'])
+    const line = lineOf('mesh', { cell: 'home', epoch: 1, only: 'key', contact: { key: 'gone', addresses: [] } })
+    const waiting = household({ carried: ['gone'] })
+    const request = { ...requestOf(waiting, { accept: [line] }), isTrusted: true }
+    expect(listExits(diagnose(waiting, request))).to.include('--cancel')
+    expect(kinds(planFor(waiting, { cancel: true }))).to.deep.equal(['forget'])
+  })
+
+  it('lets a node that it has revoked report a split, but not hold up another recovery', () => {
+    const cell = { estranged: [{ ...named('four'), hasRevokedThis: true }] }
+    expect(planFor(household({ cell })).problems.join()).to.include('The cell is split')
+    expect(kinds(planFor(household({ cell }), { newKey: true }))).to.deep.equal(['new-key'])
+    expect(kinds(planFor(household({ cell }), { stolen: ['three'] }))).to.deep.equal(['remove'])
+    expect(kinds(planFor(survivor(cell)))).to.deep.equal(['generation'])
+  })
+
+  it('stops at a plan that breaks an invariant', () => {
+    for (const [breach, step, flags] of [
+      ['its own key', { kind: 'remove', peerId: TWO }, {}],
+      ['nobody has named', { kind: 'remove', peerId: 'one' }, { yes: true }],
+      ['nobody has named', { kind: 'recover-chain', without: ['beta'] }, { yes: true }],
+      ['without a warning', { kind: 'rejoin' }, {}],
+      ['has a leader', { kind: 'generation', revoke: [] }, {}],
+    ]) {
+      const plan = { steps: [step], losses: step.kind === 'rejoin' ? [] : ['Something.'] }
+      expect(() => checkPlan(plan, household(), requestOf(household(), flags))).to.throw(breach)
+    }
   })
 
   it('retires a copy only if its twin is seen', () => {
