@@ -1,4 +1,4 @@
-import { bandPpm, isLocked, knowsReferences } from './reference.ts'
+import { bandPpm, isLocked, knowsReferences, BILLION, nominalHzOf } from './reference.ts'
 import { hasSummaries } from './sites.ts'
 import type { ComplexQ30, MeshState, Policy, Reference, SiteEvent, SiteValue } from './types.ts'
 
@@ -20,8 +20,13 @@ const MIN_LEAP = 0.5 * ONE
 const MIN_SLIP = 0.05 * ONE
 /** Outside its band or without a lock, the frequency has changed when it has moved by this share of the band. */
 const MIN_DRIFT = 0.1
+/** A rhythm without a band, such as a pulse, has changed when its frequency has moved by this share. */
+const MIN_FREE_DRIFT = 0.2
+const MAINS_HZ = 50
 const LATER_TIMES = ['endMs', 'voltageLostMs', 'untrackedMs'] as const
 
+/** A value without its ω is judged like the mains, which wakes the chain most readily. */
+type JudgedValue = SiteValue & { readonly omega?: number | undefined }
 type Pace = Pick<Policy, 'epochMs' | 'idleEpochMs'>
 
 /** The longest time that an idle chain goes without a sign of life, and that anything waits for an epoch. */
@@ -121,29 +126,42 @@ export function valueJudge(
   policy: Policy,
   inForce: Reference,
   hasTurned: (from: ComplexQ30, to: ComplexQ30) => boolean,
-): (from: SiteValue, to: SiteValue) => boolean {
+): (from: SiteValue, to: JudgedValue) => boolean {
   return (from, to) => {
     if (from.reference !== to.reference) return true
     if (to.reference !== 'mesh') return inForce !== 'mesh' && hasTurned(from.t, to.t)
-    if (from.isWarming !== to.isWarming || (from.frequency === undefined) !== (to.frequency === undefined)) return true
-    if (hasNews(from, to, policy)) return true
+    if (from.isWarming !== to.isWarming || hasNews(from, to, policy)) return true
+    const band = measureBandPpb(to, policy)
+    if (band === Infinity) return isLocked(from, policy) !== isLocked(to, policy) || hasChangedPace(from, to)
+    if ((from.frequency === undefined) !== (to.frequency === undefined)) return true
     const staysLocked = isLocked(from, policy) && isLocked(to, policy)
     if (!staysLocked && isDistinct(from.t, to.t, policy)) return true
-    const [before, now, band] = [from.frequency?.offsetPpb ?? 0, to.frequency?.offsetPpb ?? 0, 1000 * bandPpm(policy)]
+    const [before, now] = [from.frequency?.offsetPpb ?? 0, to.frequency?.offsetPpb ?? 0]
     // When an island loses its lock, its mean frequency is still mostly that of the grid, so its drift always counts.
     const isWatched = Math.abs(before) > band || !staysLocked
     return isWatched ? Math.abs(now - before) >= MIN_DRIFT * band : Math.abs(now) > band
   }
 }
 
+function measureBandPpb({ omega }: JudgedValue, policy: Policy): number {
+  return 1000 * bandPpm(policy, omega === undefined ? MAINS_HZ : nominalHzOf(omega))
+}
+
+function hasChangedPace({ frequency: before }: SiteValue, { frequency: now }: SiteValue): boolean {
+  if (before === undefined || now === undefined) return false
+  return Math.abs(now.offsetPpb - before.offsetPpb) > MIN_FREE_DRIFT * (BILLION + before.offsetPpb)
+}
+
 /** Whether a site has a new slip or a new extreme. It is no news that a site stops repeating an event that has ended. */
-function hasNews(from: SiteValue, to: SiteValue, policy: Policy): boolean {
+function hasNews(from: SiteValue, to: JudgedValue, policy: Policy): boolean {
   if (from.slip !== to.slip) return true
   const [before, now] = [from.event, to.event]
   if (now === undefined) return before !== undefined && before.endMs === undefined
   if (before?.startMs !== now.startMs || LATER_TIMES.some((field) => before[field] !== now[field])) return true
   const change = (field: keyof SiteEvent): number => Math.abs((now[field] ?? 0) - (before[field] ?? 0))
-  return Math.max(change('lowestPpb'), change('highestPpb'), change('ratePpb')) >= MIN_DRIFT * 1000 * bandPpm(policy)
+  return (
+    Math.max(change('lowestPpb'), change('highestPpb'), change('ratePpb')) >= MIN_DRIFT * measureBandPpb(to, policy)
+  )
 }
 
 /** Whether two values of T are too far apart for one to stand for the other. */

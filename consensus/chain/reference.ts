@@ -1,3 +1,4 @@
+import { isMains } from '../../protocols/shared/mains.ts'
 import { weightOf } from '../../protocols/shared/weight.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { MAX_HEADER_DISSENTERS, MAX_OMEGA } from './limits.ts'
@@ -49,8 +50,9 @@ export function siteValueOf({ t, reference, isWarming, frequency, slip, event }:
   }
 }
 
-export function bandPpm({ frequencyBandPpm = DEFAULT_BAND_PPM }: Pick<Policy, 'frequencyBandPpm'>): number {
-  return frequencyBandPpm
+/** Only the mains have a normal band by default. No frequency is abnormal for another rhythm, unless the policy says so. */
+export function bandPpm({ frequencyBandPpm }: Pick<Policy, 'frequencyBandPpm'>, nominalHz: number): number {
+  return frequencyBandPpm ?? (isMains(nominalHz) ? DEFAULT_BAND_PPM : Infinity)
 }
 
 export function isLocked({ t: [re, im] }: SiteValue, { collapseThreshold }: Pick<Policy, 'collapseThreshold'>) {

@@ -2,7 +2,7 @@
 export const DOUBTS = ['outside-band', 'noisy', 'sparse', 'no-signal'] as const
 export type Doubt = (typeof DOUBTS)[number]
 /** Why a frequency is unknown. */
-export type UnknownReason = 'warming' | 'unsteady' | 'outside-band' | 'noisy' | 'sparse' | 'no-signal'
+export type UnknownReason = 'warming' | 'unsteady' | 'clock' | 'outside-band' | 'noisy' | 'sparse' | 'no-signal'
 /** `exact` follows each cycle, `rough` only tells the whole turns between slots, and `held` repeats an earlier frequency. */
 const STATES = ['exact', 'rough', 'held', ...DOUBTS] as const
 const CLOCKS = ['host', 'count', 'utc'] as const
@@ -17,9 +17,12 @@ export interface Track {
   readonly offset: number
   /** The amplitude varied by less than 5 %. */
   readonly isLevel: boolean
+  /** The phase has jumped. In a slot that is not `exact`, it says that the slot holds an artefact. */
   readonly hasJump: boolean
   /** Where the site's times come from; by default `host`. */
   readonly clock?: Clock
+  /** The rate of the site's counted times is in doubt, so the slot tells no frequency. */
+  readonly hasClockDoubt?: true
 }
 
 export const TRACK_BYTES = 7
@@ -34,15 +37,25 @@ export function isMeasured(track: Track | undefined): boolean {
 /** @returns 0 for a slot without a track */
 export function encodeFlags(track: Track | undefined): number {
   if (track === undefined) return 0
-  const { state, isLevel, hasJump, clock = 'host' } = track
-  return 1 + STATES.indexOf(state) + 8 * Number(isLevel) + 16 * Number(hasJump) + 32 * CLOCKS.indexOf(clock)
+  const { state, isLevel, hasJump, clock = 'host', hasClockDoubt } = track
+  const ofClock = 32 * CLOCKS.indexOf(clock) + (hasClockDoubt ? 128 : 0)
+  return 1 + STATES.indexOf(state) + 8 * Number(isLevel) + 16 * Number(hasJump) + ofClock
 }
 
 export function decodeTrack(flags: number, angle: number, offset: number): Track | undefined {
   const state = STATES[(flags & 7) - 1]
   if (state === undefined || !(Math.abs(offset) <= MAX_OFFSET)) return undefined
   const [isLevel, hasJump, clock] = [(flags & 8) > 0, (flags & 16) > 0, CLOCKS[(flags >> 5) & 3] ?? 'host']
-  const track = { state, re: Math.cos(angle), im: Math.sin(angle), offset, isLevel, hasJump, clock }
+  const track = {
+    state,
+    re: Math.cos(angle),
+    im: Math.sin(angle),
+    offset,
+    isLevel,
+    hasJump,
+    clock,
+    ...(flags >= 128 && { hasClockDoubt: true as const }),
+  }
   return isMeasured(track) ? track : { ...track, re: 0, im: 0, offset: 0, isLevel: false }
 }
 

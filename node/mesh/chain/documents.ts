@@ -21,7 +21,7 @@ import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import { countLock, listClocks } from './reports/lock-rows.ts'
 import { reportCount, summaryRows } from './reports/summary-rows.ts'
-import { dissentIn, valueRow, verdictRow } from './reports/verdict-rows.ts'
+import { describeReport, dissentIn, verdictRow } from './reports/verdict-rows.ts'
 import type { MotionRow } from './types.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { totalPower } from '../../../consensus/chain/index.ts'
@@ -158,7 +158,7 @@ function reportRows(
     t: complexOf(report.sync),
     counted: counted?.has(text(report.author)) ?? (said.get(text(report.author)) === 1 && isMeanOfHalves(report)),
     ...(report.omega !== undefined && { omega: report.omega }),
-    ...valueRow(report),
+    ...describeReport(report),
   }))
 }
 

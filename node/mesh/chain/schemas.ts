@@ -154,6 +154,36 @@ export type EpochRow = z.output<typeof epochRow>
 const power = z.number().describe('Of the votes')
 const attested = z.object({ epoch: count, root: z.string(), t: complex.nullable() })
 
+const reportRow = z.object({
+  peerId: z.string(),
+  name: z.string(),
+  cell: z.string(),
+  t: complex,
+  counted: z.boolean(),
+  omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
+  reference: verdict.shape.reference.exactOptional(),
+  frequencyHz,
+  frequencySpan: z.object({ from: isoTime, to: isoTime }).exactOptional(),
+  isWarming: z.literal(true).exactOptional().describe('The site has too few slots for a verdict'),
+  slip: z.enum(['faster', 'slower', 'steady']).exactOptional().describe('How the site says it runs against the others'),
+  event: signedEvent.exactOptional().describe('The site’s own word. A summary does not say whose its events are'),
+  signed: z
+    .object({
+      epoch: count,
+      seq: count,
+      timeMs: count,
+      periodMs: count,
+      emissary: complex,
+      master: complex.nullable(),
+      nEff: z.number(),
+      collapsed: z.object({ emissary: z.boolean(), master: z.boolean(), sync: z.boolean() }),
+      alignment: z.object({ magnitude: z.number(), argument: z.number() }).nullable(),
+      heads: z.array(z.string()).describe('The CIDs of the heads of the site’s logs, in hexadecimal'),
+    })
+    .exactOptional()
+    .describe('The other fields of a report that is at hand whole'),
+})
+
 export const epochDocument = epochRow
   .extend({
     previous: z.string(),
@@ -173,18 +203,7 @@ export const epochDocument = epochRow
         total: power,
       })
       .describe('The signers, with their share of the voting power'),
-    reportRows: z.array(
-      z.object({
-        peerId: z.string(),
-        name: z.string(),
-        cell: z.string(),
-        t: complex,
-        counted: z.boolean(),
-        omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
-        frequencyHz,
-        isWarming: z.literal(true).exactOptional().describe('The site has too few slots for a verdict'),
-      }),
-    ),
+    reportRows: z.array(reportRow),
     inStep: lockCount.exactOptional().describe('The count behind the decision on the sites'),
     clockRows: z.array(signedClock).exactOptional().describe('The clock of every voter, if the state before is known'),
     summaries: z
@@ -197,6 +216,10 @@ export const epochDocument = epochRow
           t: complex.describe('Mean over all sites'),
           root: z.string().describe('Merkle root of the reports, in hexadecimal'),
           signers: z.array(z.string()),
+          events: z
+            .array(signedEvent.extend({ sites: count }))
+            .exactOptional()
+            .describe('What the sites say of their own events. Each value is ranked by itself, the boldest first'),
         }),
       )
       .exactOptional()

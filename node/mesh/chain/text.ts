@@ -221,7 +221,24 @@ function valuePairs(epoch: EpochDocument, isForPeople: boolean): Pair[] {
     ...(inStep === undefined ? [] : [['in step', formatLockCount(inStep)] as Pair]),
     ['median', point(epoch.median)],
     ...verdictPairs(epoch),
+    ...epoch.reportRows.flatMap(listClaims),
+    ...(epoch.summaries ?? []).flatMap(listUnnamedClaims),
   ]
+}
+
+/** What one site has signed beside its T and its frequency. */
+export function listClaims({ name, peerId, event, slip }: EpochDocument['reportRows'][number]): Pair[] {
+  const pace = slip === 'steady' ? 'it keeps its pace while others slip' : `it runs ${slip} than the others`
+  const claims = [...(event ? [formatEvent(event)] : []), ...(slip ? [pace] : [])]
+  return claims.map((claim) => ['site’s word', `${nameOr(name, peerId)} says: ${claim}`])
+}
+
+function listUnnamedClaims({ cell, reports, events = [] }: NonNullable<EpochDocument['summaries']>[number]): Pair[] {
+  const caveat = events.length > 1 ? ' (each value is ranked by itself)' : ''
+  return (reports === 1 ? [] : events).map((event) => [
+    'site’s word',
+    `${counted(event.sites, 'site')} of the cell ${cell} ${event.sites === 1 ? 'says' : 'say'}: ${formatEvent(event)}${caveat}`,
+  ])
 }
 
 function verdictPairs({ reference, frequency, dissent, event, split, collapsed }: EpochDocument): Pair[] {
@@ -393,7 +410,10 @@ function sitePairs({ policy: { arithmetic, rhythm, summaries }, operators }: Val
 function referencePairs({ reference, policy }: ValidatorsDocument): Pair[] {
   if (reference === undefined) return []
   const now = `the ${reference.inForce}`
-  const band: Pair = ['frequency band', `${bandPpm(policy) / 1e4} % around the rhythm`]
+  const band: Pair = [
+    'frequency band',
+    `${bandPpm(policy, 50) / 1e4} % around the rhythm${policy.frequencyBandPpm === undefined ? ', if that is the mains' : ''}`,
+  ]
   return [
     ['reference', reference.policy === 'auto' ? `auto, which is now ${now}` : now],
     ...(reference.policy === 'oscillator' ? [] : [band]),

@@ -2,7 +2,7 @@ import { diskAction, fillingOf, fillingText } from '../forecast/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { signals as signalsFeature, type Signals } from '../../sensing/signals/index.ts'
 import { AlertTracker, covers, isFact, slug, type Entry } from './tracker.ts'
-import { CHAIN_ALERTS, chainFacts } from './chain-facts.ts'
+import { CHAIN_ALERTS, chainFacts, listSiteFacts } from './chain-facts.ts'
 import type { WatchConfig } from './config.ts'
 import { History } from './history.ts'
 import { absentMembers, findingFacts, isAsleep, nodeFacts } from './node-facts.ts'
@@ -131,8 +131,10 @@ export class Watcher implements Alerts {
     // An epoch without a frequency does not say that an incident has ended.
     const isSigned = chain.isCurrent && !chain.contact.isCutOff
     const isUnsure = !isSigned || (summary.reference === 'mesh' && summary.frequency === undefined)
+    const agreed = isSigned ? chainFacts(summary, chain.state.policy, nowMs) : []
     const conditions = [
-      ...(isSigned ? chainFacts(summary, chain.state.policy, nowMs) : []),
+      ...agreed,
+      ...listSiteFacts(this.#node.siteEvents.present, agreed, nowMs),
       ...nodeFacts(this.#node, this.#config, absent, this.#plan),
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),

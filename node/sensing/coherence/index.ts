@@ -40,9 +40,11 @@ export { SavedState } from './saved-state.ts'
 export { coherenceValue, globalCoherence, standing, type CoherenceValue, type LockStatus } from './schemas.ts'
 export type { CoherenceService } from './service.ts'
 export { shortestWindow, signalConfig, type Windows } from './settings.ts'
-export { areClocksTooCoarse, ASSUMED_ERROR_MS, hasSteadyAngle } from './slots/lag.ts'
+export type { ListedEvent } from './signed-events.ts'
+export type { SiteClaim } from './site-events.ts'
+export { areClocksTooCoarse, ASSUMED_ERROR_MS, estimateAngleError, hasSteadyAngle } from './slots/lag.ts'
 export { MIN_READINGS, SlotMaker, type Shape } from './slots/maker.ts'
-export { spanText, tenths, withPoint } from './slots/text.ts'
+export { formatOffset, spanText, tenths, withPoint } from './slots/text.ts'
 export { effectiveSamples, falseAlarm, syncFalseAlarm, tauOf } from './statistics.ts'
 export { mayBeSite } from './summaries/exchange.ts'
 export { createSync, readSync, syncStep, type SyncState } from './sync-layer.ts'
@@ -54,7 +56,16 @@ export { raiseSourceValues } from './raised-values.ts'
 export { chooseBand, chooseNominalHz, isNarrow, isSlow, MAX_SLOW_CYCLES, WIDEST } from './tracking/band.ts'
 export { DISTURBANCES, type Disturbance } from './tracking/quick-emissary.ts'
 export { Tracker } from './tracking/tracker.ts'
-export { countTurns, DEGREE, median, multiplySlots, toTurns, wrap, type TrackedSlot } from './tracking/turns.ts'
+export {
+  countTurns,
+  DEGREE,
+  isDoubtful,
+  median,
+  multiplySlots,
+  toTurns,
+  wrap,
+  type TrackedSlot,
+} from './tracking/turns.ts'
 export { doubt, type Finding } from './tracking/types.ts'
 export { explainUnknown } from './tracking/text.ts'
 export { findCommonDoubt, UNKNOWN_REASONS, type UnknownReason } from './tracking/unknown.ts'

@@ -2,12 +2,12 @@ import type { AgreedEvent, EpochHeader } from '../../../consensus/chain/types.ts
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 
-const MAX_EVENTS = 10_000
+export const MAX_EVENTS = 10_000
 const COVERAGE_KEY = 'events-since'
 const RANGE = { gt: 'event/', lt: 'event0' }
 /** The medians move by up to this share of the rhythm when another set of sites reports. */
 const TOLERANCE = 1e-4
-const SAME_TIME_MS = 2000
+export const SAME_TIME_MS = 2000
 
 /** An event, and the epoch that says most about it. */
 export interface ListedEvent {

@@ -1,6 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import {
+  formatOffset,
   SlotMaker,
   MIN_READINGS,
   shortestWindow,
@@ -75,7 +76,12 @@ export function feedChain(coherence: CoherenceService, signal: NamedSignal): Con
       const oldest = signal.meshTimeMs / 1000 - MAX_AGE_S - 3 * pauseS
       const recent = samples.filter(({ time }) => time >= oldest)
       if (recent.length > 0) coherence.advance(recent)
-      else if (samples.length > 0) signal.note('the readings are too old to feed the chain; check the sensor’s clock')
+      else if (samples.length > 0) {
+        const age = formatOffset(signal.meshTimeMs / 1000 - samples.at(-1)!.time)
+        signal.note(
+          `the readings are too old to feed the chain, ${age} behind this node; check the sensor’s clock, or give --times count`,
+        )
+      }
       samples = []
     },
   }

@@ -1,4 +1,4 @@
-import { UNSET_YEARS } from '../coherence/index.ts'
+import { formatOffset, UNSET_YEARS } from '../coherence/index.ts'
 
 const [DAY_S, YEAR_S] = [86_400, 31_557_600]
 /** Unix time in 1973. An earlier time comes from an unset clock, or was sent in another unit. */
@@ -26,6 +26,8 @@ export class PushedTimes {
 
 /** @returns why the time of a message that arrives now is not believed */
 export function liveTimeProblem(time: number, now: number): string | undefined {
-  if (time > now + DAY_S) return 'is more than a day ahead'
-  return time < now - MAX_AGE_YEARS * YEAR_S ? `is more than ${MAX_AGE_YEARS} years ago` : undefined
+  if (time > now + DAY_S) return `is more than a day ahead (${formatOffset(time - now)})`
+  return time < now - MAX_AGE_YEARS * YEAR_S
+    ? `is more than ${MAX_AGE_YEARS} years ago (${formatOffset(now - time)})`
+    : undefined
 }

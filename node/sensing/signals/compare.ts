@@ -119,7 +119,7 @@ function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz:
       ? {
           degrees: pair.behind * DEGREES,
           ms: omega > 0 && speed > 0 ? (1000 * pair.behind) / speed : 0,
-          errorDegrees: error * DEGREES,
+          errorDegrees: (error + pair.angleError) * DEGREES,
         }
       : null,
     clocksTooCoarse,

@@ -15,5 +15,7 @@ export const exportedSignal = z.object({
   settings: addSignal.params,
   secretHash: z.hex().length(64).exactOptional(),
   nonce: z.hex().max(64).exactOptional(),
-  facts: z.object({ source: source.exactOptional() }).exactOptional(),
+  facts: z
+    .object({ source: source.exactOptional(), usualAmplitude: z.number().positive().exactOptional() })
+    .exactOptional(),
 })

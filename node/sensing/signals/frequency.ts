@@ -3,6 +3,7 @@ import {
   countTurns,
   findCommonDoubt,
   inner,
+  isDoubtful,
   isSlow,
   type MeasuredFrequency,
   type Shape,
@@ -25,6 +26,10 @@ const TURN = 2 * Math.PI
 
 function hasPhase({ re, im }: Slot): boolean {
   return re !== 0 || im !== 0
+}
+
+function hasClockDoubt({ track }: Slot): boolean {
+  return track?.hasClockDoubt === true
 }
 
 /** Remembers a result until the series gets another slot. A site reads its series again after each message of a peer. */
@@ -86,7 +91,8 @@ export function findUnknownReason(series: Series): UnknownReason {
   const recent = listRecent(series, PRESENT_SLOTS)
   const doubt = findCommonDoubt((state) => recent.filter(({ track }) => track?.state === state).length)
   const isYoung = series.slots.size < SMOOTH_SLOTS + 2
-  return (isYoung && isMeasured(series.newest?.track) ? undefined : doubt) ?? (isYoung ? 'warming' : 'unsteady')
+  const otherwise = isYoung ? 'warming' : listRecent(series, FREQUENCY_SLOTS).some(hasClockDoubt) ? 'clock' : 'unsteady'
+  return (isYoung && isMeasured(series.newest?.track) ? undefined : doubt) ?? otherwise
 }
 
 /** Returns the time and the frequency of each recent slot, oldest first. */
@@ -100,7 +106,7 @@ export function traceFrequency(series: Series & Shape): [timeMs: number, hz: num
       if (track?.state === 'exact' && (hasRhythm || track.isLevel)) hz = nominalHz + track.offset / slotS
       else if (track?.state === 'rough' && hasRhythm && isMeasured(before?.track))
         hz = countTurns(before!, slot, nominalHz * slotS) / slotS
-      return [1000 * number * slotS, hz > 0 ? hz : null]
+      return [1000 * number * slotS, hz > 0 && !hasClockDoubt(slot) ? hz : null]
     })
 }
 
@@ -115,7 +121,9 @@ function measureFrequency(series: Series & Shape, span: number, nearHz?: number 
   const { newest, omega, slotUs } = series
   if (omega === null || newest === undefined) return null
   const [slotS, isTracked] = [slotUs / 1e6, newest.track !== undefined]
-  const recent = listRecent(series, span).filter(({ track }) => !isTracked || isMeasured(track))
+  const all = listRecent(series, span)
+  if (all.some(hasClockDoubt)) return null
+  const recent = all.filter((slot) => !isTracked || (isMeasured(slot.track) && !isDoubtful(slot)))
   const found = recent.filter(({ track }) => track?.state !== 'held')
   if (found.length < Math.max(2, MIN_MEASURED * span) || newest.number - recent[0]!.number > 1) return null
   if (!isTracked && !recent.every((slot) => hasPhase(slot) && slot.track === undefined)) return null

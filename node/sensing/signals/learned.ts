@@ -12,6 +12,8 @@ const MAX_GAPS = 16
 export interface Facts {
   source?: Source
   paceMs?: number
+  /** The amplitude of the mains, against which a loss of voltage is measured. */
+  usualAmplitude?: number
   /** The node was subscribed until this mesh time, or a little longer. */
   subscribedMs?: number
   /** Whether the broker then held messages while the node was away. */

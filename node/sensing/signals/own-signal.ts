@@ -1,9 +1,11 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { isMains } from '../../../protocols/shared/mains.ts'
 import { MAX_SLOTS, STEPPED_BOUND_MS, type Clock, type Slot } from '../../../protocols/signals/index.ts'
 import {
   areClocksTooCoarse,
   ASSUMED_ERROR_MS,
   CountedTimes,
+  formatOffset,
   Tracker,
   type Disturbance,
   type Finding,
@@ -12,6 +14,7 @@ import {
 import type { MeshTime } from '../../base/host/mesh-time.ts'
 import { sourceText } from './binding.ts'
 import { PushedTimes } from './clocks.ts'
+import { isRhythm } from './frequency.ts'
 import type { ReadingWriter } from './keep.ts'
 import { FIRST_PACE_MS, Learned } from './learned.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
@@ -34,7 +37,8 @@ const MAX_UNSEEN_STEP_RAD = 0.05
 const OFF_RATE_S = 5
 /** A bad reading is shown as the signal's problem for this long. */
 const PROBLEM_MS = 60_000
-const FUTURE = 'readings with times in the future were dropped'
+/** The usual voltage is saved again when it has changed by this share. */
+const MIN_SAVED_CHANGE = 0.1
 const DISPLACED = 'it does not feed the chain, because the configuration sets signal.source or disables the transducers'
 
 /** A signal that this node measures. */
@@ -67,6 +71,8 @@ export interface Batch {
   series?: string[]
   /** The sender counts its samples itself. `first` is the number of the first of these. */
   stream?: { id: string; rateHz: number; first: number }
+  /** The times come from a clock that is not set, so they are fitted to the arrivals like a count. */
+  isClockUnset?: boolean
   /** The amplitude that belongs to each phase. */
   magnitudes?: number[]
   /** The sensor has lost its source of UTC, so its clock may drift. */
@@ -117,6 +123,8 @@ export class NamedSignal implements OwnSignal {
   connectionProblem: string | undefined
   /** How many retained messages were ignored. */
   retained = 0
+  /** How far ahead the last readings from the future were, in seconds. */
+  aheadS = 0
   /** The transducers, if this signal feeds the chain. */
   chain: Consumer | undefined
   /** Present if the readings are kept, including those that come too late for the slots. */
@@ -139,6 +147,7 @@ export class NamedSignal implements OwnSignal {
   /** The last reading got its time from its arrival. */
   #isUntimed = false
   #isClockFree = false
+  #isDark = false
   #heardAt: number
   #slotAt = -Infinity
   /** Why the messages since the last reading were skipped. */
@@ -157,6 +166,7 @@ export class NamedSignal implements OwnSignal {
     this.#maker = new Tracker(this.series, {
       arePhases: settings.phases === true,
       band: settings.bandHz,
+      usualAmplitude: this.learned.facts.usualAmplitude,
       onSlot: (slot, finding) => this.#keep(slot, finding),
       onDisturbance: (disturbance) => init.onDisturbance?.(disturbance),
     })
@@ -174,7 +184,24 @@ export class NamedSignal implements OwnSignal {
     if (number >= this.#firstAfterStep) this.#firstAfterStep = -Infinity
     this.#slotAt = this.#init.now()
     keepSlot(this, slot)
-    this.#init.onSlot(slot, finding)
+    if (finding !== undefined && isMains(this.settings.rhythmHz ?? 0)) this.#keepBaseline(finding)
+    const hadRhythm = this.learned.facts.usualAmplitude !== undefined
+    this.#init.onSlot(slot, finding?.dark ? { ...finding, hadRhythm } : finding)
+  }
+
+  #keepBaseline({ track, dark }: Finding): void {
+    const [{ amplitude }, saved = 0] = [this.#maker.baseline, this.learned.facts.usualAmplitude]
+    if (Math.abs(amplitude - saved) > MIN_SAVED_CHANGE * saved && (track.isLevel || isRhythm(this.series)))
+      this.learned.note({ usualAmplitude: amplitude })
+    this.#isDark = dark !== undefined && track.state === 'no-signal'
+  }
+
+  get #lossOfVoltage(): string | undefined {
+    if (!this.#isDark || this.isStalled) return undefined
+    const { name, mqtt, serial, pmu } = this.settings
+    const input = mqtt ? '--mqtt URL' : serial ? `--serial ${serial}` : pmu ? `--pmu ${pmu}` : '--push'
+    const usual = Number(this.#maker.baseline.amplitude.toPrecision(3))
+    return `the amplitude is below a tenth of its usual ${usual}; if the sensor was changed, \`kairos signal set ${name} ${input}\` learns a new one`
   }
 
   get #clockKind(): Clock {
@@ -190,7 +217,8 @@ export class NamedSignal implements OwnSignal {
   get #boundMs(): number {
     if (this.#times === 'utc' && !this.#isUntimed) return this.#isClockFree ? ASSUMED_ERROR_MS : 0
     const isLate = this.#isUntimed && this.settings.delayMs === undefined
-    return this.#init.meshTime.boundMs() + (isLate ? ASSUMED_ERROR_MS : 0)
+    const uncorrectedMs = this.#times === 'count' ? 1000 * this.#counted.offsetDoubtS : 0
+    return this.#init.meshTime.boundMs() + (isLate ? ASSUMED_ERROR_MS : 0) + uncorrectedMs
   }
 
   /** A rhythm needs readings in every slot, whereas the sensor of a level may keep its own pace. */
@@ -247,7 +275,13 @@ export class NamedSignal implements OwnSignal {
       ...(this.retained > 0 && { retained: this.retained }),
       ...(reads !== '' && { reads }),
       ...(gaps !== undefined && { gaps }),
-      problem: this.connectionProblem ?? recent ?? missed ?? unheard ?? (isDisplaced ? DISPLACED : null),
+      problem:
+        this.connectionProblem ??
+        recent ??
+        this.#lossOfVoltage ??
+        missed ??
+        unheard ??
+        (isDisplaced ? DISPLACED : null),
     }
   }
 
@@ -277,12 +311,21 @@ export class NamedSignal implements OwnSignal {
     const [rateHz, mode] = [stream?.rateHz ?? this.settings.rateHz, this.settings.times]
     if (stream !== undefined && values.length > 0) this.#followStream(stream)
     const isCounted = series === undefined && rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
+    const isFitted =
+      !isCounted && (mode === 'count' || batch.isClockUnset === true) && times.length > 0 && !times.some(Number.isNaN)
     const present = values.reduce((sum, value) => sum + (Number.isNaN(value) ? 0 : 1), 0)
     const latest = this.#init.meshTime.now() / 1000 + MAX_AHEAD_S
     this.#maker.startOverIfAfter(latest)
     this.chain?.begin(latest)
-    if (values.length > 0) this.#times = isCounted ? 'count' : (mode ?? 'host')
-    const dropped = values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(batch)
+    if (values.length > 0) this.#times = isCounted || isFitted ? 'count' : (mode ?? 'host')
+    const dropped =
+      values.length === 0
+        ? 0
+        : isCounted
+          ? this.#count(values, rateHz)
+          : isFitted
+            ? this.#fit(batch)
+            : this.#stamp(batch)
     this.chain?.end()
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
@@ -309,33 +352,48 @@ export class NamedSignal implements OwnSignal {
     if (this.series.omega === null) this.learned.heard(this.#heardAt, times)
   }
 
-  #count(values: readonly number[], rateHz: number): number {
+  #count(values: number[], rateHz: number): number {
     // A single bad value among arrays of samples is a stray message, and takes no place in the count.
     if (values.length === 1 && Number.isNaN(values[0]) && this.#lastLength > 1) return 0
     this.#lastLength = values.length
-    this.#isUntimed = true
-    const monotonic = this.#init.now() / 1000
-    const toMesh = (meshAheadMs(this.#init) - (this.settings.delayMs ?? 0)) / 1000
-    const first = this.#position
+    const [first, monotonic] = [this.#position, this.#init.now() / 1000]
     this.#position += values.length
-    const newest = (this.#position - 1) / rateHz
-    this.#counted.arrived(newest, monotonic)
-    const lateS = monotonic - newest - (this.#counted.offsetAt(newest) ?? NaN)
+    const lateS = this.#place({ values }, (k) => (first + k) / rateHz, monotonic)
     if (Math.abs(lateS) <= MAX_EARLY_S || this.#onTimeAt === undefined) this.#onTimeAt = monotonic
     // A busy machine or network delays readings that have the right rate.
     const fault = lateS > 0 ? 'were delayed, or do not arrive' : 'do not arrive'
     if (monotonic - this.#onTimeAt > OFF_RATE_S) this.note(`the readings ${fault} at the rate of ${rateHz} a second`)
-    this.#noteStep(first / rateHz, this.#position / rateHz, toMesh)
+    return 0
+  }
+
+  /** Takes the sensor's own times as its count, so that a lost reading costs nothing. A clock that goes back begins anew. */
+  #fit(batch: Batch): number {
+    const { times } = batch
+    if (times[0]! < this.#lastStamp - MAX_AHEAD_S) this.#counted = new CountedTimes()
+    else if (times.at(-1)! <= this.#lastStamp) return batch.values.filter((value) => !Number.isNaN(value)).length
+    this.#lastStamp = times.at(-1)!
+    this.#place(batch, (k) => times[k]!, this.#init.now() / 1000)
+    return 0
+  }
+
+  /** @returns how many seconds the newest reading has arrived after its fitted time */
+  #place({ values, magnitudes }: Omit<Batch, 'times'>, timeOf: (k: number) => number, monotonic: number): number {
+    const toMesh = (meshAheadMs(this.#init) - (this.settings.delayMs ?? 0)) / 1000
+    const newest = timeOf(values.length - 1)
+    this.#isUntimed = true
+    this.#counted.arrived(newest, monotonic)
+    this.#noteStep(timeOf(0), newest, toMesh)
     for (const [k, value] of values.entries()) {
-      const time = (first + k) / rateHz
+      const time = timeOf(k)
       const placed = time + (this.#counted.offsetAt(time) ?? NaN)
       if (Number.isNaN(value)) continue
       // Readings have no time until the stream has settled, and none that is plausible while it runs ahead.
       const isPlaced = placed <= monotonic + MAX_EARLY_S
-      if (isPlaced) this.#add(placed + toMesh, value)
+      if (isPlaced) this.#add(placed + toMesh, value, magnitudes?.[k])
+      if (magnitudes?.[k] === 0) continue
       this.readingWriter?.addUnstamped((isPlaced ? placed : monotonic - (newest - time)) + toMesh, value)
     }
-    return 0
+    return monotonic - newest - (this.#counted.offsetAt(newest) ?? NaN)
   }
 
   /**
@@ -346,7 +404,7 @@ export class NamedSignal implements OwnSignal {
     const [shift, last] = [(this.#counted.offsetAt(from) ?? NaN) + toMesh, this.#lastShift]
     this.#lastShift = (this.#counted.offsetAt(to) ?? NaN) + toMesh
     const omega = this.series.omega ?? 0
-    if (omega * Math.abs(shift - last) > MAX_UNSEEN_STEP_RAD) this.emissary?.excuseStep(from + Math.max(shift, last))
+    if (omega * Math.abs(shift - last) > MAX_UNSEEN_STEP_RAD) this.#maker.excuseStep(from + Math.max(shift, last))
     this.#maker.doubtRate(this.#counted.rateDoubt)
     const hasNoLag = this.settings.delayMs === undefined && areClocksTooCoarse(omega, ASSUMED_ERROR_MS)
     if (hasNoLag && omega * Math.abs(shift - last) > MAX_STEP_RAD)
@@ -361,7 +419,7 @@ export class NamedSignal implements OwnSignal {
     const offset = this.#times === 'utc' ? 0 : meshTime.fromHost(now * 1000) / 1000 - now
     // If the last stamp now lies in the future, the machine's clock or mesh time has been set back since.
     if (this.#lastStamp + offset > now + MAX_AHEAD_S) this.#lastStamp = -Infinity
-    let [ahead, behind] = [0, 0]
+    let [ahead, behind, aheadS, backS] = [0, 0, 0, 0]
     for (const [k, value] of values.entries()) {
       const stamp = times[k] ?? NaN
       if (Number.isNaN(value)) continue
@@ -374,7 +432,7 @@ export class NamedSignal implements OwnSignal {
       } else if (stamp + offset > now + MAX_AHEAD_S) {
         if (writer?.takesFuture(stamp) === true) writer.addStamped(stamp, value, series?.[k])
         else ahead += 1
-        this.note(this.readingWriter === undefined ? FUTURE : 'readings have times in the future')
+        aheadS = Math.max(aheadS, stamp + offset - now)
       } else {
         if (
           series === undefined &&
@@ -382,12 +440,22 @@ export class NamedSignal implements OwnSignal {
           this.#add(stamp + offset - delay, value, magnitudes?.[k])
         )
           this.#lastStamp = stamp
-        else behind += 1
+        else [behind, backS] = [behind + 1, Math.max(backS, this.#lastStamp - stamp)]
         writer?.addStamped(stamp, value, series?.[k])
       }
     }
+    if (aheadS > 0) {
+      const what = this.readingWriter
+        ? 'readings have times in the future'
+        : 'readings with times in the future were dropped'
+      const way = series === undefined ? '; set the sensor’s clock, or give --times count' : ''
+      this.note(`${what}, ${formatOffset((this.aheadS = aheadS))} ahead of this node${way}`)
+    }
     if (this.readingWriter !== undefined) return ahead
-    if (ahead === 0 && behind > 0) this.note('readings with repeated or backward times were dropped')
+    if (ahead === 0 && behind > 0)
+      this.note(
+        `readings with repeated or backward times were dropped${backS > 0 ? `, up to ${formatOffset(backS)} before the last one` : ''}`,
+      )
     return ahead + behind
   }
 

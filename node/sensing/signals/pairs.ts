@@ -1,5 +1,15 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import { falseAlarm, isSlow, latch, latchParams, multiplySlots } from '../coherence/index.ts'
+import {
+  estimateAngleError,
+  falseAlarm,
+  isDoubtful,
+  isSlow,
+  latch,
+  latchParams,
+  MIN_EFFECTIVE_SAMPLES,
+  multiplySlots,
+  wrap,
+} from '../coherence/index.ts'
 import { realign, type Product } from './jumps.ts'
 
 /** The time constant of the leaky mean, in slots. It is also that of the Emissary while the mesh is the reference. */
@@ -15,6 +25,8 @@ const MIN_COMMON_SLOTS = 4
 const MAX_LAG_WEIGHT = 3
 /** After a longer gap, two sites need a new slot in common before their earlier ones count again. */
 const MAX_LOST_SLOTS = 10
+/** A lag that moves is in doubt by twice its distance from the mean with this time constant. */
+const RECENT_TAU_SLOTS = 5
 const LATCH = latchParams()
 
 /** The recent slots of one site. */
@@ -32,6 +44,8 @@ export interface Pair {
   falseAlarm: number
   /** How far the second site is behind the first, in rad. */
   behind: number
+  /** How far the slots leave `behind` in doubt, in rad. */
+  angleError: number
   /** The sum of both clocks' error bounds. */
   boundMs: number
 }
@@ -77,16 +91,38 @@ class LeakySums {
 
 /**
  * Returns conj(u_a) · u_b for each common slot, realigned after jumps. A slow rhythm has a second list, from the fits at
- * its nominal frequency. Those are steadier while the rhythm is near it, so the better list counts.
+ * its nominal frequency. Those are steadier while the rhythm is near it, so the better list counts. It also has both
+ * lists without its artefacts.
  */
 function listProducts(a: Series, b: Series, common: readonly [Slot, Slot][]): Product[][] {
-  const multiply = (isFixed: boolean): Product[] =>
-    common.map(([u, v]) => {
+  const multiply = (isFixed: boolean, slots = common): Product[] =>
+    slots.map(([u, v]) => {
       const { re, im } = multiplySlots(u, v, isFixed)
       return { u, v, re, im }
     })
   if ((a.newest!.track ?? b.newest!.track) === undefined) return [multiply(true)]
-  return [realign(multiply(false)), ...(isSlow(a.omega ?? b.omega) ? [multiply(true)] : [])]
+  if (!isSlow(a.omega ?? b.omega)) return [realign(multiply(false))]
+  const clean = skipArtefacts(common)
+  const whole = [realign(multiply(false)), multiply(true)]
+  return clean === undefined ? whole : [...whole, realign(multiply(false, clean)), multiply(true, clean)]
+}
+
+/**
+ * Counts a slot as lost if either site doubts it or a neighbour, whose window overlaps it. A liar gains nothing by
+ * that, because it could as well send no slot.
+ *
+ * @returns undefined if no slot is doubtful, or if the rest is too little or too old for a verdict
+ */
+function skipArtefacts(common: readonly [Slot, Slot][]): [Slot, Slot][] | undefined {
+  const doubted = new Set(common.flatMap(([u, v]) => (isDoubtful(u) || isDoubtful(v) ? u.number : [])))
+  if (doubted.size === 0) return undefined
+  const clean = common.filter(
+    ([{ number }]) => !(doubted.has(number - 1) || doubted.has(number) || doubted.has(number + 1)),
+  )
+  const sums = new LeakySums()
+  for (const [{ number }] of clean) sums.add(number, [0, 0, 0])
+  const isRecent = common.at(-1)![0].number - (clean.at(-1)?.[0].number ?? -Infinity) <= MAX_LOST_SLOTS
+  return isRecent && INDEPENDENT * sums.nEff >= MIN_EFFECTIVE_SAMPLES ? clean : undefined
 }
 
 /** T is the leaky mean of conj(u_a)·u_b over equal slots, so a drift that both sites share cancels. */
@@ -100,7 +136,7 @@ export function compareRhythms(a: Series, b: Series): Pair | undefined {
 
 function judgeProducts(products: readonly Product[]): Pair {
   const sums = new LeakySums()
-  const cross = new LeakySums()
+  const [cross, recent] = [new LeakySums(), new LeakySums(RECENT_TAU_SLOTS)]
   const powers = products.map(({ u, v }) => Math.abs(u.value * v.value)).filter((power) => power > 0)
   const usual = powers.toSorted((x, y) => x - y)[powers.length >> 1] ?? 1
   let inStep = 0
@@ -109,14 +145,16 @@ function judgeProducts(products: readonly Product[]): Pair {
     const boundMs = Math.min(u.boundMs + v.boundMs, 1e15)
     const weight = Math.min(MAX_LAG_WEIGHT, Math.abs(u.value * v.value) / usual)
     sums.add(u.number, [re, im, boundMs])
-    cross.add(u.number, [weight * re, weight * im, 0])
+    for (const one of [cross, recent]) one.add(u.number, [weight * re, weight * im, 0])
     inStep = Math.min(1, (sums.terms[0] ** 2 + sums.terms[1] ** 2) / sums.weight ** 2)
     locked = latch(LATCH, locked, inStep, INDEPENDENT * sums.nEff)
   }
   const { terms, weight } = sums
   const nEff = INDEPENDENT * sums.nEff
   const behind = -Math.atan2(cross.terms[1], cross.terms[0])
-  return { inStep, locked, nEff, falseAlarm: falseAlarm(nEff, inStep), behind, boundMs: terms[2] / weight }
+  const drift = 2 * Math.PI * Math.abs(wrap((behind + Math.atan2(recent.terms[1], recent.terms[0])) / (2 * Math.PI)))
+  const angleError = estimateAngleError({ inStep, nEff }) + 2 * drift
+  return { inStep, locked, nEff, falseAlarm: falseAlarm(nEff, inStep), behind, angleError, boundMs: terms[2] / weight }
 }
 
 /** |T_ab| over the Emissary's and the Master's window. */
@@ -181,5 +219,5 @@ export function compareLevels(a: Series, b: Series): Pair | undefined {
   if (Number.isNaN(inStep)) return undefined
   const { nEff } = sums
   const chance = inStep <= 0 ? 1 : (1 - inStep * inStep) ** ((nEff - 1) / 2)
-  return { inStep, locked, nEff, falseAlarm: chance, behind: 0, boundMs: 0 }
+  return { inStep, locked, nEff, falseAlarm: chance, behind: 0, angleError: 0, boundMs: 0 }
 }

@@ -9,6 +9,7 @@ import { bearerOf, type Admit } from '../../base/http/caller.ts'
 import { Reply } from '../../base/http/reply.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { formatOffset } from '../coherence/index.ts'
 import { readBound } from './binding.ts'
 import { SeriesCache, type Precision } from './line-protocol.ts'
 import type { Batch, NamedSignal } from './own-signal.ts'
@@ -128,7 +129,9 @@ async function takeLines(signal: NamedSignal, text: string, precision: Precision
   // Line protocol has no other way to say that a reading was not kept.
   const isAhead = signal.readingWriter !== undefined && dropped > 0
   const reasons = [
-    ...(isAhead ? [`${dropped} with times in the future were dropped`] : []),
+    ...(isAhead
+      ? [`${dropped} with times in the future were dropped, up to ${formatOffset(signal.aheadS)} ahead`]
+      : []),
     ...(lacksField ? [miss.text] : problems),
     ...(bad > problems.length ? [`${bad} were refused in all`] : []),
   ]

@@ -177,10 +177,13 @@ export class Registry {
       const token = settings.push === true && before.secretHash === undefined ? newSecret() : null
       const stored: Stored = { ...before, settings, ...(token !== null && { secretHash: hash('sha256', token) }) }
       if (settings.push !== true) delete stored.secretHash
-      // The signal is bound anew to the first series or topic that it reads.
+      // The signal is bound anew to the first series or topic that it reads, and learns that sensor's amplitude.
       const isGiven = (key: (typeof SELECTORS)[number]) => key in change || change.unset?.includes(key)
-      if (SELECTORS.some((key) => isGiven(key) && !(key === 'mqtt' && hasOnlyMoved(was, settings))))
+      if (SELECTORS.some((key) => isGiven(key) && !(key === 'mqtt' && hasOnlyMoved(was, settings)))) {
         delete stored.facts?.source
+        delete stored.facts?.usualAmplitude
+      }
+      if (was.rhythmHz !== settings.rhythmHz || was.phases !== settings.phases) delete stored.facts?.usualAmplitude
       // A session that the node ends itself is no loss at the broker.
       if (!isDeepStrictEqual(sessionOf(was), sessionOf(settings))) delete stored.facts?.subscribedMs
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))

@@ -167,7 +167,11 @@ const site = z
     value: z.number().nullable().describe('The amplitude or the mean of the last slot; `default` has neither'),
     ...pair,
     lag: z
-      .object({ degrees: z.number(), ms: z.number(), errorDegrees: z.number().describe('From the two clocks') })
+      .object({
+        degrees: z.number(),
+        ms: z.number(),
+        errorDegrees: z.number().describe('From the two clocks and the scatter of the slots'),
+      })
       .nullable()
       .describe('How far the site is behind the reference, up to whole cycles; null where that is not known'),
     clocksTooCoarse: z.boolean().describe('The clocks are not exact enough to tell the lag'),
@@ -303,13 +307,18 @@ export const watchSignal = defineRoute({
   answers: { rows: watchRow },
 })
 
+const provedEvent = signedEvent.extend({
+  height: count.describe('The epoch that proves the event'),
+  isPruned: z.literal(true).exactOptional().describe('This node no longer keeps that epoch'),
+})
+
 export const listSignalEvents = defineRoute({
   method: 'GET',
   path: '/api/v1/signals/{name}/events',
   policy: 'read',
   action: 'signal.read',
   resources: byName,
-  summary: 'Lists the events that epochs have signed, newest first.',
+  summary: 'Lists the events that the mesh has agreed on and those of single sites, newest first.',
   params: z.strictObject({
     name,
     limit: z.number().int().min(1).max(10_000).default(100).describe('List at most this many events'),
@@ -324,12 +333,17 @@ export const listSignalEvents = defineRoute({
         .object({ height: count, time: z.string() })
         .exactOptional()
         .describe('Events before this epoch may be missing on this node'),
-      events: z.array(
-        signedEvent.extend({
-          height: count.describe('The epoch that proves the event'),
-          isPruned: z.literal(true).exactOptional().describe('This node no longer keeps that epoch'),
-        }),
-      ),
+      events: z.array(provedEvent).describe('The events that the mesh has agreed on'),
+      siteEvents: z
+        .array(
+          provedEvent.extend({
+            cell: z.string(),
+            name: z.string().exactOptional().describe('The site; absent if this node has only its cell’s summary'),
+            peerId: z.string().exactOptional(),
+          }),
+        )
+        .describe('The events that single sites have signed. Each is only that site’s word'),
+      lacksSiteEvents: flag('This node gets epochs without the sites’ reports; a full node has them'),
     }),
   },
 })

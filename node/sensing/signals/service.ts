@@ -285,7 +285,7 @@ function createReadHandlers(node: NodeContext, parts: Parts): Handler[] {
     serve(listSignalEvents, async ({ params, signal }) => {
       const isHeard = await acting.hearsOf(params.name, signal)
       const listed = await listEvents(node, params, signals.sitesOf(params.name))
-      if (!isHeard && listed.events.length === 0) throw unheard(node, params.name)
+      if (!isHeard && listed.events.length + listed.siteEvents.length === 0) throw unheard(node, params.name)
       return listed
     }),
   ]

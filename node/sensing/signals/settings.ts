@@ -86,7 +86,9 @@ export function checkSettings(settings: SignalSettings): void {
     'only the chain has a window',
     'give --chain, or leave out --window',
   )
-  need(times !== 'count' || rateHz !== undefined, 'counted readings need a rate', 'give --rate')
+  const hasTimes = push || (pmu ?? settings.timeField) !== undefined
+  const hasCount = rateHz !== undefined || (hasTimes && settings.series !== true)
+  need(times !== 'count' || hasCount, 'counted readings need a rate', 'give --rate')
   need(!push || settings.timeField === undefined, 'line protocol has its own times', 'leave out --time-field')
   if (settings.zone !== undefined) {
     need(settings.timeField !== undefined, 'a zone applies to the times in the messages', 'give --time-field')
@@ -95,7 +97,6 @@ export function checkSettings(settings: SignalSettings): void {
   need(push || settings.measurement === undefined, 'only line protocol has measurements', 'leave out --measurement')
   need(!push || settings.idFields === undefined, 'line protocol names its devices with tags', 'leave out --id-fields')
   if (mqtt !== undefined) brokerOf(mqtt)
-  const hasTimes = push || (pmu ?? settings.timeField) !== undefined
   need(times !== 'utc' || hasTimes, 'the messages have no times', 'give --time-field')
   if (rhythmHz === undefined) return
   need((slotS ?? Infinity) * rhythmHz >= 0.999, 'a slot must hold at least one cycle', 'raise --slot, or leave it out')
@@ -116,14 +117,13 @@ export function addImpliedSettings(settings: SignalSettings): SignalSettings {
 }
 
 function checkPmu(settings: SignalSettings): void {
-  const { pmu, times, rhythmHz = 50 } = settings
+  const { pmu, rhythmHz = 50 } = settings
   for (const key of pmu === undefined ? OF_PMUS : NOT_OF_PMUS) {
     const problem = `--${nameFlag(key)} ${pmu === undefined ? 'applies only' : 'does not apply'} to a PMU`
     need((settings[key] ?? false) === false, problem, `leave out --${nameFlag(key)}`)
   }
   if (pmu === undefined) return
   parsePmuAddress(pmu)
-  need(times !== 'count', 'a PMU sends its own times', 'leave out --times')
   need([50, 60].includes(rhythmHz), 'a PMU measures a grid of 50 or 60 Hz', 'give --rhythm 50Hz or 60Hz')
 }
 

@@ -56,7 +56,9 @@ export function frequencyText(hertz: number): string {
 
 export function lagText({ lag, clocksTooCoarse }: SignalSite, decimal = withPoint): string {
   if (lag === null) return clocksTooCoarse ? 'unknown: clocks too coarse' : '-'
-  const error = lag.errorDegrees < 1 ? decimal(lag.errorDegrees, 1) : Math.ceil(lag.errorDegrees)
+  // An uncertainty is rounded up, and the lag itself is rounded to a tenth.
+  const error =
+    lag.errorDegrees < 1 ? decimal(Math.max(1, Math.ceil(10 * lag.errorDegrees)) / 10, 1) : Math.ceil(lag.errorDegrees)
   return `${tenths(lag.degrees, decimal)}° ± ${error}°, ${spanText(lag.ms, decimal)}`
 }
 

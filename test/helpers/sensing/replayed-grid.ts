@@ -1,10 +1,11 @@
 // Replays waves through the code of the sites and of the chain, in virtual time and with one epoch for each slot.
 import { judgeEvents } from '../../../consensus/chain/events.ts'
-import { isLocked, verdictOf } from '../../../consensus/chain/reference.ts'
+import { bandPpm, isLocked, verdictOf } from '../../../consensus/chain/reference.ts'
 import type { MeshState, SiteEvent } from '../../../consensus/chain/types.ts'
 import { SILENT } from '../../../node/sensing/coherence/engine.ts'
 import { mulberry32, quantise, type Disturbance } from '../../../node/sensing/coherence/index.ts'
 import { SiteEngine } from '../../../node/sensing/coherence/site-engine.ts'
+import type { Learned } from '../../../node/sensing/signals/learned.ts'
 import { NamedSignal } from '../../../node/sensing/signals/own-signal.ts'
 import { Excursions } from '../../../node/sensing/signals/reference/excursions.ts'
 import { pack, unpack } from '../../../node/sensing/signals/reference/packing.ts'
@@ -55,6 +56,8 @@ export interface ReplayOptions {
   /** How the slots travel: as in a small mesh, as in a large one, or as release 0.6.0 sends them. */
   wire?: 'whole' | 'packed' | 'old'
   signsEvents?: boolean
+  /** What the site knew before a restart. */
+  learned?: Learned
   /** The first second that gets an epoch. */
   fromS?: number
 }
@@ -79,12 +82,13 @@ export class ReplayedSite {
     this.#options = options
     this.excursions = new Excursions({
       nominalHz: settings.rhythmHz,
-      chain: () => ({ bandPpm: 1000, height: this.height }),
+      chain: () => ({ bandPpm: bandPpm({}, settings.rhythmHz), height: this.height }),
       note: (event) => this.journal.push(event),
     })
     this.signal = new NamedSignal(settings, {
       meshTime: { now: () => 1000 * (START_S + this.#nowS), boundMs: () => 0, fromHost: (ms: number) => ms } as never,
       now: () => 1000 * this.#nowS,
+      ...(options.learned && { learned: options.learned }),
       onSlot: (slot, finding) => {
         this.heard.add(
           slotsFromBytes(slotsToBytes([slot]), options.wire === 'old' ? undefined : tracksToBytes([slot]))[0]!,

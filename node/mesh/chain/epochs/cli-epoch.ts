@@ -5,7 +5,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { exportEpoch, listEpochs, showEpoch } from '../routes.ts'
 import type { EpochRow } from '../schemas.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
-import { epochsText, epochText, resolutionPairs } from '../text.ts'
+import { epochsText, epochText, listClaims, resolutionPairs } from '../text.ts'
 import { STDOUT } from '../../../base/cli/output.ts'
 import { usualCid } from '../../../../protocols/shared/content-path.ts'
 import { noteCut, widthOf, type Io } from '../../../base/cli/io.ts'
@@ -161,7 +161,10 @@ function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }
 function reportPairs({ report }: VerifiedEpoch): [string, string][] {
   if (report === undefined) return []
   const fate = report.counted ? 'it was counted' : 'it counted as zero, because it has another rhythm or reference'
-  return [['report', `the report of ${printable(report.name)} is in the summary of the cell ${report.cell}; ${fate}`]]
+  return [
+    ['report', `the report of ${printable(report.name)} is in the summary of the cell ${report.cell}; ${fate}`],
+    ...listClaims(report),
+  ]
 }
 
 function trustedText({ trust, mesh, checkpoint }: VerifiedEpoch): string {

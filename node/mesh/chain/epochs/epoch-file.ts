@@ -26,7 +26,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
 import { complexOf, epochDocument } from '../documents.ts'
 import { provedReport } from '../reports/exported-reports.ts'
-import { valueRow } from '../reports/verdict-rows.ts'
+import { describeReport } from '../reports/verdict-rows.ts'
 import { createEpochPorts } from './epoch-ports.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { EpochDocument } from '../schemas.ts'
@@ -101,7 +101,7 @@ function provedRow(
   const { author, sync, omega = 0, reference = 'oscillator' } = report
   const hasRhythm = state === undefined || countSites(state, summariesIn(header.mesh, reports)).rhythm === omega
   const counted = hasRhythm && reference === (header.reference?.used ?? 'oscillator')
-  return { ...namesIn(genesis).named(author), cell, t: complexOf(sync), counted, omega, ...valueRow(report) }
+  return { ...namesIn(genesis).named(author), cell, t: complexOf(sync), counted, omega, ...describeReport(report) }
 }
 
 /** Returns the previous state if the exporter included it. For the first epoch it follows from the genesis. */

@@ -9,7 +9,7 @@ import {
 import type { EpochBlock, MeshState } from '../../../../consensus/chain/types.ts'
 import { Q30_ONE } from '../../../../wasm/index.ts'
 import type { Naming } from '../documents.ts'
-import type { EpochDocument } from '../schemas.ts'
+import type { EpochDocument, SignedEvent } from '../schemas.ts'
 import { isOfCell, valueRow } from './verdict-rows.ts'
 
 /** The number of reports in a block, including those in its summaries. */
@@ -45,7 +45,10 @@ export function summaryRows(
         const { cell } = summary
         const t: [number, number] = [re / Q30_ONE, im / Q30_ONE]
         if (name === undefined || !isOfCell(name.author, cell, naming)) return []
-        return { ...named(name.author), cell, t, counted: counts(cell, site), omega, ...valueRow(site) }
+        // The events of a summary are ranked, so only that of a lone site is known to be its own.
+        const { event, ...row } = valueRow(site)
+        const own = event !== undefined && summary.size === 1 && { event }
+        return { ...named(name.author), cell, t, counted: counts(cell, site), omega, ...row, ...own }
       }),
     ),
     summaries: summaries.map((summary) => {
@@ -60,7 +63,14 @@ export function summaryRows(
         t: [mean(0), mean(1)],
         root: Buffer.from(root).toString('hex'),
         signers: signers.map((key) => named(key).name),
+        ...(summary.event && { events: groupEvents(sitesIn(summary)) }),
       }
     }),
   }
+}
+
+function groupEvents(sites: readonly SummarisedSite[]): (SignedEvent & { sites: number })[] {
+  const events = sites.flatMap((site) => valueRow(site).event ?? [])
+  const groups = Map.groupBy(events, (event) => JSON.stringify(event))
+  return [...groups.values()].map((equal) => ({ ...equal[0]!, sites: equal.length }))
 }

@@ -1,5 +1,8 @@
+import { convertToHertz } from '../../../../consensus/chain/events.ts'
 import { dissentersAmong, hertzOf, nominalHzOf, type WeighedSite } from '../../../../consensus/chain/reference.ts'
 import type { AgreedEvent, EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
+import type { PhaseReport } from '../../../../protocols/phase/index.ts'
+import { Q30_ONE } from '../../../../wasm/index.ts'
 import type { Naming } from '../documents.ts'
 import type { Dissenter, SignedEvent, Verdict } from '../schemas.ts'
 import { describeClocks } from './lock-rows.ts'
@@ -81,7 +84,34 @@ export function isOfCell(key: Uint8Array, cell: string, { cellOf, certifiedCell 
 
 /** What the row of a report shows beside its T. */
 export function valueRow(value: Omit<SiteValue, 't'> & { omega?: number | undefined }) {
-  return { ...(value.isWarming && { isWarming: true as const }), ...ownFrequency(value) }
+  const { reference, isWarming, frequency, slip, event, omega = 0 } = value
+  return {
+    ...(reference && { reference }),
+    ...(isWarming && { isWarming }),
+    ...ownFrequency(value),
+    ...(frequency && { frequencySpan: { from: iso(frequency.toMs - frequency.spanMs), to: iso(frequency.toMs) } }),
+    ...(slip && { slip }),
+    ...(event && { event: describeEvent(convertToHertz(event, nominalHzOf(omega))) }),
+  }
+}
+
+/** The same for a report that is at hand whole, with all else that its author has signed. */
+export function describeReport(report: PhaseReport) {
+  const { epoch, seq, time: timeMs, periodMs, emissary, master, nEffMilli, collapsed, alignment, heads } = report
+  const toComplex = ([re, im]: readonly [number, number]): [number, number] => [re / Q30_ONE, im / Q30_ONE]
+  const signed = {
+    epoch,
+    seq,
+    timeMs,
+    periodMs,
+    emissary: toComplex(emissary),
+    master: master && toComplex(master),
+    nEff: nEffMilli / 1000,
+    collapsed,
+    alignment: alignment && { magnitude: alignment.magnitude / Q30_ONE, argument: alignment.argument / 1e6 },
+    heads: heads.map((head) => Buffer.from(head).toString('hex')),
+  }
+  return { ...valueRow(report), signed }
 }
 
 function ownFrequency({ frequency, omega = 0 }: Pick<WeighedSite, 'frequency' | 'omega'>): { frequencyHz?: number } {

@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { magnitudeSquared } from '../complex.ts'
 import { MIN_EFFECTIVE_SAMPLES } from '../constants.ts'
@@ -9,15 +10,25 @@ import { until } from '../ingest/transforms.ts'
 import { falseAlarm } from '../statistics.ts'
 import { createTransducer, step, type TransducerState } from '../transducer.ts'
 import type { Wav } from '../wav/wav.ts'
+import type { Reading } from '../goertzel.ts'
+import { chooseForReadings, chooseForTable, isIncomplete, lacksRhythm, lacksWindow, type Chosen } from './choose.ts'
 import { readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
-import { evenRate, headOf, isEven, readHead, type Head } from './even.ts'
-import { isOne, need, signalOf, transducerOf, type AnalyzeOptions } from './options.ts'
+import { evenRate, headOf, isEven, readHead } from './even.ts'
+import { FrequencyMeter, type RecordedFrequency } from './frequency.ts'
+import { need, signalOf, transducerOf, type AnalyzeOptions } from './options.ts'
 import { createTrace, finish, MAX_INTERVALS, MAX_POINTS, note, type SeriesPoint, type Trace } from './trace.ts'
 import { analyzeByFormat, chooseWavTiming, readWavChannel } from './wav-input.ts'
 
 export type { AnalyzeOptions } from './options.ts'
 export type { SeriesPoint } from './trace.ts'
+
+/** The rhythm of a WAV file is chosen from this many samples. */
+const HEAD_SAMPLES = 2 ** 20
+/** Following the frequency costs more than all the rest, so a larger table gets it only if something was left to choose. */
+const MAX_FOLLOWED_BYTES = 2 ** 22
+
+type Deps = IngestDeps & { readonly followsFrequency?: boolean }
 
 /** The document of `coherence analyze --json`. */
 export interface AnalysisResult {
@@ -45,6 +56,9 @@ export interface AnalysisResult {
   readonly intervals: readonly (readonly [number, number])[]
   readonly series: readonly SeriesPoint[]
   readonly warnings: readonly string[]
+  /** Null if no rhythm near `omega` could be followed, and absent if that was not tried. */
+  readonly frequency?: RecordedFrequency | null
+  readonly chosen?: Chosen
 }
 
 /**
@@ -61,37 +75,76 @@ export async function analyze(options: AnalyzeOptions, deps: IngestDeps): Promis
 async function analyzeWav(options: AnalyzeOptions, deps: IngestDeps, wav: Wav): Promise<AnalysisResult> {
   const [{ column = '1', phaseColumn, referenceColumn }, { channels }] = [options, wav.header]
   need((phaseColumn ?? referenceColumn) === undefined, 'a WAV file holds no phases: use --column or --columns')
-  const readings = readWavChannel(wav, wav.findChannel(column))
-  const result = await analyzeTable({ ...options, ...chooseWavTiming(wav, options), column }, { ...deps, readings })
+  const rest = readWavChannel(wav, wav.findChannel(column))
+  const chunks: Reading[][] = []
+  const isOpen = lacksRhythm(options) || lacksWindow(options)
+  for (
+    let count = 0, next;
+    isOpen && count < HEAD_SAMPLES && !(next = await rest.next()).done;
+    count += next.value.length
+  )
+    chunks.push(next.value)
+  if (isOpen && chunks.flat().length === 0) throw emptyInput(options, 0)
+  const chosen = isOpen ? chooseForReadings(options, chunks.flat()) : undefined
+  const all = { ...options, ...chosen, column }
+  const more = { readings: replayed(chunks, rest), followsFrequency: true }
+  const result = {
+    ...(await analyzeTable({ ...all, ...chooseWavTiming(wav, all) }, { ...deps, ...more })),
+    ...(chosen && { chosen }),
+  }
   if (channels === 1 || options.column !== undefined) return result
   return { ...result, warnings: [`channel 1 of ${channels} was read; --column chooses another`, ...result.warnings] }
 }
 
 async function analyzeEdfOrTable(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
   const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
-  if (edf === undefined) return analyzeTable(options, deps)
-  const { column, phaseColumn, referenceColumn } = options
-  need(
-    isOne(column, phaseColumn),
-    `say which signal to read with --column: ${edf.channels.map(({ label }) => label).join(', ')}`,
-  )
+  if (edf === undefined) {
+    const size =
+      options.file === '-'
+        ? Infinity
+        : await stat(options.file).then(
+            (info) => info.size,
+            () => 0,
+          )
+    return completeAndAnalyze(options, { ...deps, followsFrequency: size <= MAX_FOLLOWED_BYTES })
+  }
+  const { phaseColumn, referenceColumn, column = phaseColumn === undefined ? '1' : undefined } = options
+  need(column === undefined || phaseColumn === undefined, 'give --column or --phase-column, not both')
   const wanted = [column ?? phaseColumn!, ...(referenceColumn === undefined ? [] : [referenceColumn])]
-  const table = edfTable(edf, wanted, column !== undefined, options)
+  const isOpen = lacksRhythm(options) && options.block === undefined
+  const table = edfTable(
+    edf,
+    wanted,
+    column !== undefined,
+    isOpen && column !== undefined ? { ...options, block: 4 } : options,
+  )
   const [name, reference] = table.names
   const columns = { [column === undefined ? 'phaseColumn' : 'column']: name, referenceColumn: reference }
-  return table.described(
-    await analyzeTable({ ...options, ...table.options, ...columns }, { ...deps, stdin: table.stdin }),
-  )
+  const all = { ...options, ...table.options, ...columns, ...(isOpen && { block: undefined }) }
+  const result = await completeAndAnalyze(all, { ...deps, stdin: table.stdin, followsFrequency: true })
+  const isChosen = (options.column ?? phaseColumn) === undefined
+  return table.described(isChosen ? { ...result, chosen: { column: name!, ...result.chosen } } : result)
 }
 
-async function analyzeTable(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
+/** A call that says enough is analysed as it stands. */
+async function completeAndAnalyze(options: AnalyzeOptions, deps: Deps): Promise<AnalysisResult> {
+  if (!isIncomplete(options)) return analyzeTable(options, deps)
+  const live = options.file === '-' ? until(deps.stdin ?? process.stdin, deps.signal) : undefined
+  const head = live === undefined ? await headOf(options.file) : await readHead(live)
+  deps.signal.throwIfAborted()
+  const chosen = await chooseForTable(options, head)
+  const rest = { ...deps, ...(live && { stdin: replayed(head.chunks, live) }), followsFrequency: true }
+  return { ...(await analyzeTable({ ...options, ...chosen }, rest)), chosen }
+}
+
+async function analyzeTable(options: AnalyzeOptions, deps: Deps): Promise<AnalysisResult> {
   const signal = signalOf(options)
   transducerOf(options, signal, signalOmega(signal))
   if (signal.time_column === undefined) return run(options, signal, deps)
   const { source, path = '' } = signal
   const live = until(deps.stdin ?? process.stdin, deps.signal)
   const head = source === 'stdin' ? await readHead(live) : await headOf(path)
-  const stdin = source === 'stdin' ? replayed(head, live) : undefined
+  const stdin = source === 'stdin' ? replayed(head.chunks, live) : undefined
   // The rest of a stream may be unevenly spaced, and a stream cannot be read again.
   const rate = source === 'stdin' && !head.isAll ? undefined : await evenRate(head, options)
   const rest = { ...deps, ...(stdin === undefined ? {} : { stdin }) }
@@ -110,12 +163,12 @@ async function analyzeTable(options: AnalyzeOptions, deps: IngestDeps): Promise<
 /** Thrown when a recording's times start evenly spaced and become uneven later. */
 class UnevenTimes extends Error {}
 
-async function* replayed({ chunks }: Head, rest: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* replayed<Chunk>(chunks: readonly Chunk[], rest: AsyncIterator<Chunk>): AsyncGenerator<Chunk> {
   yield* chunks
   for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value
 }
 
-async function run(options: AnalyzeOptions, signal: SignalConfig, deps: IngestDeps): Promise<AnalysisResult> {
+async function run(options: AnalyzeOptions, signal: SignalConfig, deps: Deps): Promise<AnalysisResult> {
   const omega = signalOmega(signal)
   let state = createTransducer(transducerOf(options, signal, omega))
   const trace = createTrace(options.every)
@@ -124,7 +177,9 @@ async function run(options: AnalyzeOptions, signal: SignalConfig, deps: IngestDe
     hear(heard, event)
     deps.onEvent?.(event)
   }
-  for await (const batch of createIngest(signal, { ahead: FILE_AHEAD, ...deps, onEvent })) {
+  const meter = deps.followsFrequency && omega > 0 ? new FrequencyMeter(omega, options.block === undefined) : undefined
+  const following = meter && { onReadings: (readings: readonly Reading[]) => meter.add(readings) }
+  for await (const batch of createIngest(signal, { ahead: FILE_AHEAD, ...deps, onEvent, ...following })) {
     for (const sample of batch) {
       if (!sample.valid) heard.silent += 1
       state = step(state, sample)
@@ -134,7 +189,8 @@ async function run(options: AnalyzeOptions, signal: SignalConfig, deps: IngestDe
   deps.signal.throwIfAborted()
   finish(trace, state)
   if (state.count === 0) throw emptyInput(options, heard.samples)
-  return resultOf({ state, trace, omega, heard, isRaw: options.block !== undefined })
+  const result = resultOf({ state, trace, omega, heard, isRaw: options.block !== undefined })
+  return meter === undefined ? result : { ...result, frequency: meter.result }
 }
 
 function hear(heard: IngestSummary, event: IngestEvent): void {

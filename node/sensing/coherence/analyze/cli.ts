@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import type { IngestEvent } from '../ingest/events.ts'
-import { omegaText } from '../../../base/cli/rhythm-text.ts'
+import { omegaText, rhythmText } from '../../../base/cli/rhythm-text.ts'
 import { namingFlags } from './flag-words.ts'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
 import { analyzeMatrix, type MatrixOptions } from './matrix.ts'
@@ -13,6 +13,7 @@ import { countArgument, examples, listArgument } from '../../../base/cli/program
 import { list, printable, table } from '../../../base/cli/text.ts'
 
 const MAX_INTERVAL_ROWS = 20
+const MOSTLY_KNOWN = 0.99
 /** A Unix time in 1973. Smaller times are seconds since the start of a recording. */
 const LEAST_DATE_S = 1e8
 
@@ -51,22 +52,33 @@ const ONE_SIGNAL = {
 export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
   const command = coherence
     .command('analyze')
-    .description('analyse the coherence of a recording, offline')
+    .description('find the rhythm of a recording, its frequency and its coherence, offline')
     .argument('<file>', 'CSV, NDJSON, EDF or WAV, or - for stdin')
-    .option('--column <name>', 'the column of raw samples, by name or number; needs --block')
-    .option('--block <n>', 'samples per Goertzel block, at least one cycle', countArgument(2))
+    .option(
+      '--column <name>',
+      'the column of raw samples, by name or number; by default the one with the clearest rhythm',
+    )
+    .option('--block <n>', 'samples per Goertzel block; at least one cycle, which is the default', countArgument(2))
     .option('--phase-column <name>', 'phases in rad')
     .option('--reference-column <name>', 'the column with the phase of a second signal, in rad; replaces omega')
     .option('--rate <hz>', 'samples per second, also as 1/3600', numberArgument)
     .option('--time-column <name>', 'the column of times: seconds, Unix times or dates; DATE,TIME for two columns')
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
     .option('--where <column=value>', 'read only the rows with this value; repeatable', more)
-    .option('--omega <rad/s>', 'the angular frequency to look for', numberArgument)
+    .option(
+      '--omega <rad/s>',
+      'the angular frequency to look for; by default that of the clearest rhythm',
+      numberArgument,
+    )
     .option('--period <s>', 'the period to look for, instead of --omega', numberArgument)
     .addOption(new Option('--form <form>', 'form of the operator').choices(['ref', 'auto', 'cyclic']).default('ref'))
     .option('--lag <n>', 'lag of auto and cyclic, in samples', countArgument(1))
     .option('--tau <s>', 'time constant of the leaky integrator', numberArgument)
-    .option('--tau-max <s>', 'set the time constant by how long a coherent input needs for a lock', numberArgument)
+    .option(
+      '--tau-max <s>',
+      'set the time constant by how long a coherent input needs for a lock; by default 50 blocks',
+      numberArgument,
+    )
     .option('--window <n>', 'average the last N samples instead of using the leaky integrator', countArgument(1))
     .option('--threshold <c>', 'the value of |T|² at which a signal becomes phase-locked', numberArgument, 0.95)
     .option('--bandwidth <part>', 'the fraction of the band that a filtered input occupies', numberArgument)
@@ -91,10 +103,15 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       }
       await printAnalysis(file, flags, io)
     })
+  addExamples(command)
+}
+
+function addExamples(command: Command): void {
   const recording = 'bootstrap/recording/seattle-weather-hourly-normals.csv'
   const daily = `${recording} --column temperature --block 24 --rate 1/3600 --period 86400`
   examples(
     command,
+    `kairos coherence analyze ${recording}`,
     `kairos coherence analyze ${daily} --tau 864000`,
     `kairos coherence analyze ${daily} --window 364 --json`,
     `kairos coherence analyze ${recording} --matrix --block 24 --rate 1/3600 --period 86400`,
@@ -149,6 +166,7 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
   const { t, magnitudeSquared, firstCollapse, intervals } = result
   const facts = list([
     ['input', result.input],
+    ...listChoices(result),
     ['samples', `${result.samples}`],
     ['blocks', `${result.blocks}`],
     ['omega', `${short(result.omega)} rad/s, which is ${omegaText(result.omega)}`],
@@ -158,6 +176,7 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
     ['|T|²', `${magnitudeSquared.toFixed(6)}, ${result.collapsed ? 'phase-locked' : 'not phase-locked'}`],
     ['false alarm', `noise alone reaches ${result.threshold} with probability ≤ ${result.falseAlarm.toPrecision(2)}`],
     ['first phase lock', firstCollapse === null ? 'never' : moment(hasTimes, firstCollapse)],
+    ...listFrequency(result),
   ])
   const rows = intervals
     .slice(0, MAX_INTERVAL_ROWS)
@@ -168,6 +187,27 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
   const width = Math.min(100, stdout.columns ?? 72)
   const plot = { title: titleOf(result), threshold: result.threshold, width, colour: colours(io, stdout) }
   return `${facts}${spans}\n${terminalPlot(curve(result), plot)}`
+}
+
+/** Names each choice as the flag that would repeat it. */
+function listChoices({ chosen = {} }: AnalysisResult): [string, string][] {
+  const flags = Object.entries(chosen).map(([key, value]) => {
+    const flag = key.replace(/S$/, '').replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
+    return `--${flag} ${typeof value === 'number' ? short(value) : /^[\w.,-]+$/.test(value) ? value : JSON.stringify(value)}`
+  })
+  return flags.length === 0 ? [] : [['chosen', printable(flags.join(' '))]]
+}
+
+function listFrequency({ frequency }: AnalysisResult): [string, string][] {
+  if (frequency === undefined) return []
+  if (frequency === null)
+    return [['frequency', 'unknown, because no rhythm near omega could be followed for long enough']]
+  const { hz, lowestHz, highestHz, knownShare } = frequency
+  const part =
+    knownShare < MOSTLY_KNOWN
+      ? `, in the ${Math.round(100 * knownShare)} % of the time in which it could be followed`
+      : ''
+  return [['frequency', `${rhythmText(hz)}; lowest ${rhythmText(lowestHz)}, highest ${rhythmText(highestHz)}${part}`]]
 }
 
 /** Formats a time as a date if the recording has dates, and as seconds otherwise. */

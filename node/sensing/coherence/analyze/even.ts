@@ -46,7 +46,7 @@ export async function readHead(source: AsyncIterator<Uint8Array>): Promise<Head>
  *
  * @returns undefined for other recordings, and for unreadable ones, whose error is reported when they are read
  */
-export async function evenRate({ chunks, isAll }: Head, options: AnalyzeOptions): Promise<number | undefined> {
+export async function evenRate(head: Head, options: AnalyzeOptions): Promise<number | undefined> {
   const times: number[] = []
   const { column, phaseColumn, timeColumn, zone, where } = options
   const reader = new TableReader(
@@ -59,16 +59,20 @@ export async function evenRate({ chunks, isAll }: Head, options: AnalyzeOptions)
     },
   )
   try {
-    const pieces: LineBytes[] = []
-    for await (const some of lineBytes()(from(chunks))) pieces.push(some)
-    // The last line of a part may be cut.
-    for (const some of isAll ? pieces : pieces.slice(0, -1)) reader.take(some)
-    reader.end()
+    await readHeadTable(head, reader)
   } catch {
     return undefined
   }
   const step = evenStep(times)
   return step === undefined ? undefined : 1 / step
+}
+
+export async function readHeadTable({ chunks, isAll }: Head, reader: TableReader): Promise<void> {
+  const pieces: LineBytes[] = []
+  for await (const some of lineBytes()(from(chunks))) pieces.push(some)
+  // The last line of a part may be cut.
+  for (const some of isAll ? pieces : pieces.slice(0, -1)) reader.take(some)
+  reader.end()
 }
 
 async function* from(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {

@@ -1,5 +1,6 @@
 import type { MeshTime } from '../../../base/host/mesh-time.ts'
 import type { Reading } from '../goertzel.ts'
+import { formatOffset } from '../slots/text.ts'
 import type { SignalConfig } from './config.ts'
 import { CountedTimes } from './counted-times.ts'
 import type { Clock } from './events.ts'
@@ -27,8 +28,10 @@ export function wrongTimes(
     const now = (times === 'utc' ? mesh : 2 * mesh - meshTime.fromHost(mesh)) / 1000
     const [isLive, wasLive] = [time, last].map((one) => Math.abs(one - now) <= LIVE_WITHIN_S)
     horizon = now + MAX_AHEAD_S
-    if (time > horizon && (isLive || wasLive)) onDropped('readings with times in the future were dropped')
-    else if (time < last && isLive && wasLive) onDropped('readings with backward times were dropped')
+    if (time > horizon && (isLive || wasLive))
+      onDropped(`readings with times in the future were dropped, ${formatOffset(time - now)} ahead of this node`)
+    else if (time < last && isLive && wasLive)
+      onDropped(`readings with backward times were dropped, ${formatOffset(last - time)} before the last one`)
     else return false
     return true
   }

@@ -174,6 +174,11 @@ export class TableReader {
     return this.#format?.names ?? []
   }
 
+  /** The column or the columns of the times, as the option `time` names them. */
+  get timeColumn(): string | undefined {
+    return this.#format?.time?.columns.map((at) => this.names[at]).join(',')
+  }
+
   /** The series of the present row, if the table names it. */
   get series(): string | undefined {
     return this.#series?.name

@@ -87,8 +87,11 @@ export class OwnReports {
   #repeated(): OwnReport | undefined {
     const [standing, policy, now] = [this.#standing, this.#init.policy(), this.#init.now()]
     if (standing === undefined || policy === undefined) return standing
-    const { time, periodMs, sync } = standing.report
-    const [reported, present] = [{ ...standing.report, t: sync }, this.#init.present()]
+    const { time, periodMs, sync, omega } = standing.report
+    const [reported, present] = [
+      { ...standing.report, t: sync },
+      { ...this.#init.present(), omega },
+    ]
     // A change that may wait for its epoch must not have the report withdrawn meanwhile.
     const hasMoved = moveJudge(policy, now - time)
     const differs = valueJudge(

@@ -22,6 +22,7 @@ import { SavedState } from '../saved-state.ts'
 import type { CoherenceDocument } from '../schemas.ts'
 import { CoherenceService } from '../service.ts'
 import { SignedEvents } from '../signed-events.ts'
+import { SiteEvents } from '../site-events.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from '../summaries/exchange.ts'
 import { warningsOf } from '../warnings.ts'
 import { isReadable, laterFields } from './report-generations.ts'
@@ -39,6 +40,7 @@ export interface Reporting {
   pool: ReportPool
   history: History
   signedEvents: Pick<SignedEvents, 'list' | 'findCoverage'>
+  siteEvents: Pick<SiteEvents, 'list' | 'present' | 'isPartial'>
   coherenceNow(): CoherenceDocument
   /** What people are shown. It is made from the sensors if any feeds the chain, and otherwise from the clocks. */
   overviewNow(source?: SyncOverview['source']): SyncOverview
@@ -73,7 +75,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const summaries = new SummaryExchange({ node, pool, proofs, authors })
   let sites: HeardSites | undefined
   const first = new FirstReference(node)
-  const signedEvents = new SignedEvents(node, () => coherence.feed?.name ?? sites?.signal())
+  const lists = createLists(node, proofs, () => coherence.feed?.name ?? sites?.signal())
   const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
   onNews(coherence, history, () => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
@@ -90,7 +92,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
         ),
       hearSites: (heard) => void (sites = heard),
       ...provideReference(node, coherence, first),
-      signedEvents,
+      ...lists,
       sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
@@ -115,13 +117,17 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
     },
     async stop() {
       first.stop()
-      await signedEvents.stop()
+      await Promise.all([lists.signedEvents.stop(), lists.siteEvents.stop()])
       await authors.stop()
       await publisher.stop()
       await summaries.stop()
       await coherence.stop()
     },
   }
+}
+
+function createLists(node: EarlyContext, proofs: ReportProofs, nameSignal: () => string | undefined) {
+  return { signedEvents: new SignedEvents(node, nameSignal), siteEvents: new SiteEvents(node, proofs, nameSignal) }
 }
 
 /** Calls `listener` when the site's lock or its slip changes. */
@@ -285,7 +291,11 @@ function createPublisher(
     onRepeat(reported, present, noise) {
       const [{ policy }, restedMs] = [chain.state, performance.now() - finalAt]
       const hasMoved = valueJudge(policy, nextReference(chain.state), moveJudge(policy, restedMs))
-      if (!noise.covers(reported, present, policy, restedMs) && hasMoved(reported, present)) chain.pace.wake()
+      if (
+        !noise.covers(reported, present, policy, restedMs) &&
+        hasMoved(reported, { ...present, omega: parts.coherence.feed?.omega })
+      )
+        chain.pace.wake()
     },
     onWithdrawn: () => chain.pace.wake(EPOCHS_TO_COUNT),
     publish: (topic, bytes) => network.publish(topic, bytes),

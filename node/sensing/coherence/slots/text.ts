@@ -14,3 +14,13 @@ export function spanText(ms: number, decimal = withPoint): string {
 export function tenths(value: number, decimal: Decimal): string {
   return decimal(Math.abs(value) < 0.05 ? 0 : value, 1)
 }
+
+/** Says how far a time is off, however wrong its clock is. */
+export function formatOffset(seconds: number): string {
+  const days = seconds / 86_400
+  return days < 2
+    ? spanText(1000 * seconds)
+    : days < 730
+      ? `${days.toFixed(1)} days`
+      : `${(days / 365.25).toFixed(1)} years`
+}

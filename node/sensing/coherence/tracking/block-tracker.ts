@@ -1,8 +1,9 @@
+import { isMains } from '../../../../protocols/shared/mains.ts'
 import { SlotMaker, type Measured, type Sums } from '../slots/maker.ts'
 import { isFast } from './band.ts'
 import type { QuickEmissary } from './quick-emissary.ts'
 import { DEGREE, median, toTurns, TURN } from './turns.ts'
-import { doubt, makeRoughTrack, type Block, type Finding, type Moment, type Rhythm } from './types.ts'
+import { doubt, makeRoughTrack, type Baseline, type Block, type Finding, type Moment, type Rhythm } from './types.ts'
 import { UnwrappedPhase } from './unwrapped.ts'
 
 /** These bound the memory and the work of a slot. */
@@ -18,6 +19,8 @@ const MIN_PEAK = 18
 const MOMENT = { everyS: 0.1, meanS: 0.2, rateS: 0.5, maxNoiseHz: 0.1 }
 /** The voltage is lost after so many blocks below this share of its usual amplitude, which is a mean over `slots`. */
 const DARK = { share: 0.1, blocks: 3, slots: 60 }
+/** The usual voltage falls only over so many slots, and not below this share. A surge counts at most as this factor. */
+const SAG = { slots: 3600, share: 0.5, surge: 4 }
 
 /** Tracks mains, other fast rhythms and all phases. It fits short blocks, and unwraps those of each slot's window. */
 export class BlockTracker {
@@ -26,13 +29,14 @@ export class BlockTracker {
   readonly #maker: SlotMaker
   readonly #emissary: QuickEmissary | undefined
   #blocks: Block[] = []
-  #usualAmplitude = 0
+  readonly #usual: Baseline
 
-  constructor(rhythm: Rhythm, emissary?: QuickEmissary) {
+  constructor(rhythm: Rhythm, usual: Baseline, emissary?: QuickEmissary) {
     const { nominalHz, slotS, arePhases, band } = rhythm
     // Within a block, a phase at the edge of the band moves by a tenth of a turn.
     const blocksHz = arePhases ? Math.max(nominalHz, 10 * (band[1] - nominalHz)) : nominalHz
     this.#rhythm = rhythm
+    this.#usual = usual
     this.#emissary = emissary
     this.#blockS = slotS / Math.min(MAX_BLOCKS, Math.ceil(blocksHz * slotS - 1e-6))
     const shape = { omega: TURN * nominalHz, slotUs: 1e6 * this.#blockS }
@@ -45,18 +49,27 @@ export class BlockTracker {
 
   /** Measures the slot that begins at this time. */
   measure(timeS: number): Finding {
-    const { slotS } = this.#rhythm
+    const { slotS, nominalHz } = this.#rhythm
     const window = this.#blocks.filter((block) => Math.abs(block.timeS - timeS) <= slotS)
     this.#blocks = this.#blocks.filter((block) => block.timeS >= timeS)
     const amplitude = median(window.map((block) => block.amplitude))
-    const dark = isFast(this.#rhythm) ? this.#findDarkness(window) : undefined
-    const isDark = amplitude <= DARK.share * this.#usualAmplitude
+    const hasVoltage = isMains(nominalHz)
+    const dark = hasVoltage ? this.#findDarkness(window) : undefined
+    const isDark = amplitude <= DARK.share * this.#usual.amplitude
     const found = this.#follow(window, timeS, amplitude)
-    if (found.track.isLevel || (found.track.state === 'exact' && !isDark))
-      this.#usualAmplitude += (amplitude - this.#usualAmplitude) / (this.#usualAmplitude > 0 ? DARK.slots : 1)
+    if (found.track.isLevel || (found.track.state === 'exact' && !isDark)) this.#learn(amplitude, hasVoltage)
     // A wave that is far from the band leaves no trace in the blocks.
-    const isElsewhere = this.#usualAmplitude === 0 && window.every(({ variance }) => variance > 0)
+    const isElsewhere = this.#usual.amplitude === 0 && window.every(({ variance }) => variance > 0)
     return { ...(isDark ? doubt(isElsewhere ? 'outside-band' : 'no-signal') : found), ...(dark && { dark }) }
+  }
+
+  /** The baseline of the mains defines a loss of voltage, so it learns neither from that loss nor from a sag before it. */
+  #learn(amplitude: number, hasVoltage: boolean): void {
+    const usual = this.#usual.amplitude
+    if (usual === 0) this.#usual.amplitude = amplitude
+    else if (!hasVoltage) this.#usual.amplitude += (amplitude - usual) / DARK.slots
+    else if (amplitude > usual) this.#usual.amplitude += (Math.min(amplitude, SAG.surge * usual) - usual) / DARK.slots
+    else if (amplitude > SAG.share * usual) this.#usual.amplitude += (amplitude - usual) / SAG.slots
   }
 
   #take(number: number, measured: Measured, sums: Sums): void {
@@ -152,7 +165,7 @@ export class BlockTracker {
     let dark: Finding['dark']
     let run = 0
     for (const [k, { amplitude, timeS }] of window.entries()) {
-      run = amplitude < DARK.share * this.#usualAmplitude ? run + 1 : 0
+      run = amplitude < DARK.share * this.#usual.amplitude ? run + 1 : 0
       if (run >= DARK.blocks) dark = [dark?.[0] ?? window[k + 1 - run]!.timeS, timeS]
     }
     return dark

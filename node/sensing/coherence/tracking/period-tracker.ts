@@ -15,6 +15,8 @@ const USUAL = { findings: 15, factor: 1.4 }
 const LOST = { share: 2e-3, part: 0.15 }
 /** A new pace counts at once if it shows in so many of the slowest cycles, and explains this share of the variance. */
 const CHANGE = { cycles: 1.6, share: 0.7 }
+/** The pace from before an artefact is the median of so many findings. */
+const FORMER_FINDINGS = 61
 /** If the means keep less than this share of the readings' variance, they may only hold an alias of a fast wave. */
 const MIN_KEPT_VARIANCE = 0.01
 
@@ -32,6 +34,7 @@ export class PeriodTracker {
   readonly #binS: number
   readonly #bins: Bin[] = []
   readonly #findings: number[] = []
+  readonly #history: { hz: number; share: number }[] = []
   /** The last frequency that was found, and the share of the variance that its fits explained. */
   #held: { hz: number; share: number } | undefined
 
@@ -56,7 +59,7 @@ export class PeriodTracker {
   /** Takes note of a frequency that the fit at the nominal one has shown. */
   confirm(hz: number, share: number): void {
     this.#remember(hz)
-    this.#held = { hz, share }
+    this.#hold(hz, share)
   }
 
   /** Measures the slot that begins at this time. @param variance - that of the slot's readings */
@@ -72,14 +75,30 @@ export class PeriodTracker {
     const usual = median(this.#findings)
     const isUsual = found < USUAL.factor * usual && usual < USUAL.factor * found
     if (isUsual && !this.#isInBand(found)) return doubt('outside-band')
+    if (!isUsual) this.#recall(bins, timeS, variance)
     const fit = this.#fit(bins, timeS, variance, isUsual ? found : this.#held?.hz)
     const usualShare = this.#held?.share ?? fit?.share ?? 0
     const changed = (fit?.share ?? 0) < CHANGE.share * usualShare && this.#followChange(bins, timeS, variance)
     if (changed) return changed
     if (fit === undefined) return doubt('noisy')
-    if (isUsual) this.#held = { hz: found, share: usualShare + (fit.share - usualShare) / WINDOW_SLOTS }
+    if (isUsual) this.#hold(found, usualShare + (fit.share - usualShare) / WINDOW_SLOTS)
     if (fit.share < LOST.part * usualShare) return doubt('noisy')
     return isUsual ? fit : { ...fit, track: { ...fit.track, state: 'held' } }
+  }
+
+  #hold(hz: number, share: number): void {
+    this.#held = { hz, share }
+    if (this.#history.push(this.#held) > FORMER_FINDINGS) this.#history.shift()
+  }
+
+  /** An artefact can pass for a new pace. The former pace returns as soon as it explains the wave better again. */
+  #recall(bins: readonly Bin[], timeS: number, variance: number): void {
+    const former = this.#history.toSorted((a, b) => a.hz - b.hz)[this.#history.length >> 1]
+    if (former === undefined || Math.max(former.hz / this.#held!.hz, this.#held!.hz / former.hz) < USUAL.factor) return
+    const [before, now] = [former, this.#held!].map(({ hz }) => this.#fit(bins, timeS, variance, hz)?.share ?? 0)
+    if (before! <= Math.max(now!, CHANGE.share * former.share)) return
+    this.#findings.fill(former.hz)
+    this.#held = former
   }
 
   /** The whole window shows a new pace only after several slots, so its end is tried alone. */

@@ -22,6 +22,11 @@ export function median(values: readonly number[]): number {
   return new Float64Array(values).sort()[values.length >> 1] ?? NaN
 }
 
+/** Whether a site itself doubts this slot of a slow rhythm. */
+export function isDoubtful({ track }: TrackedSlot): boolean {
+  return track !== undefined && (track.hasJump ? track.state !== 'exact' : !isMeasured(track))
+}
+
 /**
  * Returns conj(u) · v for the same slot of two sites. It is 0 if their frequencies differ by half a turn a slot, because
  * 51 Hz would otherwise seem in step with 50 Hz.

@@ -29,14 +29,21 @@ export interface Moment {
   readonly rate?: number
 }
 
+/** The amplitude against which a loss of voltage is measured. It is 0 until the signal has shown a rhythm. */
+export interface Baseline {
+  amplitude: number
+}
+
 /** What a tracker has found in one slot. Only the track leaves the site. */
 export interface Finding {
   readonly track: Track
   readonly amplitude?: number
   /** These two are measured only for mains and other fast rhythms. */
   readonly moments?: readonly Moment[]
-  /** The first and the last time at which the amplitude was below a tenth. */
+  /** The first and the last time at which the voltage of the mains was below a tenth. */
   readonly dark?: readonly [fromS: number, toS: number]
+  /** The usual amplitude is known to be that of a rhythm, even if no recent slot shows one. */
+  readonly hadRhythm?: boolean
 }
 
 export function doubt(state: Doubt): Finding {

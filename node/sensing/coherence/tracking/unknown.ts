@@ -1,6 +1,6 @@
 import { DOUBTS, type Track, type UnknownReason } from '../../../../protocols/signals/tracks.ts'
 
-export const UNKNOWN_REASONS = ['warming', 'unsteady', ...DOUBTS] as const
+export const UNKNOWN_REASONS = ['warming', 'unsteady', ...DOUBTS, 'clock'] as const
 export type { UnknownReason }
 
 /** @param count - returns the number of slots in a state */

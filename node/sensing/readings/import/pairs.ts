@@ -4,6 +4,7 @@ import { isSeriesKey, MAX_SERIES_BYTES, seriesKey, tagsOf } from '../../../../pr
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isReading, type Columns } from '../format/columns.ts'
 import { PLAIN, tableOf, united, type Table } from '../format/table.ts'
+import { formatOffset } from '../../coherence/index.ts'
 
 const PAIR_BYTES = 16
 const NAME_MARK = -1
@@ -32,9 +33,13 @@ function columnsOfPairs(bytes: Uint8Array): Columns {
 /** @throws {CodedError} E_INPUT_TIME, E_INPUT_NUMBER */
 export function checkReading(timeUs: number, value: number, nowMs: number): void {
   if (timeUs > 1000 * (nowMs + MAX_AHEAD_MS))
-    throw new CodedError('E_INPUT_TIME', 'the time lies in the future', {
-      hint: 'if the times are local, give their zone, such as --zone Europe/Berlin',
-    })
+    throw new CodedError(
+      'E_INPUT_TIME',
+      `the time lies in the future, ${formatOffset(timeUs / 1e6 - nowMs / 1000)} ahead`,
+      {
+        hint: 'if the times are local, give their zone, such as --zone Europe/Berlin',
+      },
+    )
   if (!Number.isInteger(timeUs) || timeUs < 0)
     throw new CodedError('E_INPUT_TIME', `${timeUs} is not a time in whole Unix microseconds`)
   if (!isReading(timeUs, value))

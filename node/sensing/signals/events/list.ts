@@ -1,6 +1,7 @@
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { DocumentOf } from '../../../base/http/route.ts'
 import { describeEvent } from '../../../mesh/chain/index.ts'
+import type { ListedEvent } from '../../coherence/index.ts'
 import type { Site } from '../compare.ts'
 import type { listSignalEvents } from '../routes.ts'
 
@@ -15,22 +16,30 @@ export async function listEvents(
   )
   const hasRhythm = (hz: number): boolean =>
     feeding.some(({ omega }) => Math.abs((omega ?? 0) / (2 * Math.PI * hz) - 1) < 1e-6)
-  const events = []
-  for await (const { signal, event, height, timeMs } of node.signedEvents.list()) {
-    if (signal === undefined ? !hasRhythm(event.nominalHz) : signal !== name) continue
-    // After a rewind, another epoch may have the same height.
-    const isKept = (await node.chain.findHeader(height))?.time === timeMs
-    events.push({ height, ...describeEvent(event), ...(!isKept && { isPruned: true as const }) })
-    if (events.length > limit) break
+  async function collect<Listed extends ListedEvent, More>(all: AsyncIterable<Listed>, more: (one: Listed) => More) {
+    const rows = []
+    for await (const listed of all) {
+      const { signal, event, height, timeMs } = listed
+      if (signal === undefined ? !hasRhythm(event.nominalHz) : signal !== name) continue
+      // After a rewind, another epoch may have the same height.
+      const isKept = (await node.chain.findHeader(height))?.time === timeMs
+      rows.push({ height, ...more(listed), ...describeEvent(event), ...(!isKept && { isPruned: true as const }) })
+      if (rows.length > limit) break
+    }
+    return rows
   }
+  const events = await collect(node.signedEvents.list(), () => ({}))
+  const siteEvents = await collect(node.siteEvents.list(), ({ site, cell }) => ({ ...site, cell }))
   const since = await node.signedEvents.findCoverage()
   const isSigning = node.chain.state.policy.events === true && node.reference() === 'mesh'
   return {
     name,
     feedsChain: feeding.length > 0,
     isSigning,
-    hasMore: events.length > limit,
+    hasMore: Math.max(events.length, siteEvents.length) > limit,
     ...(since && { completeSince: { height: since.height, time: new Date(since.timeMs).toISOString() } }),
     events: events.slice(0, limit),
+    siteEvents: siteEvents.slice(0, limit),
+    ...(node.siteEvents.isPartial && { lacksSiteEvents: true }),
   }
 }

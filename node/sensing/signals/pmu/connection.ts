@@ -12,6 +12,8 @@ import { PmuSession, type Received } from './session.ts'
 const RETRY_MS = 1000
 /** A connection is given up after this long without a data frame. */
 const SILENCE_MS = 5000
+/** With `host` times, a PMU whose clock is further off than this gets its times from this machine's clock. */
+const MAX_OFF_S = { ahead: 2, behind: 10 }
 const OFF_UTC =
   'the PMU’s clock is not synchronised, so its readings give no lag and are not kept; check its antenna, or give --times host'
 
@@ -36,6 +38,7 @@ async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void
   let hasAnswered = false
   while (!stop.aborted) {
     const session = new PmuSession(settings, learned.facts.source)
+    let isClockUnset: boolean | undefined
     try {
       const link = { stop, now: () => signal.meshTimeMs, hasAnswered }
       await converse(settings.pmu!, session, link, ({ batch, problems, hasData }) => {
@@ -45,7 +48,10 @@ async function keepReading(signal: NamedSignal, stop: AbortSignal): Promise<void
         const { source } = session.choice!
         if (!isDeepStrictEqual(source, learned.facts.source)) learned.note({ source })
         if (batch.isClockFree) signal.note(OFF_UTC)
-        signal.take(batch)
+        // Only the first frames of a connection cannot be late, but no frame can be early.
+        const aheadS = batch.times.at(-1)! - signal.meshTimeMs / 1000
+        isClockUnset ||= aheadS > MAX_OFF_S.ahead || (isClockUnset === undefined && aheadS < -MAX_OFF_S.behind)
+        signal.take({ ...batch, isClockUnset: isClockUnset && settings.times === 'host' })
       })
     } catch (error) {
       signal.connectionProblem = describeFailure(settings.pmu!, error)

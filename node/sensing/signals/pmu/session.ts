@@ -109,7 +109,7 @@ export class PmuSession {
     if (frame.body.length !== dataBytes || frame.fraction > timeBase)
       return void problems.push('a data frame does not match the PMU’s configuration')
     received.hasData = true
-    const needsUtc = this.#settings.times !== 'host'
+    const needsUtc = (this.#settings.times ?? 'utc') === 'utc'
     const fault = findFlaggedFault(frame, station, needsUtc)
     const phasor = decodePhasor(frame.body, station, channel)
     if (fault !== undefined || phasor === undefined)

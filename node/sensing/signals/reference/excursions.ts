@@ -18,7 +18,7 @@ const NOTE_MS = 10_000
 
 export interface ExcursionsInit {
   readonly nominalHz: number
-  /** `height` is undefined while epochs sign no events. */
+  /** `bandPpm` is infinite for a rhythm without a band. `height` is undefined while epochs sign no events. */
   chain(): { readonly bandPpm: number; readonly height: number | undefined }
   /** Is called when an event begins, grows and ends, whatever the chain does. */
   note(event: SiteEvent): void
@@ -56,10 +56,11 @@ export class Excursions {
   }
 
   /** Takes what was found in the newest slot. Noise begins no event. */
-  take(series: Series & Shape, { track, moments: all = [], dark }: Finding): void {
+  take(series: Series & Shape, { track, moments: all = [], dark, hadRhythm }: Finding): void {
     const [{ state }, { nominalHz, chain, note }, slotMs] = [this, this.#init, series.slotUs / 1000]
     const [timeMs, hasRhythm] = [Math.round(series.newest!.number * slotMs), track.isLevel || isRhythm(series)]
-    const [{ bandPpm, height }, moments, isUntracked] = [chain(), hasRhythm ? all : [], track.state === 'outside-band']
+    const [{ bandPpm, height }, moments] = [chain(), hasRhythm ? all : []]
+    const isUntracked = track.state === 'outside-band' && bandPpm < Infinity
     const outside = moments.filter(
       ({ hz, noiseHz }) => Math.abs(hz - nominalHz) - noiseHz > (nominalHz * bandPpm) / 1e6,
     )
@@ -68,7 +69,7 @@ export class Excursions {
     )
     this.#expire(timeMs, height)
     const isNew = state.open === undefined
-    if (isNew && (times.length === 0 || !hasRhythm)) return
+    if (isNew && (times.length === 0 || !(hasRhythm || (dark && hadRhythm)))) return
     if (isNew && state.ended?.countedMs !== undefined) state.ended = undefined
     const event = merge(state.open?.event, {
       startMs: times[0] ?? Infinity,

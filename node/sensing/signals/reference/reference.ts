@@ -48,7 +48,8 @@ export class MeshReference implements MeshComparison {
   readonly #hour = new DeepMaster()
   readonly #savedHour: SavedState
   readonly #savedEvent: SavedState
-  readonly #excursions = new WeakMap<NamedSignal, Excursions>()
+  /** An event outlasts a change of its signal's other settings. */
+  #gathering: { key: string; excursions: Excursions } | undefined
   readonly #compare = comparingOnce()
   readonly #stopping = new AbortController()
   #known: { signal: NamedSignal; reading: MeshReading } | undefined
@@ -115,7 +116,7 @@ export class MeshReference implements MeshComparison {
     const compared = readingOf(signal.series, others, this.#compare)
     const mayDissent = Math.min(compared.emissary, compared.master) ** 2 < this.#node.coherence.threshold
     const slip = mayDissent ? findSlip(signal.series, others, this.#compare) : undefined
-    const reading = { ...compared, slip, event: this.#excursions.get(signal)?.event }
+    const reading = { ...compared, slip, event: this.#findExcursions(signal).event }
     this.#known = { signal, reading: signal.hasFreshSlot ? reading : waiting(reading, signal) }
     return this.#known.reading
   }
@@ -219,18 +220,21 @@ export class MeshReference implements MeshComparison {
   #findExcursions(signal: NamedSignal): Excursions {
     const { chain, events } = this.#node
     const { name, rhythmHz: nominalHz = 1 } = signal.settings
-    const excursions =
-      this.#excursions.get(signal) ??
-      new Excursions({
-        nominalHz,
-        chain() {
-          const { policy, height, reference } = chain.state
-          return { bandPpm: bandPpm(policy), height: policy.events && reference?.next === 'mesh' ? height : undefined }
-        },
-        note: (event) =>
-          events.publish('excursion', { signal: name, ...describeEvent(convertToHertz(event, nominalHz)) }),
-      })
-    this.#excursions.set(signal, excursions)
+    const key = `${name} ${nominalHz}`
+    if (this.#gathering?.key === key) return this.#gathering.excursions
+    const excursions = new Excursions({
+      nominalHz,
+      chain() {
+        const { policy, height, reference } = chain.state
+        return {
+          bandPpm: bandPpm(policy, nominalHz),
+          height: policy.events && reference?.next === 'mesh' ? height : undefined,
+        }
+      },
+      note: (event) =>
+        events.publish('excursion', { signal: name, ...describeEvent(convertToHertz(event, nominalHz)) }),
+    })
+    this.#gathering = { key, excursions }
     return excursions
   }
 

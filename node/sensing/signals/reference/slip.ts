@@ -69,6 +69,7 @@ function measureSlip(slots: readonly Both[], cycles: number): number {
 
 function measureGain(before: Both, now: Both, count: number, cycles: number): number {
   const tracks = [...before, ...now].map(({ track }) => track!)
+  if (tracks.some((track) => track?.hasClockDoubt)) return NaN
   if (!tracks.every(isMeasured)) {
     // Only a site of an earlier release, which has no tracks, is judged by its fits at the nominal frequency.
     if (tracks.some((track) => track !== undefined && !isMeasured(track))) return NaN

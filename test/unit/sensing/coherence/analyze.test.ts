@@ -87,14 +87,10 @@ describe('coherence analyze: the library', () => {
         (error: { code: string }) => error.code,
       )
     for (const bad of [
-      { phaseColumn: undefined },
       { column: 'phase', block: 5 },
-      { phaseColumn: undefined, column: 'phase' },
       { rateHz: undefined },
       { timeColumn: 't' },
-      { omega: undefined },
       { periodS: 1 },
-      { tauS: undefined },
       { window: 20 },
       { lag: 2 },
       { every: 0 },
@@ -102,6 +98,8 @@ describe('coherence analyze: the library', () => {
     ] as const) {
       expect(await code(bad), JSON.stringify(bad)).to.equal('E_USAGE')
     }
+    for (const open of [{ phaseColumn: undefined }, { omega: undefined }, { tauS: undefined }])
+      expect(await code(open), JSON.stringify(open)).to.equal('none')
     expect(await code({}, 'phase\n')).to.equal('E_INPUT_EMPTY')
     expect(await code({ phaseColumn: undefined, column: 'phase', block: 400 })).to.equal('E_INPUT_EMPTY')
     const signal = AbortSignal.abort(new Error('stopped'))

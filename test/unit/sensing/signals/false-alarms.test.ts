@@ -47,6 +47,7 @@ describe('what a site must not claim', () => {
     const listed = [3, 2, 1].map((height) => ({ height, timeMs: height, signal: 'x', event: { startMs: 0 } }))
     const node = {
       signedEvents: { list: () => listed, findCoverage: () => listed[2] },
+      siteEvents: { list: () => [] },
       chain: { state: { policy: {} }, findHeader: (height: number) => (height > 1 ? { time: 2 } : undefined) },
     }
     const { events, completeSince } = await listEvents(node as never, { name: 'x', limit: 9 }, [])

@@ -145,7 +145,7 @@ describe('the settings of a signal', () => {
       [{ push: true, level: true, name: 'ls' }, 'subcommand'],
       [{ push: true, rhythmHz: 50, rateHz: 100 }, 'cannot show a rhythm'],
       [{ push: true, rhythmHz: 0.1, slotS: 2 }, 'at least one cycle'],
-      [{ push: true, level: true, times: 'count' }, 'need a rate'],
+      [{ serial: '/dev/ttyUSB0', level: true, times: 'count' }, 'need a rate'],
       [{ mqtt: 'mqtt://host', level: true }, 'address of the broker'],
       [{ mqtt: 'mqtt://me:12/secret@host/a', level: true }, 'address of the broker'],
       [{ mqtt: 'mqtt://me:p@ss/word@host/a', level: true }, 'address of the broker'],

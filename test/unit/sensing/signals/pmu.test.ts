@@ -62,6 +62,25 @@ describe('a stream of IEEE C37.118.2', () => {
     expect(readRms(open([STATION], { times: 'host' }).receive(unlocked))).to.deep.equal([200])
   })
 
+  it('says how far a wrong clock is off, and fits its times to the arrivals with --times count', () => {
+    function hear(times: 'utc' | 'count', offS: number) {
+      checkSettings({ name: 'grid', pmu: 'tcp://pmu', rhythmHz: 50, times })
+      const { signal, clock } = virtualSite('north', { rhythmHz: 50, phases: true, times })
+      for (let k = 0; k < 70; k++) {
+        const sinceS = [0, 1, 2, 3, 4].map((frame) => (5 * k + frame) / 50)
+        clock.time = sinceS[4]!
+        signal.take({ values: sinceS.map((t) => 2 * Math.PI * 49.8 * t), times: sinceS.map((t) => NOW + offS + t) })
+      }
+      return { problem: signal.input.problem, slot: signal.series.newest }
+    }
+    expect(hear('utc', 37).problem).to.include('37.0 s ahead of this node')
+    for (const offS of [37, -86_400]) {
+      const { problem, slot } = hear('count', offS)
+      expect([problem, slot.number - NOW]).to.eql([null, 5])
+      expect(slot.track.offset).to.be.closeTo(-0.2, 1e-3)
+    }
+  })
+
   it('claims no UTC for a free clock, and keeps neither its phases nor those of a dead line', () => {
     function hear(flags: object) {
       const [session, kept] = [open(), []]

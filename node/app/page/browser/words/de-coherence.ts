@@ -5,6 +5,10 @@ export const deCoherence = {
   'The lines of sites in step cover each other. Shading marks a signed event.':
     'Die Linien von Standorten im Gleichtakt verdecken einander. Signierte Ereignisse sind schattiert.',
   'Signed events': 'Signierte Ereignisse',
+  'Events of single sites': 'Ereignisse einzelner Standorte',
+  'Each of these is only that site’s word.': 'Jedes davon ist nur die Aussage dieses Standorts.',
+  'A site’s own word': 'Aussage eines Standorts',
+  'in the cell {0}': 'in der Zelle {0}',
   Beginning: 'Beginn',
   'Epoch {0} (pruned)': 'Epoche {0} (nicht mehr gespeichert)',
   'Proved by': 'Belegt durch',

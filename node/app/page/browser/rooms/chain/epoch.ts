@@ -15,12 +15,15 @@ import { describeSigned, signedIn, sourceOf, titleOf } from './signed.ts'
 /** One epoch: what the operators agreed on, and who signed it. */
 class EpochDialog extends Dialog {
   #height = 0
+  /** The site whose report the saved proof must hold. */
+  #report: string | undefined
   #epoch: EpochDocument | undefined
   readonly #asking = new Action(this)
 
   heading = (): string => t('Epoch {0}', count(this.#height))
 
-  async show(height: number): Promise<void> {
+  async show(height: number, report?: string): Promise<void> {
+    this.#report = report
     this.#height = height
     this.#epoch = undefined
     this.requestUpdate()
@@ -44,6 +47,7 @@ class EpochDialog extends Dialog {
       ...signedFacts(epoch),
       ...verdictFacts(epoch),
       ...listEventFacts(epoch),
+      ...listSiteClaims(epoch),
       [
         t('Signed by'),
         t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
@@ -79,9 +83,9 @@ class EpochDialog extends Dialog {
   }
 
   #export(): void {
-    const height = this.#height
+    const [height, report] = [this.#height, this.#report]
     void this.#asking.run(async () => {
-      const file = await bytes<typeof exportEpoch>('/api/v1/epochs/export', { height })
+      const file = await bytes<typeof exportEpoch>('/api/v1/epochs/export', { height, ...(report && { report }) })
       save(`epoch-${height}`, new Blob([file as Uint8Array<ArrayBuffer>]))
     })
   }
@@ -114,6 +118,17 @@ function listEventFacts({ event, split = [] }: EpochDocument): [string, string][
     return [t('Group at {0}', rhythm(hz)), list([...named.map(({ name }) => name), ...unnamed])]
   })
   return event === undefined ? groups : [...groups, [t('Event'), `${date(event.start)}: ${describeEvent(event)}`]]
+}
+
+function listSiteClaims({ reportRows, summaries = [] }: EpochDocument): [string, string][] {
+  const unnamed = summaries.flatMap(({ cell, reports, events = [] }) =>
+    reports === 1
+      ? []
+      : events.map((event) => ({ name: `${t('in the cell {0}', cell)} (${count(event.sites)})`, event })),
+  )
+  return [...reportRows, ...unnamed].flatMap(({ name, event }): [string, string][] =>
+    event ? [[t('A site’s own word'), `${name}, ${date(event.start)}: ${describeEvent(event)}`]] : [],
+  )
 }
 
 export function describeEvent(event: NonNullable<EpochDocument['event']>): string {

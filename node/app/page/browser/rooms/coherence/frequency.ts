@@ -18,7 +18,8 @@ const MAX_EVENTS = 10
 /** The axis spans at least this share of the frequency, so that rounding does not look like an event. */
 const LEAST_SPAN = 0.001
 
-type SignedEvent = DocumentOf<typeof listSignalEvents>['events'][number]
+type Listed = Pick<DocumentOf<typeof listSignalEvents>, 'events' | 'siteEvents'>
+type SignedEvent = Listed['events'][number]
 
 interface Line {
   peerId: string
@@ -48,21 +49,21 @@ class FrequencyPlot extends PlotElement {
     })
   }
 
-  async #loadEvents(signal: AbortSignal): Promise<SignedEvent[]> {
-    if (!this.feedsChain) return []
+  async #loadEvents(signal: AbortSignal): Promise<Listed | undefined> {
+    if (!this.feedsChain) return undefined
     const path = `/api/v1/signals/${this.name}/events`
-    return (await get<typeof listSignalEvents>(path as never, { limit: MAX_EVENTS } as never, signal)).events
+    return get<typeof listSignalEvents>(path as never, { limit: MAX_EVENTS } as never, signal)
   }
 
   override render(): TemplateResult {
-    const [lines, events] = [this.#lines.value ?? [], this.#events.value ?? []]
-    const rows = events.map((event) => [
+    const [lines, { events = [], siteEvents = [] }] = [this.#lines.value ?? [], this.#events.value ?? {}]
+    const listCells = (event: SignedEvent & { peerId?: string }): unknown[] => [
       date(event.start),
       describeEvent(event),
-      html`<button @click=${() => this.querySelector<EpochDialog>('epoch-dialog')!.show(event.height)}>
+      html`<button @click=${() => this.querySelector<EpochDialog>('epoch-dialog')!.show(event.height, event.peerId)}>
         ${event.isPruned ? t('Epoch {0} (pruned)', count(event.height)) : t('Epoch {0}', count(event.height))}
       </button>`,
-    ])
+    ]
     const key = lines.map(
       (line, at) =>
         html`<li>
@@ -77,9 +78,15 @@ class FrequencyPlot extends PlotElement {
       <div class="forecast-plot"></div>
       <p class="quiet">${t('The lines of sites in step cover each other. Shading marks a signed event.')}</p>`
     const table = html`<h3>${t('Signed events')}</h3>
-      ${tableOf([t('Beginning'), t('Event'), t('Proved by')], rows)}<epoch-dialog></epoch-dialog>`
+      ${tableOf([t('Beginning'), t('Event'), t('Proved by')], events.map(listCells))}`
+    const siteRows = siteEvents.map((event) => [event.name ?? t('in the cell {0}', event.cell), ...listCells(event)])
+    const siteTable = html`<h3>${t('Events of single sites')}</h3>
+      ${tableOf([t('Site'), t('Beginning'), t('Event'), t('Proved by')], siteRows)}
+      <p class="quiet">${t('Each of these is only that site’s word.')}</p>`
     return html`${lines.some(({ trace }) => trace.some(([, hz]) => hz !== null)) ? plot : nothing}
-    ${events.length > 0 ? table : nothing} ${problemOfPart(this.#lines.error ?? this.#events.error)}`
+    ${events.length > 0 ? table : nothing} ${siteRows.length > 0 ? siteTable : nothing}
+    ${events.length + siteRows.length > 0 ? html`<epoch-dialog></epoch-dialog>` : nothing}
+    ${problemOfPart(this.#lines.error ?? this.#events.error)}`
   }
 
   override updated(): void {
@@ -112,7 +119,7 @@ class FrequencyPlot extends PlotElement {
       series: [{}, ...strokes.map((stroke) => ({ stroke, width: 1.5, points: { show: false } }))],
       legend: { show: false },
       cursor: { show: false },
-      hooks: { draw: [(plot) => shadeEvents(plot, this.#events.value ?? [], color)] },
+      hooks: { draw: [(plot) => shadeEvents(plot, this.#events.value?.events ?? [], color)] },
     }
     const tables = this.#lines.value!.map(({ trace }): uPlot.AlignedData => [
       trace.map(([ms]) => ms / 1000),
