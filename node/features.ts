@@ -18,6 +18,7 @@ import { folders } from './files/folders/feature.ts'
 import { folderMembers } from './files/folders/members/feature.ts'
 import { forecast } from './ops/forecast/feature.ts'
 import { functions } from './compute/functions/feature.ts'
+import { gates } from './sensing/gate/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
 import { registerFeatures } from './base/host/catalog.ts'
@@ -39,7 +40,7 @@ import { network } from './mesh/network/feature.ts'
 import { page } from './app/page/feature.ts'
 import { pinning } from './files/pinning-api/feature.ts'
 import { pins } from './files/pins/feature.ts'
-import { practice, reminders, suggestions } from './ops/practice/feature.ts'
+import { gatherings, practice, reminders, suggestions } from './ops/practice/feature.ts'
 import { publicPeer } from './files/public-peer/feature.ts'
 import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
@@ -107,6 +108,7 @@ export const OPTIONAL: readonly Feature[] = [
   pinning,
   kubo,
   cluster,
+  gates,
   tokens,
   schemas,
   registers,
@@ -130,6 +132,7 @@ export const OPTIONAL: readonly Feature[] = [
   channels,
   alerts,
   reminders,
+  gatherings,
   forecast,
   recover,
   rollups,

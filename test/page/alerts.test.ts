@@ -46,4 +46,15 @@ describe('the page: alerts and forecasts', () => {
     await page.getByLabel('Series').selectOption('heat')
     await page.locator('forecast-chart').getByText('The series cannot be read.').waitFor()
   })
+
+  it('forecasts from the cached series while the node is off', async () => {
+    const { page } = looking
+    await page.unroute('**/api/v1/forecast?*')
+    await page.evaluate('navigator.serviceWorker.ready.then(() => undefined)')
+    await stage.did('one', ['stop'])
+    await page.reload()
+    await page.getByLabel('Series').selectOption('heat')
+    await page.getByText(/^\s*At .*: about [\d.]+, between[^]*This browser made the forecast/).waitFor()
+    await page.locator('forecast-chart canvas').waitFor()
+  })
 })

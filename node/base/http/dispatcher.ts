@@ -20,6 +20,16 @@ export interface ApiCall {
   subject: string | null
   /** `ok`, or an error code. */
   outcome: string
+  /** What `CallWatcher.begin` returned for this call. */
+  before?: unknown
+}
+
+/** Hears of each call before its handler runs. */
+export interface CallWatcher {
+  /** Returns the state in which a call begins that will be recorded. */
+  begin(): unknown
+  /** Hears of a call that will not be recorded. */
+  skip(route: Route): void
 }
 
 /** Decides on a call whose parameters are valid, and throws to refuse it. */
@@ -76,6 +86,7 @@ export class Dispatcher {
   readonly ownerships: Ownership[] = []
   explainRole = (): RoleExplanation => ({ role: 'different', hint: 'ask a full node of the mesh' })
   nameOf: NameOf | undefined
+  watcher: CallWatcher | undefined
   readonly #uploads = new Uploads()
   readonly #token: string
 
@@ -108,6 +119,7 @@ export class Dispatcher {
     checkAction(call.caller, route)
     call.params = validateParams(route.params, await call.readInput())
     const record = route.policy === 'admin' && !route.isUnnoted ? this.#recorder(call) : undefined
+    if (record === undefined) this.watcher?.skip(route)
     try {
       checkResources(call.caller, route, call.params)
       for (const authorize of this.authorizers) await authorize(route, call)
@@ -139,11 +151,12 @@ export class Dispatcher {
 
   #recorder(call: Exchange<unknown>): (outcome: string) => void {
     const { route, params, caller } = call
+    const begun = this.watcher && { before: this.watcher.begin() }
     // The listeners run later, so that the caller does not wait for them.
     return (outcome) =>
       void setImmediate(() => {
         const subject = subjectOf(route, params, call.createdCid)
-        const record = { method: route.method, path: route.path, caller: caller.name, subject, outcome }
+        const record = { method: route.method, path: route.path, caller: caller.name, subject, outcome, ...begun }
         for (const listener of this.callListeners) listener(record)
       })
   }

@@ -39,6 +39,8 @@ export interface FeatureApi {
   url(): string
   /** Registers a check for every call of every transport. */
   authorize(authorizer: Authorizer): void
+  /** Registers the journal, which notes the state before a call and counts the calls that it leaves out. */
+  watchCalls(watcher: Dispatcher['watcher']): void
   /** Registers the source of the names that stand for peer ids in the messages of errors. */
   namePeers(nameOf: NameOf): void
   /** Lets tokens use resources that they have made themselves, although their rights do not cover these. */
@@ -101,6 +103,7 @@ export class ApiHost {
         authenticateConnection: (socket) => dispatcher.authenticate({ headers: {}, socket }),
         url: () => this.#listener?.url ?? '',
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
+        watchCalls: (watcher) => void (dispatcher.watcher = watcher),
         namePeers: (nameOf) => void (dispatcher.nameOf = nameOf),
         recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
         explainRole: (explain) => void (dispatcher.explainRole = explain),

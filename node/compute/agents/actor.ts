@@ -13,6 +13,8 @@ import type { StepContext, Failed, Mail, Timer, Work } from './work.ts'
 const OUTAGE_PAUSE_MS = 1000
 const MAX_UNCOMMITTED = 16
 const MAX_QUEUED_BYTES = 1_048_576
+/** How often an agent looks whether its gate has opened. */
+const GATE_MS = 1000
 const BLOCKED_MS = 30_000
 
 export interface Question extends Mail {
@@ -53,6 +55,8 @@ export class Actor {
   #queuedBytes = 0
   #askedBytes = 0
   #hasGap = false
+  /** The closed gate has dropped an input, of which the agent is yet to be told. */
+  #hasMissed = false
   #isTickQueued = false
   #isRunning = false
   #source = 0
@@ -76,6 +80,11 @@ export class Actor {
 
   get isAwake(): boolean {
     return this.#stepper?.isAwake === true
+  }
+
+  get #isGateClosed(): boolean {
+    const { whenLocked } = this.settings
+    return whenLocked !== undefined && !this.#ports.isGateOpen(whenLocked, this.#name)
   }
 
   close(): void {
@@ -122,6 +131,7 @@ export class Actor {
     }
     const run = async (stepper: Stepper): Promise<void> => {
       count(-1)
+      if (this.#isGateClosed) return void (this.#hasMissed ||= method !== 'tick')
       try {
         void stepper.commit(await this.#try(stepper, { method, arg, from: null }, {}), {})
       } catch (error) {
@@ -138,7 +148,7 @@ export class Actor {
   }
 
   /** Tells an agent with triggers that it may have missed some. */
-  gap(reason: 'moved' | 'overflow' | 'interrupted'): void {
+  gap(reason: 'moved' | 'overflow' | 'interrupted' | 'gate'): void {
     const { on, keys, topics } = this.settings
     if (this.#hasGap || (on ?? keys ?? topics) === undefined) return
     this.notify('gap', { reason })
@@ -219,7 +229,8 @@ export class Actor {
       const mail = work.nextMail()
       const isWaiting = this.#queuedBefore(mail?.number) >= 0 || this.#stepper!.isDiscarded
       const mailAt = mail === undefined ? Infinity : this.#retries.notBefore(mailId(mail.number))
-      const cronAt = Math.max(this.#schedule?.next(work.slot) ?? Infinity, this.#retries.notBefore(cronId(work)))
+      let cronAt = Math.max(this.#schedule?.next(work.slot) ?? Infinity, this.#retries.notBefore(cronId(work)))
+      if (this.#hasMissed || (cronAt <= now && this.#isGateClosed)) cronAt = now + GATE_MS
       at = isWaiting ? now : Math.min(mailAt, this.#nextTimer(work)?.at ?? Infinity, cronAt)
     }
     // The clock may be set while the timer runs, so the timer is short.
@@ -244,6 +255,10 @@ export class Actor {
   /** The sources take turns, so that none can starve another. */
   #next({ work }: Stepper): Input | undefined {
     const now = this.#ports.clock.now()
+    if (this.#hasMissed && !this.#isGateClosed) {
+      this.#hasMissed = false
+      this.gap('gate')
+    }
     if (now < this.#blockedUntil) return this.#queue.shift()
     const mail = work.nextMail()
     const durable = (id: string, message: () => Mail, stepContext: StepContext): Input | undefined =>
@@ -263,7 +278,8 @@ export class Actor {
       },
       () => {
         const due = this.#schedule?.due(work.slot, now)
-        return due && durable(cronId(work), () => ({ method: 'cron', arg: due, from: null }), { slot: due.slot })
+        if (due === undefined || this.#isGateClosed) return undefined
+        return durable(cronId(work), () => ({ method: 'cron', arg: due, from: null }), { slot: due.slot })
       },
     ]
     for (const _ of sources) {

@@ -3,9 +3,10 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import { demand, mayAccess } from '../../base/http/rights.ts'
+import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { addPin } from '../../files/pins/index.ts'
 import { agentStop, collectiveScale } from './commands.ts'
 import type { Context } from './context.ts'
 import { suspensionOf } from './grantors.ts'
@@ -60,7 +61,7 @@ export async function settled(context: Context, name: string, signal: AbortSigna
  * members instead, because only the same member recognises a retry.
  */
 async function gather({ router }: Context, members: string[], { params, caller, signal }: Asking) {
-  const { name: _, each, vote, id, ...question } = params
+  const { name: _, pin: _pin, each, vote, id, ...question } = params
   const enough = new AbortController()
   const ended = anySignal([signal, enough.signal])
   setMaxListeners(0, ended)
@@ -123,6 +124,22 @@ async function askAll(context: Context, call: Asking): Promise<route.Verdict> {
   }
 }
 
+/** Stores a question with its answers and its result as a JSON file, and pins that with the caller's rights. */
+async function pinQuestion({ node, cell }: Context, question: route.Question, { params, caller, signal }: Asking) {
+  const { name } = params
+  const script = collectives.get(cell.tree, name)?.code
+  async function* content(): AsyncGenerator<Uint8Array> {
+    yield Buffer.from(`${JSON.stringify({ collective: name, script, ...question })}\n`)
+  }
+  async function* entries() {
+    yield { path: '', content: content() }
+  }
+  let path = ''
+  for await (const { cid } of node.content.add(entries(), { wrapWithDirectory: false }, signal)) path = cid
+  await node.api.call(addPin, { path, name: `${name} ${question.time}` }, { caller, signal })
+  return path
+}
+
 export function collectiveHandlers(context: Context): Handler[] {
   const { cell, supervisor } = context
   const questions = new Map<string, route.Question>()
@@ -159,14 +176,15 @@ export function collectiveHandlers(context: Context): Handler[] {
       return { collectives: visible.map(([name, record]) => rowOf(context, name, record)) }
     }),
     serve(route.askCollective, async (call) => {
-      const { name, method, arg, each } = call.params
+      const { name, method, arg, each, pin } = call.params
+      if (pin) demand(call.caller, 'pin.write', ALL_RESOURCES)
       const verdict = await askAll(context, call)
       const time = new Date(context.node.clock.now()).toISOString()
       const question = { method, arg: each ?? arg, by: call.caller.name, time, verdict }
       questions.delete(name)
       if (JSON.stringify(question).length <= KEPT_CHARS) questions.set(name, question)
       if (questions.size > KEPT_QUESTIONS) questions.delete(questions.keys().next().value!)
-      return verdict
+      return pin ? { ...verdict, cid: await pinQuestion(context, question, call) } : verdict
     }),
     serve(route.showQuestion, ({ params: { name }, caller }) => {
       const question = questions.get(name) ?? null

@@ -1,5 +1,6 @@
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Gate } from '../../sensing/gate/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
 import type { Batcher } from './steps/batcher.ts'
 import type { Router } from './router.ts'
@@ -12,6 +13,7 @@ export interface Context {
   node: NodeContext
   cell: AttestingState
   tokens: Tokens
+  gate: Gate
   barrier(): Promise<void>
   store: Store
   router: Router

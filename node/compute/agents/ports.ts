@@ -30,6 +30,8 @@ export interface Ports {
   skills: Skills
   /** `after` returns a function that cancels the timer. */
   clock: { now(): number; after(ms: number, run: () => void): () => void }
+  /** Whether a trigger of this agent that needs a lock of the signal may run. */
+  isGateOpen(signal: string, agent: string): boolean
   log(line: string): void
   count(result: 'unchanged' | 'committed' | 'failed' | 'refused'): void
 }

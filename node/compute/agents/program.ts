@@ -5,6 +5,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
+import { requireGates } from '../../sensing/gate/index.ts'
 import { topics } from '../../state/topics/index.ts'
 import { isMarked, needsWeb } from '../sandbox/index.ts'
 import { agentUpdate, agentUpdateProfile } from './commands.ts'
@@ -97,6 +98,9 @@ export async function prepare(context: Context, request: Request, before?: Progr
   for (const [trigger, method] of Object.entries(METHOD_OF))
     if (trigger in settings && !settings.methods.includes(method))
       throw invalid(`the script has no method ${method}, which one of its triggers needs`, `add ${method}(input, me)`)
+  if (settings.whenLocked !== undefined && !Object.keys(METHOD_OF).some((trigger) => trigger in settings))
+    throw invalid('a gate holds back triggers, and there is none', 'add --on, --keys, --topic, --every or --cron')
+  if (settings.whenLocked !== undefined) await requireGates(context.cell)
   return {
     code,
     settings: smallJson(`the ${settings.profile ? 'profile with the ' : ''}list of settings and methods`, settings),

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, peer, stale, staleMark } from '../../base/http/shapes.ts'
+import { gateSignal } from '../../sensing/gate/index.ts'
 import { MAX_MEMBERS, MAX_QUEUE } from './limits.ts'
 
 const RULE = 'must be up to 63 lower-case letters, digits, hyphens and underscores'
@@ -37,6 +38,7 @@ const settings = {
   everyMs: z.int().min(100).max(2_147_483_647).exactOptional().describe('The interval of its method `tick`'),
   cron: z.string().min(1).max(128).exactOptional().describe('The schedule of its method `cron`'),
   zone: z.string().min(1).max(64).exactOptional().describe('The time zone of the schedule; the default is UTC'),
+  whenLocked: gateSignal.exactOptional().describe('Its triggers run only during a lock of this signal, or of `clocks`'),
   labels: pairs.describe('Labels that its node must have'),
   near: z.string().min(1).max(128).exactOptional().describe('The region that it prefers'),
   args: pairs.describe('The value of `me.args`'),
@@ -323,6 +325,7 @@ const verdict = z.object({
   tally: z.array(z.object({ answer: value, votes: count })).describe('The 20 most frequent answers'),
   answers: z.array(z.object({ ...asked, answer: value })),
   missing: z.array(z.object({ ...asked, code: z.string(), message: z.string() })),
+  cid: z.string().exactOptional().describe('With `pin`: the file that has the question, the answers and the result'),
 })
 export type Verdict = z.output<typeof verdict>
 
@@ -335,6 +338,7 @@ export const askCollective = defineRoute({
     ...message,
     each: z.array(value).min(1).max(10_000).exactOptional().describe('Arguments, each of which one member gets'),
     vote: z.enum(VOTES).default('all'),
+    pin: z.boolean().exactOptional().describe('Pin the question, the answers and the result; it needs `pin.write`'),
     timeoutMs,
   }),
   answers: { document: verdict },

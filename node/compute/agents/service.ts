@@ -7,6 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Route } from '../../base/http/route.ts'
 import { parseRights, type Right } from '../../base/http/right-list.ts'
 import { tokens as tokensFeature } from '../../state/tokens/index.ts'
+import { Gate } from '../../sensing/gate/index.ts'
 import { ticker } from '../../base/host/task.ts'
 import { Batcher, sharedBarrier } from './steps/batcher.ts'
 import { answerCall, callSchema, type Call } from './calls.ts'
@@ -42,12 +43,12 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const barrier = sharedBarrier(() => cell.read())
   const secrets = secretsOf(node)
   const store = new Store(cell, tokens, () => secrets.later())
-  const engine = new Engine(node.clock.now)
+  const [engine, gate] = [new Engine(node.clock.now), new Gate(node)]
   const answer = (call: Call) => answerCall({ isEnabled: enabled, host: hosting.open, barrier, store, engine }, call)
   const router = new Router(node, barrier, answer)
   const supervisor = new Supervisor(node, cell, router, enabled)
   const letters: Context['letters'] = new Batcher((items) => submitLetters(cell, items))
-  const context: Context = { node, cell, tokens, barrier, store, router, supervisor, letters, methods: new Map() }
+  const context: Context = { node, cell, tokens, gate, barrier, store, router, supervisor, letters, methods: new Map() }
   const hosting = createHosting(context, engine)
   const dispatcher = new Dispatcher(cell)
   const relay = new EventRelay(node, router)
@@ -97,7 +98,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
 }
 
 /** The host needs the key of the vault, which a new member gets only after some seconds. */
-function createHosting({ node, cell, tokens, barrier, store }: Context, engine: Engine) {
+function createHosting({ node, cell, tokens, gate, barrier, store }: Context, engine: Engine) {
   const steps = node.metrics.counter('kairos_agents_steps_total', 'Steps of agents on this node, by result', ['result'])
   let table: Promise<Map<string, Route>> | undefined
   let isStopped = false
@@ -123,6 +124,7 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
       requireLarge: (excess) => requireLarge(cell, excess),
       script: (code) => store.script(vault, code),
       clock: { now: node.clock.now, after },
+      isGateOpen: (signal, agent) => gate.check(signal, `the agent ${agent.split('.')[0]}`) === undefined,
       count: (result) => steps.inc({ result }),
     }
     const routes = () => (table ??= node.api.routes().then(skillsOf))

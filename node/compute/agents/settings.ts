@@ -22,6 +22,8 @@ export interface Settings {
   everyMs?: number
   cron?: string
   zone?: string
+  /** The signal whose lock its triggers need. */
+  whenLocked?: string
   labels?: Record<string, string>
   near?: string
   args?: Record<string, string>

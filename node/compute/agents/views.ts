@@ -26,12 +26,14 @@ export async function agentRows(context: Context, agents: (readonly [string, Age
     const obstacle = placement.obstacle(record.owner, settings) ?? (seen ? undefined : 'does not answer')
     const isStuck = obstacle !== undefined && placement.choose(settings, record.owner) === undefined
     const activity = problem !== null ? 'failing' : isAwake ? 'awake' : 'asleep'
+    const closed = settings.whenLocked && context.gate.explain(settings.whenLocked)
+    const held = closed ? `its triggers are held back, because ${closed}` : null
     return {
       name,
       node,
       state: isPaused(tree, name) ? 'paused' : seen === undefined ? 'unreachable' : activity,
       reason:
-        problem ?? (obstacle ? `${node} ${obstacle}${isStuck ? ', and no other node can take the agent' : ''}` : null),
+        problem ?? (obstacle ? `${node} ${obstacle}${isStuck ? ', and no other node can take the agent' : ''}` : held),
       code: record.code,
       generation: record.generation,
       steps,

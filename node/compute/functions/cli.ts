@@ -112,10 +112,11 @@ function registerDev(parent: Command, io: Io): void {
   examples(dev, 'kairos function dev shop.ts', 'kairos function dev shop.ts --allow kv.write:shop/ --port 3000')
 }
 
-function publishedText({ name, version, from, allow }: route.VersionRow): string {
+function publishedText({ name, version, from, allow, whenLocked }: route.VersionRow): string {
+  const gate = whenLocked === undefined ? '' : `; it answers only during a lock of ${whenLocked}`
   const origin = from === null ? '' : `, a copy of version ${from}`
   return printable(
-    `${name} is at version ${version}${origin}, with ${allow.length === 0 ? 'no rights' : `the rights ${allow.join(', ')}`}`,
+    `${name} is at version ${version}${origin}, with ${allow.length === 0 ? 'no rights' : `the rights ${allow.join(', ')}`}${gate}`,
   )
 }
 
@@ -125,12 +126,23 @@ function registerDeploy(parent: Command, io: Io): void {
     .argument('<name>', 'lower-case letters, digits and hyphens')
     .argument('<file>', FILE_HELP)
     .addOption(new Option('--no-allow', 'take all rights away'))
+    .option('--when-locked <signal>', 'answer only while the chain signs a lock of this signal, or of clocks')
+    .addOption(new Option('--no-when-locked', 'remove that gate'))
     .option('--unset <key>', 'remove a variable, a secret or a namespace; may be repeated', repeatedArgument)
     .action(
       async (
         name: string,
         file: string,
-        { allow, env = {}, secret, assets, kv, cpu, unset = [] }: Flags & { unset?: string[] },
+        {
+          allow,
+          env = {},
+          secret,
+          assets,
+          kv,
+          cpu,
+          unset = [],
+          whenLocked,
+        }: Flags & { unset?: string[]; whenLocked?: string | false },
       ) => {
         const { packScript } = await import('../sandbox/index.ts')
         const { readAssets } = await import('./cli-assets.ts')
@@ -138,6 +150,7 @@ function registerDeploy(parent: Command, io: Io): void {
         const version = await createClient(io).ask(route.deployFunction, {
           ...params,
           ...(kv && { kv }),
+          ...(whenLocked !== undefined && { whenLocked: whenLocked === false ? null : whenLocked }),
           ...(cpu !== undefined && { cpuMs: cpu }),
           ...(assets !== undefined && { assets: readAssets(assets) }),
           ...(allow !== undefined && { allow: allow || [] }),
@@ -158,7 +171,8 @@ function registerDeploy(parent: Command, io: Io): void {
 }
 
 function registerViews(parent: Command, io: Io): void {
-  const rights = ({ allow, suspension }: route.VersionRow): string => suspension ?? allow.join(', ')
+  const rights = ({ allow, suspension, whenLocked }: route.VersionRow): string =>
+    suspension ?? [...allow, ...(whenLocked ? [`(when ${whenLocked} is locked)`] : [])].join(', ')
   routeVerb(parent, io, route.showFunctionUrl, {
     name: 'url',
     description: 'print the address under which this node serves a function',

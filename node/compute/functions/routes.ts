@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, stale, staleMark } from '../../base/http/shapes.ts'
+import { gateSignal } from '../../sensing/gate/index.ts'
 import { CPU_MS, MAX_ASSETS, MAX_CPU_MS } from './limits.ts'
 
 const name = z
@@ -32,6 +33,7 @@ const versionRow = z
     secrets: z.array(z.string()).describe('The names of its secrets'),
     kv: z.record(z.string(), z.string()).exactOptional().describe('The prefixes of its namespaces'),
     cpuMs: count.exactOptional().describe('The processor time of a request, if it was raised'),
+    whenLocked: gateSignal.exactOptional(),
     suspension: z.string().nullable().describe('Why it is not served'),
     outdated: z
       .array(z.string())
@@ -69,6 +71,10 @@ export const deployFunction = defineRoute({
       .max(MAX_CPU_MS)
       .exactOptional()
       .describe('The processor time of a request; by default that of the current version'),
+    whenLocked: gateSignal
+      .nullable()
+      .exactOptional()
+      .describe('Serve it only during a lock of this signal, or of `clocks`; null removes the gate'),
     unset: z.array(key).max(64).exactOptional().describe('Variables, secrets and namespaces to remove'),
   }),
   answers: { document: versionRow },

@@ -11,6 +11,7 @@ import type { Route } from '../../base/http/route.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { gateway as gatewayFeature, type FunctionPort } from '../../files/gateway/index.ts'
 import { rosterOf } from '../../mesh/cell/index.ts'
+import { Gate } from '../../sensing/gate/index.ts'
 import { tokens as tokensFeature, type Tokens } from '../../state/tokens/index.ts'
 import { createSkills, Fetcher, runsAgents, skillsOf, type Skills } from '../agents/index.ts'
 import { lacksWeb } from '../sandbox/index.ts'
@@ -129,6 +130,13 @@ export async function create(node: NodeContext, config: z.output<typeof section>
 function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabled, skillsOf: skills }: Context) {
   const cell = node.cellState!
   const known = new Map<string, { settings: Settings; loaded: Promise<Loaded> }>()
+  const gate = new Gate(node)
+  const findHindrance = (name: string, settings: Settings): string | undefined => {
+    const suspension = versions.suspensionOf(settings)
+    if (suspension !== undefined) return `it is ${suspension}`
+    const closed = settings.whenLocked && gate.check(settings.whenLocked, `the function ${name}`)
+    return closed && `its gate is closed: ${closed}`
+  }
   let cursor = 0
   function find(name: string): Promise<Loaded> | undefined {
     if (!known.has(name)) {
@@ -137,9 +145,8 @@ function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabl
       const settings = settingsOf(version)
       const caller = callerOf(tokens, name, settings)
       const obstacle = (): string | undefined => {
-        const suspension = versions.suspensionOf(settings)
-        if (suspension !== undefined) return `it is ${suspension}`
-        return known.has(name) || current.get(cell.tree, name) !== undefined ? undefined : 'the function was removed'
+        const isThere = known.has(name) || current.get(cell.tree, name) !== undefined
+        return findHindrance(name, settings) ?? (isThere ? undefined : 'the function was removed')
       }
       const reach = { caller, fetcher, obstacle, perform: skills(caller).perform }
       const loaded = store.get(name, version).then((bundle) => ({
@@ -152,8 +159,8 @@ function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabl
       known.set(name, { settings, loaded })
     }
     const { settings, loaded } = known.get(name)!
-    const suspension = versions.suspensionOf(settings)
-    return suspension === undefined ? loaded : Promise.reject(new Error(`it is ${suspension}`))
+    const hindrance = findHindrance(name, settings)
+    return hindrance === undefined ? loaded : Promise.reject(new Error(hindrance))
   }
   function log(name: string, text: string): void {
     if (!logs.has(name) && current.get(cell.tree, name) === undefined) return

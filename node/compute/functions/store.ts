@@ -25,6 +25,8 @@ export interface Settings {
   secrets: string[]
   kv?: Bundle['kv']
   cpuMs?: Bundle['cpuMs']
+  /** The signal without whose lock the version is not served. */
+  whenLocked?: string | undefined
   by: string
   /** `SUBJECT/ID` of the token whose revocation suspends the version, and the member that signed it. */
   token?: string | undefined

@@ -6,6 +6,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { requireGates } from '../../sensing/gate/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
 import { needsHost } from '../sandbox/index.ts'
 import {
@@ -87,8 +88,13 @@ export class Versions {
 
   rowOf(name: string, version: Version): VersionRow {
     const settings = settingsOf(version)
-    const { by, from = null, env, secrets, kv, cpuMs } = settings
-    const options = { allow: rightsOf(settings), ...(kv && { kv }), ...(cpuMs !== undefined && { cpuMs }) }
+    const { by, from = null, env, secrets, kv, cpuMs, whenLocked } = settings
+    const options = {
+      allow: rightsOf(settings),
+      ...(kv && { kv }),
+      ...(cpuMs !== undefined && { cpuMs }),
+      ...(whenLocked && { whenLocked }),
+    }
     const [time, suspension] = [new Date(version.time).toISOString(), this.suspensionOf(settings) ?? null]
     return { name, version: version.number, code: version.code, time, by, from, ...options, env, secrets, suspension }
   }
@@ -101,14 +107,23 @@ export class Versions {
     const [before] = all
     const bundle = merged(params, before && (await store.get(name, before)))
     const allow = params.allow ?? (before === undefined ? [] : settingsOf(before).allow)
+    const { whenLocked = before && settingsOf(before).whenLocked } = params
     const settings = await this.#granted(
-      { allow, env: Object.keys(bundle.env), secrets: Object.keys(bundle.secrets), kv: bundle.kv, cpuMs: bundle.cpuMs },
+      {
+        allow,
+        whenLocked: whenLocked ?? undefined,
+        env: Object.keys(bundle.env),
+        secrets: Object.keys(bundle.secrets),
+        kv: bundle.kv,
+        cpuMs: bundle.cpuMs,
+      },
       caller,
     )
     const plain = bundle.assets === undefined ? functionDeploy : functionDeployAssets
     const command = (bundle.kv ?? bundle.cpuMs) === undefined ? plain : functionDeployOptions
     if (command !== functionDeploy) await cell.requireKnown(command.type)
     await check(name, randomUUID(), bundle)
+    if (whenLocked) await requireGates(cell)
     const stored = await store.put(name, bundle)
     const row = await this.#publish(name, all, { ...stored, code: codeOfScript(bundle.script), settings }, command)
     const outdated = needsHost(bundle.script) ? this.#parts.outdated() : []

@@ -60,7 +60,8 @@ export class Assigner {
       if (this.#submitters.withdrawalOf(job) !== undefined) continue
       const blocked = job.isAssigned ? this.#loss(job, nodes) : this.#dependency(job)
       if (typeof blocked === 'object' && requests.length < 64) requests.push(blocked)
-      const node = blocked !== undefined || job.isAssigned ? undefined : place(needOf(job), nodes)
+      const node =
+        blocked !== undefined || job.isAssigned || this.#jobStore.checkGate(job) ? undefined : place(needOf(job), nodes)
       if (node === undefined || moves.length === BATCH) continue
       node[job.terms.isIdle ? 'idle' : 'ordinary']++
       moves.push([job.id, job.turn, node.peerId])

@@ -12,18 +12,19 @@ import { jobLogs, planJob, runJob, showJob, type JobDocument, type JobRequest } 
 import { failureOf, logText, verdictsText } from './text.ts'
 
 const MAX_EACH = 1000
-const CELL_ONLY = ['label', 'region', 'idle', 'after', 'each', 'operators', 'agree', 'rerun', 'detach']
+const CELL_ONLY = ['label', 'region', 'idle', 'after', 'each', 'operators', 'agree', 'rerun', 'detach', 'whenLocked']
 const FLAG_OF: Record<string, string> = {
   inputs: '--input',
   memoryBytes: '--memory',
   outputBytes: '--max-output',
   timeLimitSeconds: '--time-limit',
   labels: '--label',
+  whenLocked: '--when-locked',
   args: 'an argument',
 }
 
 interface Flags extends Partial<
-  Pick<JobRequest, 'env' | 'stdin' | 'fuel' | 'after' | 'region' | 'idle' | 'operators' | 'agree'>
+  Pick<JobRequest, 'env' | 'stdin' | 'fuel' | 'after' | 'region' | 'idle' | 'operators' | 'agree' | 'whenLocked'>
 > {
   input?: Record<string, string>
   label?: Record<string, string>
@@ -52,6 +53,7 @@ function jobFlags(command: Command): Command {
     .option('--label <key=value>', 'run only on a node with this label', pairArgument)
     .option('--region <region>', 'prefer nodes with this region label')
     .option('--idle', 'run only on a node that has nothing else to do')
+    .option('--when-locked <signal>', 'run only while the chain signs a lock of this signal, or of clocks')
     .option('--operators <n>', 'have this many operators run it, yours included', countArgument(1, 16))
     .option('--agree <k>', 'how many of them must sign the same result (default: a majority)', countArgument(1, 16))
 }
@@ -60,7 +62,7 @@ function jobFlags(command: Command): Command {
 function requestOf(program: string, args: string[], flags: Flags): JobRequest {
   const { env, stdin, fuel, after, region, idle, operators, agree } = flags
   const limits = { memoryBytes: flags.memory, outputBytes: flags.maxOutput, timeLimitSeconds: flags.timeLimit, fuel }
-  const where = { after, region, idle, operators, agree, labels: flags.label }
+  const where = { after, region, idle, operators, agree, labels: flags.label, whenLocked: flags.whenLocked }
   const name = printable(basename(program)).slice(0, 60)
   const given = { program, name, args, env, stdin, inputs: { ...flags.input, ...flags.each }, ...limits, ...where }
   if ([stdin, ...Object.values(given.inputs)].filter((source) => source === '-').length > 1)
@@ -187,7 +189,10 @@ export function registerRun(job: Command, io: Io): void {
       const client = createClient(io)
       const { request } = await uploaded(client, io, requestOf(program, args, flags))
       const planned = await client.ask(planJob, request)
-      const where = planned.node === null ? 'the job would wait' : `the job would run on ${printable(planned.node)}`
+      const where =
+        planned.node === null
+          ? `the job would wait${planned.closedGate ? printable(`, because ${planned.closedGate}`) : ''}`
+          : `the job would run on ${printable(planned.node)}`
       const verdict = planned.result === null ? where : `the job has the result ${planned.result} already`
       await io.document(planned, () => `${verdict}\n\n${verdictsText(planned.nodes)}`)
     },

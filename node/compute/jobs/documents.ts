@@ -19,7 +19,9 @@ export function verdictsOf(roster: Roster, need: Need, nodes: readonly Candidate
   return verdicts.sort((a, b) => (a.node < b.node ? -1 : 1))
 }
 
-function whyWaiting(jobStore: JobStore, { parsed: { after } }: Entry, nodes: readonly NodeVerdict[]): string {
+function whyWaiting(jobStore: JobStore, job: Entry, nodes: readonly NodeVerdict[]): string {
+  const [{ after }, closed] = [job.parsed, jobStore.checkGate(job)]
+  if (closed !== undefined) return `its gate is closed, because ${closed}`
   if (after !== undefined && jobStore.get(after)?.end?.state !== 'done') return `it follows the job ${after}`
   if (nodes.some(({ obstacle }) => obstacle === null)) return 'it is about to be assigned'
   const groups = [...Map.groupBy(nodes, ({ obstacle }) => obstacle)]
@@ -58,6 +60,7 @@ export function documentOf(
     state,
     node: job.node === undefined || state === 'waiting' ? null : roster.nameOf(job.node),
     reason: nodes === undefined ? whyEnded(roster, job, candidates) : whyWaiting(jobStore, job, nodes),
+    ...(job.parsed.whenLocked !== undefined && { whenLocked: job.parsed.whenLocked }),
     cause: end?.cause ?? null,
     result: end?.result ?? null,
     ...(runtime !== undefined && { runtime }),

@@ -90,7 +90,12 @@ export class Executor {
       const run = this.#runs.get(job.id) ?? { job, phase: 'fetching', log: [], halt: new AbortController() }
       // The configuration may have changed in a restart since the job was assigned.
       const isUnfit = slots === 0 || job.parsed.memoryBytes > memoryBytes
-      if (isUnfit || (job.terms.isIdle && (hasOrdinary || !this.#idle.isIdle))) run.halt.abort()
+      if (
+        isUnfit ||
+        this.#jobStore.checkGate(job) !== undefined ||
+        (job.terms.isIdle && (hasOrdinary || !this.#idle.isIdle))
+      )
+        run.halt.abort()
       if (this.#runs.has(job.id)) continue
       this.#runs.set(job.id, run)
       const work = this.#carryOut(run).finally(() => this.#work.delete(work))
@@ -121,6 +126,8 @@ export class Executor {
         message: messageOf(error),
       }
     })
+    // The leader may still see an open gate, and would give the job back at once.
+    if (end === YIELDED && run.job.parsed.whenLocked !== undefined) await delay(2000, undefined, { ref: false })
     if (end.message !== undefined) end.message = shortened(end.message)
     const how = end === YIELDED ? 'yield' : ACCIDENTS.has(end.cause ?? '') ? 'accident' : 'final'
     const made = [end.result, end.log, end.votes].filter((cid) => cid !== undefined)
@@ -172,7 +179,8 @@ export class Executor {
   async #compute(run: Run, sandbox: Sandbox): Promise<End> {
     const { content } = this.#node
     const { signal } = run.halt
-    const { parsed, terms } = run.job
+    // Other operators get the job without its gate.
+    const [{ whenLocked: _gate, ...parsed }, { terms }] = [run.job.parsed, run.job]
     const previous = parsed.after && this.#jobStore.get(parsed.after)?.end?.result
     // The job that it follows has been submitted again in the meantime.
     if (parsed.after !== undefined && previous === undefined) return YIELDED

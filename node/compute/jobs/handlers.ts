@@ -7,6 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import { Gate, requireGates } from '../../sensing/gate/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
 import { jobCancel, jobs, jobSubmit } from './commands.ts'
 import { documentOf, stateOf, verdictsOf } from './documents.ts'
@@ -95,6 +96,7 @@ export function changeHandlers(parts: Parts): Handler[] {
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
       const rerun = params.rerun || (await hasLostResult(node, jobs.get(cell.tree, id), signal))
+      if (parsed.whenLocked !== undefined) await requireGates(cell)
       const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun }, caller)
       // The job is agreed by now, and it fails with a cause if an input is gone.
       await keep(node, kept, 'job input').catch(() => undefined)
@@ -120,7 +122,9 @@ export function readHandlers(parts: Parts): Handler[] {
       const [need, nodes] = [{ terms, memoryBytes: parsed.memoryBytes }, await withOffers(parts, signal)]
       const [chosen, before] = [place(need, nodes), jobStore.get(id)]
       const result = before?.end?.state === 'done' && before.terms.agree >= terms.agree ? before.end.result! : null
-      return { id, node: chosen ? roster.nameOf(chosen.peerId) : null, result, nodes: verdictsOf(roster, need, nodes) }
+      const closedGate = parsed.whenLocked && new Gate(node).explain(parsed.whenLocked)
+      const where = chosen && !closedGate ? roster.nameOf(chosen.peerId) : null
+      return { id, node: where, result, nodes: verdictsOf(roster, need, nodes), ...(closedGate && { closedGate }) }
     }),
     serve(listJobs, async function* ({ params: { state, stale }, caller }) {
       if (!stale) await cell.read()

@@ -1,5 +1,6 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import type { Gate } from '../../sensing/gate/index.ts'
 import { jobs, runtimes, type Job } from './commands.ts'
 import { specCodec, type Spec } from './spec.ts'
 
@@ -10,12 +11,19 @@ const OTHER_KEYS = ['job-offers', 'tokens'].map(featureMapKeys)
 /** The cell's jobs, decoded once. Listeners hear of every change of the agreed state that may concern jobs. */
 export class JobStore {
   readonly #cell: CellState
+  readonly #gate: Gate
   readonly #entries = new Map<string, Entry>()
   readonly #open = new Map<string, Entry>()
   readonly #listeners = new Set<(changed: readonly Entry[]) => void>()
 
-  constructor(cell: CellState) {
+  constructor(cell: CellState, gate: Gate) {
     this.#cell = cell
+    this.#gate = gate
+  }
+
+  /** @returns why the job's gate is closed on this node, or undefined if the job may run */
+  checkGate({ parsed }: Pick<Entry, 'parsed'>): string | undefined {
+    return this.#gate.check(parsed.whenLocked, 'jobs')
   }
 
   /** @returns a function that stops following the state */

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { lineOfText, stale } from '../../base/http/shapes.ts'
+import { gateSignal } from '../../sensing/gate/index.ts'
 import { DEFAULTS, fields } from './spec.ts'
 
 const state = z.enum(['waiting', 'assigned', 'done', 'failed', 'cancelled', 'disputed'])
@@ -22,6 +23,7 @@ const job = z
     state,
     node: z.string().nullable().describe('The node to which it is or was assigned'),
     reason: z.string().nullable().describe('Why it waits, or how it ended'),
+    whenLocked: gateSignal.exactOptional(),
     cause: z.string().nullable().describe('The kind of failure, such as `time` or `memory`'),
     result: cid.describe('A directory with `stdout`, `exit-code` and `out`'),
     runtime: z.string().exactOptional().describe('The runtime and the version of ICU that made a script’s result'),
@@ -53,6 +55,7 @@ const request = z.strictObject({
   labels: z.record(z.string().max(63), lineOfText(94)).default({}).describe('Labels that the node must have'),
   region: lineOfText(64).exactOptional().describe('Prefer nodes with this region label'),
   idle: z.boolean().default(false).describe('Run only on a node that has nothing else to do'),
+  whenLocked: gateSignal.exactOptional(),
   operators: z.int().min(1).max(16).default(1).describe('How many operators run it, this one included'),
   agree: z.int().min(1).max(16).exactOptional().describe('How many must sign the same result; by default a majority'),
 })
@@ -85,7 +88,13 @@ export const planJob = defineRoute({
   summary: 'Says where a job would run now, and why not elsewhere. Nothing is submitted.',
   params: request,
   answers: {
-    document: z.object({ id: z.string(), node: z.string().nullable(), result: cid, nodes: z.array(nodeVerdict) }),
+    document: z.object({
+      id: z.string(),
+      node: z.string().nullable(),
+      result: cid,
+      nodes: z.array(nodeVerdict),
+      closedGate: z.string().exactOptional().describe('Why its gate is closed'),
+    }),
   },
 })
 

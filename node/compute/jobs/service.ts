@@ -5,6 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { Gate } from '../../sensing/gate/index.ts'
 import { HOST_RUNTIME } from '../sandbox/index.ts'
 import { Assigner } from './assigner.ts'
 import { JobStore, type Entry } from './job-store.ts'
@@ -33,8 +34,11 @@ function servePeers({ node, executor }: Parts, tenantJobs: TenantJobs): Promise<
 
 function checks(parts: Parts): Finding[] {
   const { node, jobStore } = parts
-  const isLate = ({ isAssigned, terms, changedMs }: Entry): boolean =>
-    !isAssigned && !terms.isIdle && node.clock.now() - changedMs > LONG_WAIT_MS
+  const isLate = ({ isAssigned, terms, parsed, changedMs }: Entry): boolean =>
+    !isAssigned &&
+    !terms.isIdle &&
+    jobStore.checkGate({ parsed }) === undefined &&
+    node.clock.now() - changedMs > LONG_WAIT_MS
   const late = jobStore.open().find(isLate)
   const disputed = jobStore.all().find(({ end }) => end?.state === 'disputed')
   const job = disputed ?? late
@@ -78,7 +82,7 @@ function offering({ node, jobStore, executor }: Parts): () => void {
 
 export function create(node: NodeContext, config: JobsConfig): RunningFeature {
   const cell = node.cellState!
-  const jobStore = new JobStore(cell)
+  const jobStore = new JobStore(cell, new Gate(node))
   const roster = new Roster(node, jobStore)
   const executor = new Executor(node, config, jobStore)
   const submitters = new Submitters(node, jobStore)

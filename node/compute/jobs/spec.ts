@@ -5,6 +5,7 @@ import { create as digestOf } from 'multiformats/hashes/digest'
 import { z } from 'zod'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { isCid } from '../../../protocols/shared/content-path.ts'
+import { gateSignal } from '../../sensing/gate/index.ts'
 
 export const MIB = 2 ** 20
 export const DEFAULTS = { memoryBytes: 256 * MIB, outputBytes: 16 * MIB, timeLimitSeconds: 60 }
@@ -52,6 +53,8 @@ const spec = z.strictObject({
   memoryBytes: fields.memoryBytes,
   outputBytes: fields.outputBytes,
   fuel: fields.fuel.exactOptional(),
+  /** It changes no result, but a gated job must not share its id with one that may run at any time. */
+  whenLocked: gateSignal.exactOptional(),
 })
 export type Spec = z.infer<typeof spec>
 

@@ -64,7 +64,7 @@ export async function submissionOf(
     if (cid.length <= MAX_CID_LENGTH) return cid
     throw invalid(`a CID in a job may have at most ${MAX_CID_LENGTH} characters`, 'add the content with `kairos add`')
   }
-  const { args, env, after, memoryBytes, outputBytes, fuel } = request
+  const { args, env, after, memoryBytes, outputBytes, fuel, whenLocked } = request
   const given = Object.entries(request.inputs)
   if (given.length > 32) throw tooLarge()
   if (after !== undefined && AFTER_INPUT in request.inputs)
@@ -78,6 +78,7 @@ export async function submissionOf(
     ...(request.stdin !== undefined && { stdin: await resolve(request.stdin) }),
     ...(after !== undefined && { after }),
     ...(fuel !== undefined && { fuel }),
+    ...(whenLocked !== undefined && { whenLocked }),
     args,
     env,
     memoryBytes,

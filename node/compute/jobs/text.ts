@@ -38,6 +38,7 @@ export function jobText(job: JobDocument, width: number | undefined): string {
     program,
     submitter,
     state,
+    gate: job.whenLocked,
     phase,
     node,
     cause,

@@ -115,7 +115,7 @@ function listText(
     rows.length === 0 ? none : fits ? whole : rows.map((row) => paragraphOf(row, width)).join('\n'),
     ...silences.map(({ id, until, reason }) => printable(`${id} is silenced until ${until}. ${reason}`).trimEnd()),
     watchedText(watched, learning),
-    role === 'witness' || role === 'relay' ? `A ${role} sends no alerts.` : toText([...to, ...browsers]),
+    role === 'relay' ? 'A relay sends no alerts.' : toText([...to, ...browsers]),
   ].join('\n')
 }
 

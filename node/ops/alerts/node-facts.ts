@@ -8,7 +8,7 @@ import type { Condition } from './types.ts'
 
 export const NO_QUORUM = 'no-quorum'
 /** The causes of whatever a missing node brings about. */
-const ABSENCE = [NO_QUORUM, 'member-down/', 'peers']
+const ABSENCE = [NO_QUORUM, 'member-down/', 'peers', 'chain-halted']
 
 /** The warnings of these checks concern how the mesh is set up, and are no incident. Their failures are facts. */
 const OF_SETUP = new Set([
@@ -70,6 +70,7 @@ const CAUSES: Readonly<Record<string, readonly string[]>> = {
   ipns: [NO_QUORUM],
   tasks: [NO_QUORUM],
   signal: ['stalled/default'],
+  witness: ['rewritten/'],
 }
 
 /** The findings of `doctor` that are incidents. */

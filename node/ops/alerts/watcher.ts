@@ -122,6 +122,8 @@ export class Watcher implements Alerts {
 
   /** @param isThorough - whether to compare all signals */
   async look(isThorough = false): Promise<void> {
+    const isWitness = this.#node.membership.self.role === 'witness'
+    const witnessed = isWitness ? await (await import('./witness-facts.ts')).witnessFacts(this.#node) : []
     const nowMs = this.#node.clock.now()
     const absent = absentMembers(this.#node)
     this.#followSettings()
@@ -136,6 +138,7 @@ export class Watcher implements Alerts {
       ...agreed,
       ...listSiteFacts(this.#node.siteEvents.present, agreed, nowMs),
       ...nodeFacts(this.#node, this.#config, absent, this.#plan),
+      ...witnessed,
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),
       ...verdicts.flatMap((verdict) => verdict.conditions),

@@ -7,7 +7,7 @@ import type { Channels } from './types.ts'
 /** Named destinations for messages, such as a webhook or a chat room. */
 export const channels = defineFeature<Channels>({
   name: 'channels',
-  roles: ['full', 'light'],
+  roles: ['full', 'light', 'witness'],
   helpTopic: 'Diagnostics',
   verbs: { channel: () => import('./cli.ts') },
   errors: ERRORS,

@@ -21,6 +21,13 @@ export interface Subject {
   seasons?: number[] | undefined
 }
 
+export const KINDS = new Map<string, Subject['kind']>([
+  ['disk', 'disk'],
+  ['filesystem', 'disk'],
+  ['coherence', 'coherence'],
+  ['own-coherence', 'coherence'],
+])
+
 /** @param forMs - by default an hour, a day for a disk, or as far as the history allows */
 export function forecastOf(subject: Subject, forMs: number | undefined): Forecast {
   const { name, kind, stepMs, endMs, values, seasons = seasonsOf(stepMs) } = subject

@@ -11,6 +11,7 @@ const forecast = z
     stepS: z.number(),
     startMs: z.number().describe('When the first forecast step begins'),
     recent: z.array(z.number().nullable()).describe('The means of the steps before it; null is a gap'),
+    history: z.array(z.number().nullable()).exactOptional().describe('As many of those means as were asked for'),
     point: path.describe('The expected mean of each step'),
     lower: path.describe('The lower bound of the 95 % interval'),
     upper: path,
@@ -30,6 +31,7 @@ export const showForecast = defineRoute({
   params: z.strictObject({
     series: z.string().min(1).max(140),
     forSeconds: z.number().positive().exactOptional().describe('By default an hour, or as far as the history allows'),
+    history: z.int().min(1).max(2016).exactOptional().describe('Also return this many of the last means'),
     readings: z.boolean().exactOptional().describe('Forecast from the last kept reading on. It needs `readings.read`'),
   }),
   answers: { document: forecast },

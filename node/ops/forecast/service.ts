@@ -3,29 +3,26 @@ import { alerts } from '../alerts/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
-import { forecastOf, type Subject } from './document.ts'
+import { forecastOf, KINDS, type Subject } from './document.ts'
 import { keptSeries } from './kept.ts'
-import { showForecast } from './routes.ts'
-
-const KINDS = new Map<string, Subject['kind']>([
-  ['disk', 'disk'],
-  ['filesystem', 'disk'],
-  ['coherence', 'coherence'],
-  ['own-coherence', 'coherence'],
-])
+import { showForecast, type Forecast } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const handler = serve(showForecast, async (call) => {
-    const { series, forSeconds, readings } = call.params
+    const { series, forSeconds, readings, history } = call.params
     const forMs = forSeconds && 1000 * forSeconds
-    if (readings === true) return forecastOf(await keptSeries(node, call, series), forMs)
+    const answer = (subject: Subject): Forecast => ({
+      ...forecastOf(subject, forMs),
+      ...(history && { history: subject.values.slice(-history).map((one) => (Number.isFinite(one) ? one : null)) }),
+    })
+    if (readings === true) return answer(await keptSeries(node, call, series))
     try {
-      return forecastOf(await watchedSeries(node, series), forMs)
+      return answer(await watchedSeries(node, series))
     } catch (error) {
       if (KINDS.has(series) || !/^E_(SHORT_HISTORY|NO_SERIES)$/.test(codeOf(error))) throw error
       // The kept readings may reach further back than this node has watched, for example after an import.
       return keptSeries(node, call, series, node.clock.now())
-        .then((kept) => forecastOf(kept, forMs))
+        .then(answer)
         .catch(() => Promise.reject(error as Error))
     }
   })

@@ -1,6 +1,7 @@
-// Practice has three parts. Each is declared by itself, because they run on different roles and load at different times.
+// Practice has four parts. Each is declared by itself, because they run on different roles and load at different times.
 import { refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { NOBODY } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { QUERIES } from './company/queries.ts'
 
@@ -36,4 +37,21 @@ export const reminders = defineFeature({
   routes: () => import('./reminders/routes.ts'),
   service: () => import('./reminders/service.ts'),
   onDemand: { paths: ['/api/v1/reminders'], isNeeded: (node) => hasStoredState(node, 'reminders') },
+})
+
+/** Times at which the people of a mesh practise a glyph together (docs/features/practice.md). */
+export const gatherings = defineFeature({
+  name: 'gatherings',
+  roles: ['full', 'light'],
+  subcommands: { practice: () => import('./gatherings/cli.ts') },
+  routes: () => import('./gatherings/routes.ts'),
+  queries: {
+    gatherings: {
+      need: NOBODY,
+      inLargeMesh: 'connected',
+      columns: [['GATHERINGS', 0, (row) => String(row.at('gatherings').list().length), 'number']],
+    },
+  },
+  service: () => import('./gatherings/service.ts'),
+  onDemand: { paths: ['/api/v1/gatherings'] },
 })

@@ -16,7 +16,7 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ClockBoard } from './board.ts'
 import { FirstMotion } from './first-motion.ts'
 import { ClockReporter, isNews } from './reporter.ts'
-import { listRows } from './rows.ts'
+import { judgeSelf, listRows } from './rows.ts'
 import { createTeller, registerMetrics } from './telling.ts'
 import type { Clocks } from './types.ts'
 import { ClockVoucher } from './voucher.ts'
@@ -79,6 +79,10 @@ class ClocksService implements Clocks {
 
   rows(): ReturnType<Clocks['rows']> {
     return listRows(this.#node, this.#board)
+  }
+
+  ownSync(): number | null {
+    return judgeSelf(this.#node, this.#board).tSync
   }
 
   isMotionAwaited(): boolean {

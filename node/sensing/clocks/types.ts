@@ -20,6 +20,8 @@ export interface ClockRow {
 export interface Clocks {
   /** This node comes first, even if its role reports no clock. */
   rows(): ClockRow[]
+  /** The T_sync of this machine's clock, or null if it is not known. */
+  ownSync(): number | null
   /** Whether this node will move the policy `clocks=on` by itself. */
   isMotionAwaited(): boolean
   /** The peer ids of the nodes of earlier releases that hold that policy back. */

@@ -23,6 +23,12 @@ const witness = z.strictObject(
 export const section = z
   .strictObject({
     keep_s: z.number().min(0).default(0).describe('How long entries are kept; 0 sets no limit on their age.'),
+    observe_s: z
+      .number()
+      .min(1)
+      .max(86_400)
+      .default(600)
+      .describe('How often the node reads its journal back and checks it.'),
     max_bytes: z
       .int()
       .min(0)

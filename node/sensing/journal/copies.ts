@@ -20,7 +20,7 @@ import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { Membership } from '../../mesh/membership/index.ts'
 import { Task, type Scheduled } from '../../base/host/task.ts'
-import type { UntimedEntry } from './entries.ts'
+import { readEntry, type UntimedEntry } from './entries.ts'
 import { keyOfOrigin, parseOrigin } from './origin.ts'
 import { PRUNE_MS } from './journal.ts'
 import type { WitnessRow } from './schemas.ts'
@@ -87,6 +87,7 @@ interface Followed {
   /** The newest consistent checkpoint and a conflicting one. Together they prove that the journal was rewritten. */
   checkpoint: string
   conflict: string | undefined
+  contradictedAt?: number | undefined
   checkedAt: number
   notedAt: number
   /** Whether this run has stored all of this, except `checkedAt`. */
@@ -185,6 +186,8 @@ export class JournalCopies {
       checked: new Date(followed.checkedAt).toISOString(),
       state: stateOf(at, followed),
       conflict: followed.conflict ?? null,
+      ...(followed.contradictedAt !== undefined && { contradicted: new Date(followed.contradictedAt).toISOString() }),
+      ...(this.#isRevoked(followed) && { isRevoked: true as const }),
     }))
     const isBad = ({ state }: WitnessRow): number => Number(state === 'rewritten')
     return rows.sort((a, b) => isBad(b) - isBad(a) || (a.name < b.name ? -1 : Number(a.name > b.name)))
@@ -219,11 +222,12 @@ export class JournalCopies {
 
   /** A rewritten journal is evidence, so it is never among these. */
   #ofRevoked(): [origin: string, Followed][] {
+    return [...this.#followed].filter(([, one]) => one.conflict === undefined && this.#isRevoked(one))
+  }
+
+  #isRevoked({ peerId, cell }: Followed): boolean {
     const { membership } = this.#init
-    return [...this.#followed].filter(
-      ([, { peerId, cell, conflict }]) =>
-        conflict === undefined && membership?.isRevoked(peerId, cell ?? membership.self.cell),
-    )
+    return membership?.isRevoked(peerId, cell ?? membership.self.cell) === true
   }
 
   /** Deletes the journal of a revoked node that was checked longest ago, if there are too many. */
@@ -345,6 +349,7 @@ export class JournalCopies {
   async #take(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
     const { isWitness, say } = this.#init
     const { size, root } = head
+    if (followed.checkpoint === '') await this.#noteConfession(followed)
     const before = [followed.checkpoint, followed.cell, followed.name].join()
     followed.checkpoint = formatNote(head.note)
     followed.checkedAt = (this.#init.now ?? machineTime)()
@@ -359,6 +364,16 @@ export class JournalCopies {
     if (followed.checkedAt - followed.notedAt < NOTE_MS) return
     followed.notedAt = followed.checkedAt
     say({ kind: 'seen', origin: head.origin, size, root })
+  }
+
+  /** Another node may have contradicted a journal first. The next journal then begins with the head that its node has lost. */
+  async #noteConfession({ peerId, store }: Followed): Promise<void> {
+    const [bytes] = await store.read(0)
+    const first = bytes && readEntry(bytes)
+    const left = first?.kind === 'seen' ? this.#followed.get(first.origin) : undefined
+    if (first?.kind !== 'seen' || left?.peerId !== peerId || left.contradictedAt !== undefined) return
+    left.contradictedAt = (this.#init.now ?? machineTime)()
+    await this.#keep(first.origin, left)
   }
 
   async #cosign(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
@@ -378,6 +393,7 @@ export class JournalCopies {
   async #contradict(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
     const { log, say, nameOf } = this.#init
     followed.conflict = formatNote(head.note)
+    followed.contradictedAt = (this.#init.now ?? machineTime)()
     await this.#keep(head.origin, followed)
     const name = nameOf(followed.peerId)
     log.error('a journal was rewritten: two heads that its node signed do not fit', { name, peer: peer.toString() })
@@ -402,10 +418,11 @@ export class JournalCopies {
     return followed
   }
 
-  async #keep(origin: string, { peerId, name, cell, checkpoint, conflict, checkedAt }: Followed): Promise<void> {
-    const kept: Kept = { peerId, name, cell, checkpoint, conflict, checkedAt }
+  async #keep(origin: string, followed: Followed): Promise<void> {
+    const { peerId, name, cell, checkpoint, conflict, contradictedAt, checkedAt } = followed
+    const kept: Kept = { peerId, name, cell, checkpoint, conflict, contradictedAt, checkedAt }
     await this.#heads.put(origin, Buffer.from(JSON.stringify(kept)))
   }
 }
 
-type Kept = Pick<Followed, 'peerId' | 'name' | 'cell' | 'checkpoint' | 'conflict' | 'checkedAt'>
+type Kept = Pick<Followed, 'peerId' | 'name' | 'cell' | 'checkpoint' | 'conflict' | 'contradictedAt' | 'checkedAt'>

@@ -36,6 +36,8 @@ interface Row {
 
 /** Keeps each witness's latest cosignature on this node's journal. */
 export class Cosignatures {
+  /** The stored cosignatures that did not fit the journal when it was opened. */
+  readonly unfit: { id: string; size: number }[] = []
   readonly #rows: Sublevel
   readonly #journal: Journal
   readonly #latest = new Map<string, Cosignature>()
@@ -51,7 +53,10 @@ export class Cosignatures {
     for await (const [key, value] of rows.entries()) {
       const id = Buffer.from(key).toString()
       const row = JSON.parse(Buffer.from(value).toString()) as Row
-      if (asked.includes(id) || parseVerifierKey(id) === undefined) await kept.#take(id, row).catch(() => undefined)
+      if (asked.includes(id) || parseVerifierKey(id) === undefined)
+        await kept
+          .#take(id, row)
+          .catch(() => kept.#latest.size < MAX_WITNESSES && kept.unfit.push({ id, size: row.size }))
     }
     return kept
   }
@@ -78,6 +83,11 @@ export class Cosignatures {
       .filter(({ size }) => size === best.size)
       .flatMap(({ signature, beside }) => [signature, ...beside])
     return { size: best.size, signatures: [...new Map(all.map((one) => [`${one.name} ${one.keyId}`, one])).values()] }
+  }
+
+  /** Returns when each witness of the mesh last signed, in Unix ms by peer id. */
+  listSigned(): [peerId: string, time: number][] {
+    return [...this.#latest.values()].flatMap(({ peerId, seconds }) => (peerId ? [[peerId, 1000 * seconds]] : []))
   }
 
   rows(nameOf: (peerId: string) => string): { name: string; size: number; time: string }[] {

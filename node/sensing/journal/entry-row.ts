@@ -11,8 +11,10 @@ export function rowOf(index: number, entry: Entry): JournalRow {
   const time = new Date(t).toISOString()
   if (entry.kind === 'phase') return { index, time, kind, type: kind, data: { ...valuesOf(entry) } }
   if (entry.kind === 'event') return { index, time, kind, type: entry.type, data: recordOf(entry.data) }
-  if (entry.kind === 'call')
-    return { index, time, kind, type: entry.path, data: { ...splitSubject(entry.subject), outcome: entry.outcome } }
+  if (entry.kind === 'call') {
+    const { state, ...call } = splitSubject(entry.subject)
+    return { index, time, kind, type: entry.path, data: { ...call, outcome: entry.outcome }, ...(state && { state }) }
+  }
   return { index, time, kind, type: kind, data: { ...said, root: toBase64(entry.root) } }
 }
 

@@ -4,8 +4,11 @@ import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 import type { PeerId } from '@libp2p/interface'
 import type { Part } from './past/parts.ts'
+import type { WitnessRow } from './schemas.ts'
 
 export interface Journals {
+  /** Lists the journals of other nodes that this node follows. */
+  listFollowed(): WitnessRow[]
   /** Cuts all journals on this node into stretches. */
   listParts(): Promise<Part[]>
   /** Stores the entries of these parts that this node lacks. */

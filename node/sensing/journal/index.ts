@@ -1,6 +1,14 @@
 // What other features may import from this one.
 export { keyOfOrigin, originOf, parseOrigin } from './origin.ts'
-export { journalHistory, journalStatus, listJournal, listWitnessed, showMemory, takeSnapshot } from './routes.ts'
+export {
+  journalHistory,
+  journalStatus,
+  listJournal,
+  listWitnessed,
+  showMemory,
+  showWitnessStatus,
+  takeSnapshot,
+} from './routes.ts'
 export {
   memoryDocument,
   type HistoryRow,
@@ -8,6 +16,7 @@ export {
   type JournalRow,
   type MemoryDocument,
   type WitnessRow,
+  type WitnessStatus,
 } from './schemas.ts'
 export { phaseEntry, readEntry } from './entries.ts'
 export { valuesOf } from './entry-row.ts'

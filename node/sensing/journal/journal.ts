@@ -39,6 +39,7 @@ export interface JournalInit {
 export class Journal {
   readonly #init: JournalInit
   readonly #key: NoteKey
+  readonly #sizeAtStart: number
   #waiting: Ready[] = []
   #lost = 0
   #isBroken = false
@@ -58,6 +59,7 @@ export class Journal {
 
   constructor(init: JournalInit) {
     this.#init = init
+    this.#sizeAtStart = init.store.size
     this.#key = { name: init.origin, kind: 'plain', publicKey: init.privateKey.publicKey.raw }
   }
 
@@ -72,6 +74,11 @@ export class Journal {
   /** Entries that are not on the disk yet. */
   get waiting(): number {
     return this.#waiting.length
+  }
+
+  /** The index that the next entry will get. */
+  get nextIndex(): number {
+    return this.#sizeAtStart + this.#said
   }
 
   /** @param isPeriodic - a crash may lose the entry for five minutes */

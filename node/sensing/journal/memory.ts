@@ -1,5 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Entry, PhaseEntry } from './entries.ts'
+import { readEntry, type Entry, type PhaseEntry } from './entries.ts'
 import { valuesOf } from './entry-row.ts'
 import { entriesBefore, entriesFrom } from './reader.ts'
 import type { ReadableJournal } from './remote.ts'
@@ -21,6 +21,13 @@ const iso = (time: number): string => new Date(time).toISOString()
 
 export function isStop(entry: Entry): boolean {
   return entry.kind === 'event' && entry.type === 'node' && JSON.stringify(entry.data) === JSON.stringify(STOPPED)
+}
+
+/** Whether the previous run ended without recording its stop. */
+export async function wasKilled(store: ReadableJournal): Promise<boolean> {
+  if (store.size === 0) return false
+  const [bytes] = await store.read(store.size - 1)
+  return !isStop(readEntry(bytes!))
 }
 
 function noteOf(entry: Entry | undefined): string | undefined {
@@ -99,7 +106,7 @@ export function recall(found: readonly Placed[], time: number, peer?: string): M
   })
 }
 
-const isGap = (entry: Entry | undefined): boolean => entry?.kind === 'event' && entry.type === GAP
+export const isGap = (entry: Entry | undefined): boolean => entry?.kind === 'event' && entry.type === GAP
 
 async function entryAt(store: ReadableJournal, index: number): Promise<Entry | undefined> {
   for await (const [, entry] of entriesFrom(store, index, { end: Math.min(index + 1, store.size) })) return entry

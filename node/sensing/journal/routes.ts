@@ -11,6 +11,7 @@ import {
   memoryDocument,
   orderDocument,
   witnessRow,
+  witnessStatus,
 } from './schemas.ts'
 
 /** The maximum is the latest time that a `Date` can hold. */
@@ -151,6 +152,16 @@ export const listWitnessed = defineRoute({
   summary: 'Lists the journals that this witness follows; rewritten journals come first.',
   params: nothing,
   answers: { rows: witnessRow },
+})
+
+export const showWitnessStatus = defineRoute({
+  method: 'GET',
+  path: '/api/v1/witness/status',
+  policy: 'read',
+  action: 'journal.read',
+  summary: 'Checks what this node has written since its last observation, and returns its layers and its uptime.',
+  params: nothing,
+  answers: { document: witnessStatus },
 })
 
 /** Serves the log where transparency log tools expect it. They take `URL/tlog/PEER` as the log's prefix. */

@@ -15,17 +15,17 @@ import { journalRemedy } from '../../base/storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
 import { JournalCopies, MAX_JOURNALS } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
-import { readEntry, type UntimedEntry } from './entries.ts'
+import type { UntimedEntry } from './entries.ts'
 import { RestAnnouncer, restsAt } from './resting.ts'
 import { Journal, signHead } from './journal.ts'
 import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
-import { GAP, isStop, SNAPSHOT, snapshotFrom, STOPPED } from './memory.ts'
+import { GAP, SNAPSHOT, snapshotFrom, STOPPED, wasKilled } from './memory.ts'
 import { keyOfOrigin, originOf } from './origin.ts'
 import { OutsideWitnesses } from './outside-witnesses.ts'
 import { prove } from './reader.ts'
 import { openRemote, type RemoteJournal } from './remote.ts'
-import type { JournalHead, MemoryDocument } from './schemas.ts'
+import type { JournalHead, MemoryDocument, WitnessRow } from './schemas.ts'
 import { listen, phaseOf } from './sources.ts'
 import { headAnswer } from './head-answer.ts'
 import { DEFAULT_MAX_BYTES, trimJournals } from './size-limit.ts'
@@ -122,7 +122,16 @@ export class RunningJournal {
     return this.#journal
   }
 
-  async start(): Promise<void> {
+  get cosignatures(): Cosignatures {
+    return this.#cosignatures
+  }
+
+  get database(): Database {
+    return this.#database
+  }
+
+  /** @param onOpened - runs before anything is written, and before a peer can make the node leave its journal */
+  async start(onOpened: (headAtStop: string | undefined) => Promise<void>): Promise<void> {
     const { config, paths, fatal, announceHead, clock } = this.#node
     clock.onReset((toleratedMs) => this.#leaveFuture(clock.now(), toleratedMs))
     this.#database = await openDatabase(paths.memory, {
@@ -139,6 +148,7 @@ export class RunningJournal {
       await writeMeta(this.#database, BOUNDED, new Date(clock.now()).toISOString())
     this.createdAt = Date.parse((await readMeta(this.#database, BOUNDED)) ?? '')
     this.#trimmedAt = Number((await readMeta(this.#database, TRIMMED)) ?? 0)
+    await onOpened(await readMeta(this.#database, `head-${this.#generation}`))
     if (await wasKilled(store)) {
       const data = { since: new Date(store.lastTime).toISOString() }
       this.#journal.say({ kind: 'event', type: GAP, data })
@@ -320,14 +330,18 @@ export class RunningJournal {
     return openRemote(network.libp2p, peer, AbortSignal.timeout(REMOTE_MS))
   }
 
+  listFollowed(): WitnessRow[] {
+    return this.#copies?.rows() ?? []
+  }
+
   async *witnessed() {
-    yield* this.#copies?.rows() ?? []
+    yield* this.listFollowed()
   }
 
   checks(): Finding[] {
     const { waiting, store } = this.#journal
     const slow = 'the disk is too slow: give the node one of its own'
-    const rewritten = this.#copies?.rows().filter(({ state }) => state === 'rewritten') ?? []
+    const rewritten = this.listFollowed().filter(({ state }) => state === 'rewritten')
     const names = someOf(rewritten.map(({ name }) => name))
     return [
       waiting < MAX_WAITING
@@ -476,11 +490,4 @@ export class RunningJournal {
     }
     return this.#announced?.cid
   }
-}
-
-/** Whether the previous run ended without recording its stop. */
-async function wasKilled(store: JournalStore): Promise<boolean> {
-  if (store.size === 0) return false
-  const [bytes] = await store.read(store.size - 1)
-  return !isStop(readEntry(bytes!))
 }

@@ -2,6 +2,14 @@ import { z } from 'zod'
 import { complex, count, isoTime } from '../../base/http/shapes.ts'
 import { signedClocks } from '../../mesh/chain/index.ts'
 
+const callState = z.object({
+  source: z.enum(['clocks', 'sensor']).describe('What T_sync was made from'),
+  before: z.number().nullable().describe('T_sync when the call began; null if it was not known'),
+  after: z.number().nullable().describe('T_sync when the call had ended'),
+  epoch: count.describe('The latest epoch when the call began'),
+})
+export type CallState = z.output<typeof callState>
+
 export const journalRow = z
   .object({
     index: count.describe('Place in the journal, from 0'),
@@ -9,6 +17,7 @@ export const journalRow = z
     kind: z.enum(['phase', 'event', 'call', 'seen']),
     type: z.string().describe('The name of an event or the path of a call; otherwise the same as the kind'),
     data: z.record(z.string(), z.unknown()).describe('What the entry says'),
+    state: callState.exactOptional().describe('The state in which a call happened, and not its effect'),
     origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),
   })
   .meta({ id: 'JournalRow' })
@@ -95,6 +104,10 @@ export const witnessRow = z
       .string()
       .nullable()
       .describe('A head that the node signed and that is inconsistent with the previous one'),
+    contradicted: isoTime
+      .exactOptional()
+      .describe('When this node found that head, or learned from the next journal that this one had lost entries'),
+    isRevoked: z.literal(true).exactOptional().describe('The node was removed from the mesh'),
   })
   .meta({ id: 'WitnessRow' })
 export type WitnessRow = z.output<typeof witnessRow>
@@ -140,3 +153,25 @@ export const fixedDocument = z
   })
   .meta({ id: 'FixedDocument' })
 export type FixedDocument = z.output<typeof fixedDocument>
+
+export const witnessStatus = z
+  .object({
+    since: isoTime.nullable().describe('The first entry that the observations cover'),
+    upSeconds: z.number().describe('How long the journal shows the node running since then'),
+    spanSeconds: z.number().describe('The whole time since then'),
+    size: count.describe('The entries under the head that was checked just now'),
+    layers: z.array(
+      z.object({
+        layer: z.enum(['micro', 'meso', 'macro', 'meta']),
+        isOn: z.boolean(),
+        entries: count,
+        last: isoTime.nullable(),
+      }),
+    ),
+    observation: z.object({ index: count, time: isoTime }).nullable().describe('The last recorded observation'),
+    witnesses: count.describe('The witnesses that have signed the journal'),
+    problems: z.array(z.object({ kind: z.enum(['damaged', 'rewritten', 'stalled', 'gap']), text: z.string() })),
+    earlierFault: z.string().nullable().describe('What was wrong with a journal that the node has left within a day'),
+  })
+  .meta({ id: 'WitnessStatus' })
+export type WitnessStatus = z.output<typeof witnessStatus>

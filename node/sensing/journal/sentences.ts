@@ -1,5 +1,5 @@
 // Entries as sentences. The page and `journal ls` both use this file, so it must run in a browser.
-import type { JournalRow } from './schemas.ts'
+import type { CallState, JournalRow } from './schemas.ts'
 
 type Data = JournalRow['data']
 /** Unlike `string`, this lets the tables below keep the types of their texts. */
@@ -84,6 +84,23 @@ const EVENTS = {
   'log signed': ({ origin }) => ['This node cosigned the log {0}', origin],
   'log rewritten': ({ origin }) => ['The log {0} was rewritten', origin],
   snapshot: ({ note }) => (note ? ['A memory snapshot was taken: {0}', note] : ['A memory snapshot was taken']),
+  calls: ({ writes, reads, seconds }) => [
+    'Calls without an entry of their own in {2} s: {0} to write, {1} to read',
+    writes,
+    reads,
+    seconds,
+  ],
+  observation: ({ from, size, found }) =>
+    Array.isArray(found)
+      ? ['The node checked its own journal, and found that {0}', found.join('; ')]
+      : ['The node read back its entries {0} to {1}, and found them whole', from, Number(size) - 1],
+  'gate open': ({ what, signal, epoch }) => [
+    'Epoch {2} opened the gate of {0} with a lock of {1}',
+    what,
+    signal,
+    epoch,
+  ],
+  'gate closed': ({ what, epoch, reason }) => ['The gate of {0} was closed in epoch {1}: {2}', what, epoch, reason],
   'journal.conflict': ({ name }) => ['The journal of {0} contradicts this node’s copy of it', name],
   'journal.gap': () => ['The node had ended without stopping properly'],
   'journal.lost': () => ['The journal lost its newest entries'],
@@ -111,9 +128,14 @@ const OTHERS = {
   event: (data, type) => ['The node noted the event “{0}” ({1})', type, listValues(data)],
 } as const satisfies Record<JournalRow['kind'], (data: Data, type: string) => Said>
 
+const STATES = {
+  clocks: (...values) => ['The clock had T_sync {0} before and {1} after, in epoch {2}', ...values],
+  sensor: (...values) => ['The sensor had T_sync {0} before and {1} after, in epoch {2}', ...values],
+} as const satisfies Record<CallState['source'], (...values: unknown[]) => Said>
+
 type TextsOf<Table extends Record<string, (...args: never[]) => Said>> = ReturnType<Table[keyof Table]>[0]
 /** The English texts, which are the keys of the page's translations. */
-type Sentence = TextsOf<typeof EVENTS> | TextsOf<typeof OTHERS>
+type Sentence = TextsOf<typeof EVENTS> | TextsOf<typeof OTHERS> | TextsOf<typeof STATES>
 type Wording = (text: Sentence, ...values: readonly unknown[]) => string
 
 const inEnglish: Wording = (text, ...values) => text.replace(/\{(\d)\}/g, (_, at) => String(values[Number(at)]))
@@ -123,6 +145,12 @@ export function describeEntry({ kind, type, data }: JournalRow, word = inEnglish
   const keys = kind === 'event' ? [`${type} ${data['change'] ?? data['state']}`, type] : []
   const key = keys.find((one) => Object.hasOwn(EVENTS, one)) as keyof typeof EVENTS | undefined
   const [text, ...values]: Said<Sentence> = key === undefined ? OTHERS[kind](data, type) : EVENTS[key](data)
+  return word(text, ...values)
+}
+
+/** Returns the sentence about the state in which a call happened. */
+export function describeState({ source, before, after, epoch }: CallState, word = inEnglish): string {
+  const [text, ...values] = STATES[source](before?.toFixed(2) ?? '-', after?.toFixed(2) ?? '-', epoch)
   return word(text, ...values)
 }
 

@@ -3,12 +3,14 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest as pause } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import { ndjson } from '../../base/http/answer.ts'
-import { serve, type Call } from '../../base/http/serve.ts'
+import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import type { JournalConfig } from './config.ts'
 import { withClocks } from './epoch-clocks.ts'
 import { epochOf } from './fixed-by.ts'
 import { HeldJournals } from './held.ts'
+import { Observer } from './observing/observer.ts'
 import { orderOf } from './order.ts'
 import { listEntries, prove } from './reader.ts'
 import * as route from './routes.ts'
@@ -45,15 +47,16 @@ async function readStatus(running: RunningJournal): Promise<JournalHead> {
 export function create(node: NodeContext, config: JournalConfig): RunningFeature<Journals> {
   const running = new RunningJournal(node, config)
   const copies = COPIES[node.membership.self.role]
+  const observer = new Observer(node, running, 1000 * config.observe_s)
   const held = new HeldJournals(node.membership, running)
   const storeOf = async (peer: string | undefined): Promise<JournalStore> => (await held.of(peer)).store
   const ask = async () => new (await import('./past/questions.ts')).Questions(node, running, held)
   return {
     provides: provide(node, running),
-    start: () => running.start(),
+    start: () => running.start((headAtStop) => observer.open(headAtStop)),
     stop: () => running.stop(),
-    tasks: [{ name: 'limit the size of the journals', ...LIMIT_PACE, run: createUpkeep(node, running) }],
-    checks: () => running.checks(),
+    tasks: listTasks(observer),
+    checks: () => [...running.checks(), ...observer.checks()],
     answers: {
       async *journal() {
         yield await running.head()
@@ -77,8 +80,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.orderEntries, ({ params: { first, second }, signal }) =>
         orderOf({ held, epochOf: epochOf.bind(undefined, node.operations.mesh) }, [first, second], signal),
       ),
-      serve(route.journalStatus, () => readStatus(running)),
-      serve(route.renewJournal, () => running.renew()),
+      ...ownHandlers(observer),
       serve(route.showMemory, async ({ params: { time, peer }, signal }) => (await ask()).recall(peer, time, signal)),
       serve(route.takeSnapshot, (call) => snapshot(node, running, call)),
       serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range }, signal }) =>
@@ -104,8 +106,25 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
   }
 }
 
+function listTasks(observer: Observer): PeriodicTask[] {
+  const { node, running, everyMs } = observer
+  return [
+    { name: 'limit the size of the journals', ...LIMIT_PACE, run: createUpkeep(node, running) },
+    { name: 'observe the journal', everyMs, delayMs: everyMs, run: () => observer.observe() },
+  ]
+}
+
+function ownHandlers(observer: Observer): Handler[] {
+  return [
+    serve(route.journalStatus, () => readStatus(observer.running)),
+    serve(route.showWitnessStatus, () => observer.observe()),
+    serve(route.renewJournal, () => observer.running.renew()),
+  ]
+}
+
 function provide(node: NodeContext, running: RunningJournal): Journals {
   return {
+    listFollowed: () => running.listFollowed(),
     listParts: () => running.past.listParts(),
     adopt: (parts) => running.past.adopt(parts),
     takeFrom: (peer) => running.exchange.takeFrom(peer),

@@ -1,6 +1,6 @@
 import { JOURNAL_PACE_S, quantise } from '../coherence/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { callEntry } from './call-entry.ts'
+import { watchCalls } from './calls.ts'
 import { LAYERS, type EntryKind, type UntimedEntry } from './entries.ts'
 import type { Journal } from './journal.ts'
 
@@ -13,20 +13,22 @@ export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat', 'register'])
 
-type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'onCall' | 'log'>
+type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'log'>
 
 /**
  * Records everything that the configuration selects.
  *
  * @returns `stop`, and `notePhase`, which records the coherence at once
  */
-export function listen(node: Sources, say: Journal['say']): { stop(): void; notePhase(): void } {
+export function listen(node: NodeContext, say: Journal['say']): { stop(): void; notePhase(): void } {
   const noted = kindsOf(node.config)
   const log = node.config.logging.witness_logs ? node.log.forComponent('kairos:journal') : undefined
-  const note = (said: UntimedEntry, isPeriodic = false): void => {
-    if (!noted.has(said.kind)) return
+  const write = (said: UntimedEntry, isPeriodic = false): void => {
     say(said, isPeriodic)
     log?.debug('noted', { ...said })
+  }
+  const note = (said: UntimedEntry, isPeriodic = false): void => {
+    if (noted.has(said.kind)) write(said, isPeriodic)
   }
   const stopped = new AbortController()
   const isDue = { emissary: paced(node.config, 'emissary'), master: paced(node.config, 'master') }
@@ -37,7 +39,9 @@ export function listen(node: Sources, say: Journal['say']): { stop(): void; note
     wasUnknown = node.pool.global().isUnknown
     note(phaseOf(node, isDue), isPeriodic)
   }
+  const countLeftOut = noted.has('call') ? watchCalls(node, write, notePhase) : undefined
   const onTimer = (): void => {
+    countLeftOut?.()
     const silentMs = performance.now() - notedAt
     const isHeard = node.coherence.isLive || node.pool.freshReports > 0
     const pauseMs = node.coherence.isLive ? 0 : isHeard ? LISTENING_MS : SILENT_MS
@@ -51,10 +55,10 @@ export function listen(node: Sources, say: Journal['say']): { stop(): void; note
     if (type === 'lock' && (data as { chain?: boolean }).chain === true) return
     note({ kind: 'event', type, data })
   })
-  node.onCall((call) => note(callEntry(call)))
   notePhase()
   const task = node.scheduler.schedule([{ name: 'journal phase', everyMs: PHASE_MS, delayMs: PHASE_MS, run: onTimer }])
   const stop = (): void => {
+    countLeftOut?.(true)
     void task.stop()
     stopped.abort()
   }

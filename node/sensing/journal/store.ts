@@ -80,6 +80,8 @@ export class JournalStore {
   #lastTime = 0
   /** The first bundle whose entries are kept. */
   #kept = 0
+  /** Whether the disk may lack bundles that `first` still counts. */
+  isPruning = false
   readonly tree = new TileTree((level, index) => this.#hashes(level, index))
 
   private constructor(rows: Sublevel, sums: Sums) {
@@ -160,10 +162,12 @@ export class JournalStore {
     const end = Math.floor(Math.min(index, this.size - 1) / TILE_WIDTH)
     while (this.#kept < end) {
       const [from, length] = [this.#kept, Math.min(end - this.#kept, DROPPED_AT_ONCE)]
+      this.isPruning = true
       await this.#rows.batch(
         Array.from({ length }, (_, at): Write => ({ type: 'put', key: keyOf(BUNDLE, from + at), value: DROPPED })),
       )
       this.#kept = Math.max(this.#kept, from + length)
+      this.isPruning = false
     }
   }
 
@@ -190,6 +194,17 @@ export class JournalStore {
     if (index >= this.#fullBundles) return index === this.#fullBundles ? this.#recent.map(({ bytes }) => bytes!) : []
     const bytes = await this.#rows.get(keyOf(BUNDLE, index))
     return (bytes && entriesOf(bytes)) ?? raise(`the entries from ${index * TILE_WIDTH} on are not there`)
+  }
+
+  /** Like `bundle`, but always from the disk. A bundle that cannot be read has no entries. */
+  async readBack(index: number): Promise<readonly Uint8Array[]> {
+    const single: Uint8Array[] = []
+    if (index === this.#fullBundles)
+      for await (const [, bytes] of this.#rows.entries({ gte: keyOf(ENTRY, 0), lt: keyOf(ENTRY, TILE_WIDTH) }))
+        single.push(bytes)
+    // An append may have completed the bundle meanwhile.
+    const whole = await this.#rows.get(keyOf(BUNDLE, index))
+    return whole === undefined ? single : (entriesOf(whole) ?? [])
   }
 
   /** Returns at least those hashes of a tile that the tree contains. */

@@ -181,6 +181,12 @@ function serviceOf(
       const chain = node.reference() === 'mesh' && { chainReference: 'mesh' as const }
       return { ...compareSites(name, sites, reference), ...chain, input: own.get(name)?.input ?? null }
     },
+    feedsChain: (name, hz) =>
+      sitesOf(name).some(
+        ({ isOwn, feed, standing, omega }) =>
+          (isOwn ? node.coherence.feed?.name === name : (feed ?? standing) !== undefined) &&
+          (hz === undefined || Math.abs((omega ?? 0) / (2 * Math.PI * hz) - 1) < 1e-6),
+      ),
     slots(name, peerId = self.peerId) {
       const site = sitesOf(name).find((one) => one.peerId === peerId)
       return [...(site?.slots.values() ?? [])].toSorted((a, b) => a.number - b.number)

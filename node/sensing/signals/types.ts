@@ -36,6 +36,8 @@ export interface Signals {
   names(): string[]
   /** How far the sites are together, their lags, and which have stalled. @returns undefined for an unknown name */
   compare(name: string, reference?: string): SignalComparison | undefined
+  /** Whether the signal feeds the chain at a site that this node hears, and has this rhythm if one is given. */
+  feedsChain(name: string, nominalHz?: number): boolean
   /** The recent slots of one site, oldest first. The default is this node. They are kept in memory only. */
   slots(name: string, peerId?: string): Slot[]
   /** Calls `listener` for each new slot of any site. @returns a function that unsubscribes */

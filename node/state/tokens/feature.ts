@@ -7,6 +7,7 @@ import { admitTokens } from './admit.ts'
 /** Capability tokens for programs, and the operator's policy, which limits all tokens. */
 export const tokens = defineFeature<Tokens>({
   name: 'tokens',
+  wants: ['gates'],
   roles: ['full', 'light'],
   helpTopic: 'Members',
   verbs: { token: () => import('./cli-token.ts'), policy: () => import('./cli-policy.ts') },

@@ -20,6 +20,8 @@ export interface Rule {
   text: string
   /** The areas that the rule mentions. */
   areas: string[]
+  /** The texts in the conditions of a rule that reads the context, where it finds the locked signals. */
+  signals: string[] | undefined
   /** What Cedar evaluates. */
   evaluated: PolicyJson
 }
@@ -35,7 +37,10 @@ export function parseRules(policy: string): Rule[] {
       throw invalid(`line ${line}: a permit rule has no effect`, 'tokens grant rights; write `forbid … unless { … }`')
     const id = json.annotations?.['id']
     const name = id ? `rule ${JSON.stringify(id.slice(0, 100))}` : `rule ${at + 1} (line ${line})`
-    return [{ name, line, text, areas: areasIn(json), evaluated: coveringMembers(exactJson(text) ?? json) }]
+    const conditions = JSON.stringify(json.conditions)
+    const texts = Array.from(conditions.matchAll(/\{"Value":"([\w.-]{1,64})"\}/g), ([, one]) => one!)
+    const signals = conditions.includes('{"Var":"context"}') ? texts : undefined
+    return [{ name, line, text, signals, areas: areasIn(json), evaluated: coveringMembers(exactJson(text) ?? json) }]
   })
   if (new Set(rules.flatMap(({ areas }) => areas)).size > MAX_AREAS)
     throw invalid(`the policy names more than the limit of ${MAX_AREAS} areas`, 'name fewer areas')
@@ -45,7 +50,7 @@ export function parseRules(policy: string): Rule[] {
 /** Checks the rules against a schema of the API's actions. @throws {CodedError} E_POLICY_INVALID */
 export function validateRules(rules: readonly Rule[], actions: readonly string[]): void {
   const names = actions.map((action) => JSON.stringify(action)).join(', ')
-  const schema = `entity App, Area; action ${names} appliesTo { principal: App, resource: Area };`
+  const schema = `entity App, Area; action ${names} appliesTo { principal: App, resource: Area, context: { locked: Set<String> } };`
   const answer = cedar().validate({ schema, policies: { staticPolicies: byIndex(rules) } })
   if (answer.type === 'failure') throw invalid(answer.errors[0]!.message, 'correct the policy')
   const [first] = answer.validationErrors.toSorted((a, b) => Number(a.policyId) - Number(b.policyId))

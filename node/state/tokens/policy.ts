@@ -21,6 +21,10 @@ export class Policy {
   readonly rules: readonly Rule[]
   /** Why this release cannot read the agreed policy, which then forbids everything. */
   readonly fault: string | undefined
+  /** Whether the gate of a signal is open. */
+  isLocked: (signal: string) => boolean = () => false
+  /** The signals that the rules may ask for. */
+  readonly #signals: readonly string[]
   readonly #areas: ReadonlySet<string>
   /** The name of the forbidding rule, or null, by question. */
   readonly #decisions = new Map<string, string | null>()
@@ -29,6 +33,7 @@ export class Policy {
     this.text = text
     this.rules = rules
     this.fault = fault
+    this.#signals = [...new Set(rules.flatMap(({ signals = [] }) => signals))]
     this.#areas = new Set(rules.flatMap(({ areas }) => areas))
   }
 
@@ -55,22 +60,29 @@ export class Policy {
   }
 
   #decide(subject: string, action: string, area: string, collective: string | undefined): string | undefined {
-    const question = `${subject} ${action} ${collective ?? ''} ${area}`
+    const locked = this.#signals.filter((signal) => this.isLocked(signal))
+    const question = `${locked.join()} ${subject} ${action} ${collective ?? ''} ${area}`
     let rule = this.#decisions.get(question)
     if (rule === undefined) {
       if (this.#decisions.size >= MAX_DECISIONS) this.#decisions.clear()
-      this.#decisions.set(question, (rule = this.#evaluate(subject, action, area, collective)))
+      this.#decisions.set(question, (rule = this.#evaluate(subject, action, area, collective, locked)))
     }
     return rule ?? undefined
   }
 
-  #evaluate(subject: string, action: string, area: string, collective: string | undefined): string | null {
+  #evaluate(
+    subject: string,
+    action: string,
+    area: string,
+    collective: string | undefined,
+    locked: string[],
+  ): string | null {
     occupySlot(this)
     const answer = cedar().statefulIsAuthorized({
       principal: { type: 'App', id: subject },
       action: { type: 'Action', id: action },
       resource: { type: 'Area', id: area },
-      context: {},
+      context: { locked },
       entities: [
         ...memberEntity('App', subject, collectiveOfSubject(subject)),
         ...memberEntity('Area', area, collective),

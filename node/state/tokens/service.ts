@@ -10,6 +10,7 @@ import { Certificates } from './certificates.ts'
 import { MAX_TOKENS, records } from './commands.ts'
 import { policyHandlers, tokenHandlers } from './handlers.ts'
 import { checkExpiry } from './expiry.ts'
+import { policyGates, withGates } from './gated.ts'
 import { Ledger } from './ledger.ts'
 import { createOnLightNode } from './light.ts'
 import { authorizeNames } from '../../files/names/index.ts'
@@ -24,14 +25,15 @@ import { withLastingExpiry } from './refusals.ts'
 
 const POLICY_KEYS = featureMapKeys('policy')
 
-export function create(node: NodeContext): RunningFeature<Tokens> {
+export async function create(node: NodeContext): Promise<RunningFeature<Tokens>> {
+  await node.load(policyGates)
   return node.cellState === undefined ? createOnLightNode(node) : createOnFullNode(node)
 }
 
 function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
   const cell = node.cellState!
   let agreed: { policy: Policy | undefined } | undefined
-  const policy = () => (agreed ??= { policy: agreedPolicy(cell.tree) }).policy
+  const policy = () => (agreed ??= { policy: withGates(node, agreedPolicy(cell.tree)) }).policy
   let known: Actions | undefined
   const actions = async () => (known ??= actionsOf(await node.api.routes(), declaredList('actions')))
   const ledger = new Ledger(node, cell)
@@ -69,7 +71,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
   return {
     provides,
     stop: async () => void unsubscribe(),
-    handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts)],
+    handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts, node.use(policyGates))],
     answers: { tokens: answerTokenStatus(node) },
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },

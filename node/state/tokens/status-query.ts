@@ -8,6 +8,7 @@ import type { QueryAnswer } from '../../base/host/query-topic.ts'
 import { askCell, isOfCell, type AskRules } from '../../mesh/membership/index.ts'
 import type { Grant } from './blocks.ts'
 import { policyParts, records } from './commands.ts'
+import { withGates } from './gated.ts'
 import { policyOf, type Policy } from './policy.ts'
 import { recordName, tokenStatusOf, type TokenStatus } from './token-status.ts'
 
@@ -98,7 +99,7 @@ export class TokenStatusAsker {
     if (policyHash === known.hash) return { ...verdict, askedAt, policy: known.policy }
     const parts = rows.slice(1).map((row) => Buffer.from(part.parse(row).part, 'base64'))
     if (hash('sha256', Buffer.concat(parts)) !== policyHash) throw new Error('the policy is incomplete')
-    this.#known = { hash: policyHash, policy: policyOf(parts) }
+    this.#known = { hash: policyHash, policy: withGates(this.#node, policyOf(parts)) }
     return { ...verdict, askedAt, policy: this.#known.policy }
   }
 }

@@ -10,5 +10,6 @@ export const CASES: Cases = {
     says: /two .*whole/,
     has: 'origin',
   },
+  'witness status': { says: /^The journal is whole[^]*\nmeta +checks of journals[^]*Observed uptime/, has: 'layers' },
   'witness key': { says: /\+[0-9a-f]{8}\+/, has: 'key' },
 }

@@ -160,7 +160,7 @@ function verdictText({ vote, isDecided, answer, asked, votes, tally, answers, mi
 }
 
 function registerAsk(parent: Command, io: Io): void {
-  type Flags = { vote: route.Verdict['vote']; each?: string; id?: string }
+  type Flags = { vote: route.Verdict['vote']; each?: string; id?: string; pin?: true }
   const ask = parent
     .command('ask')
     .description('ask all members, and gather their answers until --timeout (30s)')
@@ -169,13 +169,21 @@ function registerAsk(parent: Command, io: Io): void {
     .argument('[json]', 'the argument; - reads it from stdin')
     .addOption(new Option('--vote <reducer>', 'how the answers become one').choices(route.VOTES).default('all'))
     .option('--each <file>', 'deal out the items of a JSON array, or of JSON lines; - is stdin')
+    .option('--pin', 'keep the question, the answers and the result under a CID, which the whole mesh can read')
     .option('--id <id>', 'a question with the same id counts once within five minutes')
-    .action(async (name: string, method: string, json: string | undefined, { vote, each, id }: Flags) => {
+    .action(async (name: string, method: string, json: string | undefined, { vote, each, id, pin }: Flags) => {
       const items = each === undefined ? {} : { each: await itemsOf(io, each) }
-      const params = { name, vote, ...items, ...(await parts.messageFrom(io, method, json, id)), ...parts.waitOf(io) }
+      const params = {
+        name,
+        vote,
+        ...(pin && { pin }),
+        ...items,
+        ...(await parts.messageFrom(io, method, json, id)),
+        ...parts.waitOf(io),
+      }
       const verdict = await createClient(io).ask(route.askCollective, params)
       if (!verdict.isDecided) io.exitCode = EXIT.unhealthy
-      await io.document(verdict, () => verdictText(verdict))
+      await io.document(verdict, () => verdictText(verdict) + (pin ? `\npinned as ${verdict.cid}` : ''))
     })
   examples(
     ask,

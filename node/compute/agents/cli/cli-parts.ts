@@ -17,13 +17,16 @@ const SETTING_OF = {
   every: 'everyMs',
   cron: 'cron',
   zone: 'zone',
+  whenLocked: 'whenLocked',
   label: 'labels',
   near: 'near',
   arg: 'args',
   profile: 'profile',
 } as const
 type Flag = keyof typeof SETTING_OF
-export type SettingFlags = Partial<Record<Flag, unknown>> & { without?: Flag[] }
+export type SettingFlags = Partial<Record<Flag, unknown>> & { without?: string[] }
+
+const dashed = (flag: string): string => flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
 
 export const PROFILE_HELP = 'a JSON file with the thoughts, preferences and values for me.profile'
 
@@ -42,7 +45,7 @@ export async function readProfile(io: Io, file: string): Promise<object> {
 }
 
 export function settingFlags(command: Command): Command {
-  const spellings = Object.entries(SETTING_OF).map(([flag, setting]) => [setting, `--${flag}`] as const)
+  const spellings = Object.entries(SETTING_OF).map(([flag, setting]) => [setting, `--${dashed(flag)}`] as const)
   return spelled(command, Object.fromEntries(spellings))
     .option('--allow <right>', 'grant a skill, such as name.set:site-; may be repeated', repeatedArgument)
     .option('--on <events>', 'call `event` for these types of events', listArgument)
@@ -51,6 +54,7 @@ export function settingFlags(command: Command): Command {
     .option('--every <duration>', 'call `tick` at this interval', (text) => Math.round(durationArgument(text) * 1000))
     .option('--cron <pattern>', 'call `cron` on this schedule, such as "30 2 * * *"')
     .option('--zone <zone>', 'the time zone of --cron; the default is UTC')
+    .option('--when-locked <signal>', 'call these only while the chain signs a lock of this signal, or of clocks')
     .option('--label <key=value>', 'run only on members with this label; may be repeated', pairArgument)
     .option('--near <region>', 'prefer members whose label `region` is this')
     .option('--arg <key=value>', 'a value for me.args; may be repeated', pairArgument)
@@ -58,7 +62,9 @@ export function settingFlags(command: Command): Command {
 }
 
 export function withoutFlag(command: Command): Command {
-  return command.addOption(new Option('--without <flags...>', 'remove these settings').choices(Object.keys(SETTING_OF)))
+  return command.addOption(
+    new Option('--without <flags...>', 'remove these settings').choices(Object.keys(SETTING_OF).map(dashed)),
+  )
 }
 
 export async function settingsFrom(
@@ -68,7 +74,8 @@ export async function settingsFrom(
   if (typeof flags.profile === 'string') flags.profile = await readProfile(io, flags.profile)
   const given = Object.entries(SETTING_OF).filter(([flag]) => flags[flag as Flag] !== undefined)
   const settings = Object.fromEntries(given.map(([flag, name]) => [name, flags[flag as Flag]]))
-  return { ...settings, ...(without && { without: without.map((flag) => SETTING_OF[flag]) }) }
+  const removed = Object.entries(SETTING_OF).filter(([flag]) => without?.includes(dashed(flag)))
+  return { ...settings, ...(without && { without: removed.map(([, name]) => name) }) }
 }
 
 export async function pack(file: string) {

@@ -24,7 +24,9 @@ interface RemindFlags {
 }
 
 export const register: Register = (program, io) => {
-  const practice = program.command('practice').description('set reminders to practise with a glyph')
+  const practice = program
+    .command('practice')
+    .description('set reminders to practise with a glyph, and gather the mesh')
   examples(practice, 'kairos practice remind resonance --at 21:30', 'kairos practice ls')
   registerRemind(practice, io)
   routeVerb(practice, io, listReminders, {

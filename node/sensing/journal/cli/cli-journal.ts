@@ -13,7 +13,7 @@ import { registerExport, registerVerify } from './cli-verify.ts'
 import { describeGap } from '../gaps.ts'
 import { journalStatus, listJournal, orderEntries, renewJournal } from '../routes.ts'
 import type { JournalHead, JournalRow, OrderDocument } from '../schemas.ts'
-import { describeEntry } from '../sentences.ts'
+import { describeEntry, describeState } from '../sentences.ts'
 import { timeArgument } from '../../../base/cli/time-argument.ts'
 
 const PEER = ['--peer <peer>', 'use the local copy of another node’s journal (name or peer id)'] as const
@@ -141,12 +141,13 @@ async function askNames(io: Io): Promise<Map<string, string>> {
 
 /** A terminal gets a sentence, and a pipe gets the entry's data, which scripts read. */
 function rowText(row: JournalRow, width: number | undefined, names: ReadonlyMap<string, string>): string {
-  const { index, time, kind, type, data, origin } = row
+  const { index, time, kind, type, data, state, origin } = row
   const head = `${String(index).padStart(8)}${origin === undefined ? ' ' : '*'} ${time}  `
   if (width === undefined)
-    return `${head}${kind.padEnd(5)}  ${type === kind ? '' : `${printable(type)} `}${printable(JSON.stringify(data))}\n`
+    return `${head}${kind.padEnd(5)}  ${type === kind ? '' : `${printable(type)} `}${printable(JSON.stringify({ ...data, ...(state && { state }) }))}\n`
   const sentence = describeEntry(row).replace(/\w{40,}/g, (id) => names.get(id) ?? id)
-  return `${clipped(`${head}${printable(sentence)}`, width)}\n`
+  const lines = [`${head}${printable(sentence)}`, ...(state ? [`${' '.repeat(10)}${describeState(state)}`] : [])]
+  return lines.map((line) => `${clipped(line, width)}\n`).join('')
 }
 
 function orderText({ first, second, order, steps, epoch }: OrderDocument): string {

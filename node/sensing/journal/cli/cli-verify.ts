@@ -11,6 +11,7 @@ import { isMissing } from '../../../base/storage/storage-error.ts'
 import { nodeWordPairs, trustFlags, type TrustFlags } from '../../../mesh/chain/index.ts'
 import type { ReadFile } from '../log-files.ts'
 import { journalStatus, readTlog } from '../routes.ts'
+import { describeState } from '../sentences.ts'
 import type { Fixed } from '../verify-fixed.ts'
 import type { Older, VerifiedLog } from '../verify-log.ts'
 
@@ -148,6 +149,7 @@ async function verifyFile(io: Io, file: string, { witness, epoch, ...flags }: Pr
       ['mesh', proven.meshId],
       ['time', proven.row.time],
       [proven.row.type, printable(JSON.stringify(proven.row.data))],
+      ...(proven.row.state ? [['state', describeState(proven.row.state)] as [string, string]] : []),
       ['checked by', proven.witnesses.length === 0 ? 'nobody but its node' : proven.witnesses.join(', ')],
       ...(fixed === null ? [] : [['fixed by', fixedText(fixed)] as [string, string]]),
       ...nodeWordPairs(fixed?.trustedNode),

@@ -9,6 +9,9 @@ export const deAlerts = {
   Series: 'Messreihe',
   'This node has not watched the series long enough for a forecast.':
     'Dieser Knoten beobachtet die Messreihe noch nicht lange genug für eine Vorhersage.',
+  'This browser made the forecast, from the readings up to {0}.':
+    'Dieser Browser hat die Vorhersage berechnet, aus den Messwerten bis {0}.',
+  'At {0}: about {1}, between {2} and {3}.': 'Am {0}: etwa {1}, zwischen {2} und {3}.',
   'In {0}: about {1}, between {2} and {3}.': 'In {0}: etwa {1}, zwischen {2} und {3}.',
   'The band is a forecast. The history is too short to check it.':
     'Das Band ist eine Vorhersage. Der Verlauf ist zu kurz, um sie zu prüfen.',

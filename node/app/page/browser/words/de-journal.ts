@@ -11,6 +11,18 @@ export const deJournal = {
   'Checked by {0}.': 'Geprüft von {0}.',
   'Signed by {0}, in a journal of {1} entries. {2}': 'Unterschrieben von {0}, in einem Journal mit {1} Einträgen. {2}',
   '{0}: this is not a proof of a journal entry': '{0}: dies ist kein Beweis eines Eintrags',
+  'The clock had T_sync {0} before and {1} after, in epoch {2}':
+    'Die Uhr hatte davor T_sync {0} und danach {1}, in Epoche {2}',
+  'The sensor had T_sync {0} before and {1} after, in epoch {2}':
+    'Der Sensor hatte davor T_sync {0} und danach {1}, in Epoche {2}',
+  'Calls without an entry of their own in {2} s: {0} to write, {1} to read':
+    'Aufrufe ohne eigenen Eintrag in {2} s: {0} zum Schreiben, {1} zum Lesen',
+  'The node checked its own journal, and found that {0}': 'Der Knoten hat sein Journal geprüft. Der Befund: {0}',
+  'The node read back its entries {0} to {1}, and found them whole':
+    'Der Knoten hat seine Einträge {0} bis {1} nachgelesen und unversehrt gefunden',
+  'Epoch {2} opened the gate of {0} with a lock of {1}':
+    'Epoche {2} hat die Schranke von {0} geöffnet, weil {1} im Takt ist',
+  'The gate of {0} was closed in epoch {1}: {2}': 'Die Schranke von {0} war in Epoche {1} geschlossen: {2}',
   Events: 'Was geschah',
   'Changes by users': 'Was Menschen geändert haben',
   'Checks of other journals': 'Geprüfte Journale anderer',

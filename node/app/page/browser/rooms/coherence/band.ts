@@ -1,14 +1,34 @@
 import type uPlot from 'uplot'
 import type { Forecast, showForecast } from '../../../../../ops/forecast/routes.ts'
-import { get, type ApiError } from '../../api.ts'
+import { get, isAway, type ApiError } from '../../api.ts'
+import { date } from '../../format.ts'
+import { keep, recall } from '../../kept.ts'
 import { t } from '../../words.ts'
+import type { CachedSeries } from './own-forecast.ts'
 
-/** @returns undefined while the series is too short for a forecast */
-export function forecastOf(series: string, signal: AbortSignal): Promise<Forecast | undefined> {
-  return get<typeof showForecast>('/api/v1/forecast', { series }, signal).catch((error: ApiError) => {
-    if (error.code !== 'E_SHORT_HISTORY' && error.code !== 'E_NO_SERIES') throw error
-    return undefined
-  })
+/** Three days at the usual step. */
+const CACHED_STEPS = 864
+
+export type ShownForecast = Forecast & { isMadeHere?: true }
+
+/** Without its node, the page forecasts from the series that it has cached. @returns undefined if that is too short */
+export async function forecastOf(series: string, signal: AbortSignal): Promise<ShownForecast | undefined> {
+  try {
+    const forecast = await get<typeof showForecast>('/api/v1/forecast', { series, history: CACHED_STEPS }, signal)
+    const { stepS, startMs, history = [], point } = forecast
+    keep(`series ${series}`, { series, stepS, startMs, history, horizon: point.length } satisfies CachedSeries)
+    return forecast
+  } catch (error) {
+    if (/^E_(SHORT_HISTORY|NO_SERIES)$/.test((error as ApiError).code)) return undefined
+    const cached = isAway(error) ? recall<CachedSeries>(`series ${series}`) : undefined
+    if (cached === undefined) throw error
+    const forecast = (await import('./own-forecast.ts')).forecastHere(cached.value)
+    return forecast && { ...forecast, isMadeHere: true }
+  }
+}
+
+export function originText({ isMadeHere, startMs }: ShownForecast): string {
+  return isMadeHere ? t('This browser made the forecast, from the readings up to {0}.', date(startMs)) : ''
 }
 
 export function endOf({ startMs, stepS, point }: Forecast): number {

@@ -3,12 +3,13 @@ import uPlot from 'uplot'
 import type { listSeries } from '../../../../../ops/alerts/routes.ts'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
 import { numberText } from '../../../../../ops/forecast/text.ts'
-import { get } from '../../api.ts'
-import { duration, shortTime } from '../../format.ts'
+import { get, isAway } from '../../api.ts'
+import { date, duration, shortTime } from '../../format.ts'
+import { keep, recall } from '../../kept.ts'
 import { Live } from '../../live.ts'
 import { problemOfPart, withCommands } from '../../room.ts'
 import { locale, t } from '../../words.ts'
-import { coverageText, drawBand, endOf, forecastOf } from './band.ts'
+import { coverageText, drawBand, endOf, forecastOf, originText, type ShownForecast } from './band.ts'
 import { PlotElement } from './plot-element.ts'
 
 const MIB = 2 ** 20
@@ -22,7 +23,7 @@ class ForecastChart extends PlotElement {
   readonly #shown = new Live(
     this,
     async (signal) => {
-      const names = (await get<typeof listSeries>('/api/v1/alerts/series', {}, signal)).series.map(({ name }) => name)
+      const names = await listNames(signal)
       const name = this.#chosen ?? (names.includes('coherence') ? 'coherence' : names[0])
       const forecast = name === undefined ? undefined : await forecastOf(name, signal)
       return { names, name, forecast: forecast && inMebibytes(forecast) }
@@ -67,6 +68,18 @@ class ForecastChart extends PlotElement {
   }
 }
 
+/** Without the node, these are the series that this browser has cached. */
+async function listNames(signal: AbortSignal): Promise<string[]> {
+  try {
+    const names = (await get<typeof listSeries>('/api/v1/alerts/series', {}, signal)).series.map(({ name }) => name)
+    keep('series', names)
+    return names
+  } catch (error) {
+    if (!isAway(error)) throw error
+    return (recall<string[]>('series')?.value ?? []).filter((name) => recall(`series ${name}`) !== undefined)
+  }
+}
+
 function inMebibytes(forecast: Forecast): Forecast {
   if (forecast.unit !== 'bytes') return forecast
   const scaled = (path: number[]): number[] => path.map((bytes) => bytes / MIB)
@@ -80,14 +93,16 @@ function inMebibytes(forecast: Forecast): Forecast {
   }
 }
 
-function summaryOf(forecast: Forecast): TemplateResult {
+function summaryOf(forecast: ShownForecast): TemplateResult {
   const { point, lower, upper, stepS, unit, action } = forecast
   const text = (path: number[]): string =>
     Number(numberText(path.at(-1)!, upper.at(-1)! - lower.at(-1)!)).toLocaleString(locale, {
       maximumSignificantDigits: 15,
     }) + (unit === 'bytes' ? ' MiB' : '')
-  return html`${t('In {0}: about {1}, between {2} and {3}.', duration(stepS * point.length), text(point), text(lower), text(upper))}
-  ${coverageText(forecast)} ${action === null ? nothing : html`<strong>${withCommands(action)}</strong>`}`
+  const values = [text(point), text(lower), text(upper)] as const
+  return html`${forecast.isMadeHere ? t('At {0}: about {1}, between {2} and {3}.', date(endOf(forecast)), ...values) : t('In {0}: about {1}, between {2} and {3}.', duration(stepS * point.length), ...values)}
+  ${originText(forecast)} ${coverageText(forecast)}
+  ${action === null ? nothing : html`<strong>${withCommands(action)}</strong>`}`
 }
 
 function plotOf(forecast: Forecast, target: HTMLElement): uPlot {

@@ -46,9 +46,9 @@ class EntryDialog extends Dialog {
   content(): TemplateResult {
     const [entry, proof] = [this.#entry, this.#proof]
     if (entry === undefined) return html``
-    const { time, kind, data } = proof?.row ?? entry
+    const { time, kind, data, state } = proof?.row ?? entry
     return html`<p class="quiet">${date(time)}, ${kind}</p>
-      <pre tabindex="0">${JSON.stringify(data, null, 2)}</pre>
+      <pre tabindex="0">${JSON.stringify({ ...data, ...(state && { state }) }, null, 2)}</pre>
       ${proof === undefined ? missing(this.#asking.error) : this.#proved(proof)}`
   }
 

@@ -1,7 +1,7 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { journalStatus, listJournal } from '../../../../../sensing/journal/routes.ts'
 import type { JournalHead, JournalRow } from '../../../../../sensing/journal/schemas.ts'
-import { describeEntry } from '../../../../../sensing/journal/sentences.ts'
+import { describeEntry, describeState } from '../../../../../sensing/journal/sentences.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { showId } from '../../../../../ops/status/routes.ts'
 import { ApiError, get, list } from '../../api.ts'
@@ -137,6 +137,7 @@ export default class JournalRoom extends Room {
         ${date(row.time)}
       </button>
       ${ended(this.#named(describeEntry(row, t)))}
+      ${row.state === undefined ? nothing : html`<span class="quiet">${describeState(row.state, t)}.</span>`}
     </li>`
   }
 

@@ -10,6 +10,8 @@ import type { suggestGlyphs } from '../../../../../ops/practice/suggestions/rout
 import { get, list, post } from '../../api.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
+import './gatherings.ts'
+import type { Cue } from './gatherings.ts'
 import { guidanceOf } from './guidance.ts'
 import './past.ts'
 import './reminders.ts'
@@ -37,6 +39,8 @@ export default class PracticeRoom extends Room {
   readonly #adding = new Action(this)
   /** The glyph that the address named when it was last followed. */
   #linked: string | undefined
+  /** The glyph of a gathering that has begun, until its session can start. */
+  #awaited: string | undefined
   /** Caches the rendered guidance. */
   #guidance: { of: GlyphDocument; element: HTMLElement } | undefined
 
@@ -70,6 +74,17 @@ export default class PracticeRoom extends Room {
     if (wanted !== undefined) this.#linked = linked
     const next = wanted ?? (this.#cid === undefined ? rows[0] : undefined)
     if (next !== undefined) this.#choose(next.cid)
+    if (this.#awaited === undefined || this.#awaited !== this.#chosen.value?.cid) return
+    this.#awaited = undefined
+    this.querySelector<PracticeSession>('practice-session')?.begin()
+  }
+
+  /** A session with another glyph gives way when the gathering begins, and not before. */
+  #follow({ detail: { cid, step } }: CustomEvent<Cue>): void {
+    const isOther = cid !== this.#cid
+    if (step === (isOther ? 'begin' : 'end')) this.querySelector<PracticeSession>('practice-session')?.end()
+    this.#awaited = step === 'begin' ? cid : undefined
+    if (step === 'begin' || (step === 'choose' && !this.#isPractising)) this.#choose(cid)
   }
 
   async #read(signal: AbortSignal): Promise<GlyphDocument | undefined> {
@@ -96,6 +111,7 @@ export default class PracticeRoom extends Room {
           @input=${this.#searched}
         />
       </header>
+      <practice-gatherings @cue=${this.#follow}></practice-gatherings>
       ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#glyphList(rows)}`} ${this.#glyph()}
       <practice-reminders
         .canChange=${this.canChange}

@@ -65,7 +65,7 @@ class PracticeSession extends PageElement {
 
   override disconnectedCallback(): void {
     super.disconnectedCallback()
-    this.#end()
+    this.end()
   }
 
   get #breath(): Breath {
@@ -81,10 +81,8 @@ class PracticeSession extends PageElement {
         <div class="doing">
           ${
             isOn
-              ? html`<button @click=${this.#end}>${t('End')}</button>`
-              : html`<button class="main" ?disabled=${this.#opening.isBusy} @click=${this.#begin}>
-                  ${t('Begin')}
-                </button>`
+              ? html`<button @click=${this.end}>${t('End')}</button>`
+              : html`<button class="main" ?disabled=${this.#opening.isBusy} @click=${this.begin}>${t('Begin')}</button>`
           }
           <practice-sound .frequency=${glyph.frequency} .breath=${this.#breath} .since=${this.#since}></practice-sound>
           <practice-voice .glyph=${glyph} .breath=${this.#breath} .since=${this.#since}></practice-voice>
@@ -221,7 +219,8 @@ class PracticeSession extends PageElement {
     </section>`
   }
 
-  readonly #begin = (): void => {
+  readonly begin = (): void => {
+    if (this.#since !== undefined) return
     const unnamed = this.querySelector<HTMLInputElement>('input:invalid')
     if (unnamed !== null) return void unnamed.reportValidity()
     void this.#opening.run(async () => {
@@ -238,7 +237,7 @@ class PracticeSession extends PageElement {
     })
   }
 
-  readonly #end = (): void => {
+  readonly end = (): void => {
     if (this.#since === undefined) return
     const seconds = (performance.now() - this.#joinedAt) / 1000
     this.#since = undefined
