@@ -1,0 +1,106 @@
+import { writeFile } from 'node:fs/promises'
+import { expect } from 'chai'
+import { formatCommand } from '../../protocols/shared/advice.ts'
+import { Household } from '../helpers/cell/household.ts'
+import { eventually } from '../helpers/processes.ts'
+
+describe('the action that doctor prints ends its finding', function () {
+  this.timeout(300_000)
+  let mesh: Household
+  beforeEach(async () => {
+    mesh = await Household.open()
+    await mesh.did('desk', 'init', '--name', 'desk', '--profile', 'test', '-q')
+  })
+  afterEach(() => mesh.close())
+
+  const findProblem = async (check: string) => {
+    const { findings } = JSON.parse((await mesh.kairos('desk', 'doctor', '--json')).stdout)
+    return findings.find((one) => one.check === check && one.remedy !== undefined)
+  }
+
+  async function runWith(settings: Record<string, string>): Promise<void> {
+    for (const [key, value] of Object.entries(settings)) await mesh.did('desk', 'config', 'set', key, value)
+    await mesh.run('desk')
+  }
+
+  /** Takes the first action of a finding. @param values - for the words in capitals */
+  async function follow(check: string, values = {}, byHand?: () => Promise<unknown>): Promise<void> {
+    const { remedy, actions } = await eventually(`doctor finds "${check}"`, () => findProblem(check))
+    const [{ verb, args, needs, on }] = actions
+    expect(on).to.equal('here')
+    await byHand?.()
+    if (verb !== 'run') {
+      expect(remedy).to.include(formatCommand(actions[0]))
+      await mesh.did('desk', ...verb.split(' '), ...args.map((word) => values[word] ?? word))
+    }
+    if (needs !== undefined) await mesh.end('desk').then(() => mesh.run('desk'))
+    await eventually(`"${check}" ends`, async () => (await findProblem(check)) === undefined)
+  }
+
+  describe('about a disk', () => {
+    it('when pins fill the quota', async () => {
+      await runWith({ 'content.quota_bytes': '2000000' })
+      await mesh.stage.did('desk', ['add', '-', '--pin', '--wait'], { input: 'x'.repeat(950_000) })
+      await mesh.stage.did('desk', ['add', '-', '--pin', '--wait'], { input: 'y'.repeat(900_000) })
+      await follow('quota', { BYTES: '4000000' })
+    })
+
+    it('when repair is off', async () => {
+      await runWith({ 'pins.repair': 'false' })
+      await follow('pin repair')
+    })
+
+    it('when epochs are kept for ever', async () => {
+      await runWith({ 'mesh.keep_epochs': '0', 'content.epoch_share': '0' })
+      await follow('pinned epochs', { COUNT: '10000' })
+    })
+
+    it('when the socket cannot be made', async () => {
+      await runWith({ 'api.socket': mesh.stage.path('s'.repeat(120)) })
+      await follow('socket')
+    })
+  })
+
+  describe('about a network', () => {
+    it('when nearly all connections are in use', async () => {
+      await runWith({ 'network.max_connections': '1' })
+      await mesh.join('lamp', 'desk', '--role', 'light')
+      await follow('connections')
+    })
+
+    it('when no router maps a port', async () => {
+      await runWith({ 'network.upnp': 'true' })
+      await follow('port mapping')
+    })
+
+    it('when the only peer has another address', async () => {
+      await runWith({})
+      await mesh.join('nas', 'desk')
+      await mesh.signers('desk', ['desk', 'nas'])
+      for (const name of ['nas', 'desk']) await mesh.end(name)
+      for (const name of ['nas', 'desk']) await mesh.stage.run(name)
+      const { addresses } = await mesh.json('nas', 'id')
+      await follow('peers', { ADDRESS: addresses[0] })
+    })
+  })
+
+  describe('about a sensor', () => {
+    const phases = Array.from({ length: 200 }, (_, k) => k / 50).join('\n')
+
+    it('when its recording has a bad line', async () => {
+      const file = mesh.stage.path('phases.csv')
+      await writeFile(file, `phase\n0\noops\n${phases}\n`)
+      await runWith({ 'signal.source': 'recording', 'signal.path': file, 'signal.loop': 'true', 'signal.kind': 'phase' })
+      await follow('signal', {}, () => writeFile(file, `phase\n${phases}\n`))
+    })
+
+    it('when it sends too many series', async () => {
+      await runWith({ 'readings.max_series': '1' })
+      await mesh.succeeds('desk', 'signal', 'add', 'home', '--push', '--series', '--keep', '1d')
+      const push = () => mesh.stage.kairos('desk', ['signal', 'push', 'home'], { input: 'a value=1\nb value=2\n' })
+      await push()
+      await follow('readings of home', { COUNT: '2' })
+      expect((await push()).code).to.equal(0)
+    })
+  })
+})
