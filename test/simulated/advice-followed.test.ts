@@ -1,47 +1,50 @@
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { formatCommand } from '../../protocols/shared/advice.ts'
 import { Household } from '../helpers/cell/household.ts'
+import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
 
 describe('the action that doctor prints ends its finding', function () {
   this.timeout(300_000)
   let mesh: Household
+  let desk: string
   beforeEach(async () => {
     mesh = await Household.open()
-    await mesh.did('desk', 'init', '--name', 'desk', '--profile', 'test', '-q')
+    desk = 'desk'
+    await mesh.did(desk, 'init', '--name', desk, '--profile', 'test', '-q')
   })
   afterEach(() => mesh.close())
 
   const findProblem = async (check: string) => {
-    const { findings } = JSON.parse((await mesh.kairos('desk', 'doctor', '--json')).stdout)
+    const { findings } = JSON.parse((await mesh.kairos(desk, 'doctor', '--json')).stdout)
     return findings.find((one) => one.check === check && one.remedy !== undefined)
   }
 
   async function runWith(settings: Record<string, string>): Promise<void> {
-    for (const [key, value] of Object.entries(settings)) await mesh.did('desk', 'config', 'set', key, value)
-    await mesh.run('desk')
+    for (const [key, value] of Object.entries(settings)) await mesh.did(desk, 'config', 'set', key, value)
+    await mesh.run(desk)
   }
 
   /** Takes the first action of a finding. @param values - for the words in capitals */
   async function follow(check: string, values = {}, byHand?: () => Promise<unknown>): Promise<void> {
-    const { remedy, actions } = await eventually(`doctor finds "${check}"`, () => findProblem(check))
+    const { remedy, actions } = await eventually(`doctor finds "${check}"`, () => findProblem(check), 15_000)
     const [{ verb, args, needs, on }] = actions
     expect(on).to.equal('here')
     await byHand?.()
     if (verb !== 'run') {
       expect(remedy).to.include(formatCommand(actions[0]))
-      await mesh.did('desk', ...verb.split(' '), ...args.map((word) => values[word] ?? word))
+      await mesh.did(desk, ...verb.split(' '), ...args.map((word) => values[word] ?? word))
     }
-    if (needs !== undefined) await mesh.end('desk').then(() => mesh.run('desk'))
+    if (needs !== undefined) await mesh.end(desk).then(() => mesh.run(desk))
     await eventually(`"${check}" ends`, async () => (await findProblem(check)) === undefined)
   }
 
   describe('about a disk', () => {
     it('when pins fill the quota', async () => {
       await runWith({ 'content.quota_bytes': '2000000' })
-      await mesh.stage.did('desk', ['add', '-', '--pin', '--wait'], { input: 'x'.repeat(950_000) })
-      await mesh.stage.did('desk', ['add', '-', '--pin', '--wait'], { input: 'y'.repeat(900_000) })
+      await mesh.stage.did(desk, ['add', '-', '--pin', '--wait'], { input: 'x'.repeat(950_000) })
+      await mesh.stage.did(desk, ['add', '-', '--pin', '--wait'], { input: 'y'.repeat(900_000) })
       await follow('quota', { BYTES: '4000000' })
     })
 
@@ -56,7 +59,9 @@ describe('the action that doctor prints ends its finding', function () {
     })
 
     it('when the socket cannot be made', async () => {
-      await runWith({ 'api.socket': mesh.stage.path('s'.repeat(120)) })
+      desk = 'd'.repeat(100)
+      await mesh.did(desk, 'init', '--name', 'deep', '--profile', 'test', '-q')
+      await runWith({})
       await follow('socket')
     })
   })
@@ -64,7 +69,7 @@ describe('the action that doctor prints ends its finding', function () {
   describe('about a network', () => {
     it('when nearly all connections are in use', async () => {
       await runWith({ 'network.max_connections': '1' })
-      await mesh.join('lamp', 'desk', '--role', 'light')
+      await mesh.join('lamp', desk, '--role', 'light')
       await follow('connections')
     })
 
@@ -75,10 +80,11 @@ describe('the action that doctor prints ends its finding', function () {
 
     it('when the only peer has another address', async () => {
       await runWith({})
-      await mesh.join('nas', 'desk')
-      await mesh.signers('desk', ['desk', 'nas'])
-      for (const name of ['nas', 'desk']) await mesh.end(name)
-      for (const name of ['nas', 'desk']) await mesh.stage.run(name)
+      await mesh.join('nas', desk)
+      await mesh.signers(desk, [desk, 'nas'])
+      for (const name of ['nas', desk]) await mesh.end(name)
+      for (const name of ['nas', desk])
+        await mesh.stage.run(name, { KAIROS_NETWORK_LISTEN: `/ip4/127.0.0.1/tcp/${await freePort()}` })
       const { addresses } = await mesh.json('nas', 'id')
       await follow('peers', { ADDRESS: addresses[0] })
     })
@@ -90,17 +96,26 @@ describe('the action that doctor prints ends its finding', function () {
     it('when its recording has a bad line', async () => {
       const file = mesh.stage.path('phases.csv')
       await writeFile(file, `phase\n0\noops\n${phases}\n`)
-      await runWith({ 'signal.source': 'recording', 'signal.path': file, 'signal.loop': 'true', 'signal.kind': 'phase' })
+      await runWith({
+        'signal.source': 'recording',
+        'signal.path': file,
+        'signal.loop': 'true',
+        'signal.rate_hz': '100',
+      })
       await follow('signal', {}, () => writeFile(file, `phase\n${phases}\n`))
     })
 
     it('when it sends too many series', async () => {
       await runWith({ 'readings.max_series': '1' })
-      await mesh.succeeds('desk', 'signal', 'add', 'home', '--push', '--series', '--keep', '1d')
-      const push = () => mesh.stage.kairos('desk', ['signal', 'push', 'home'], { input: 'a value=1\nb value=2\n' })
+      const secret = (await mesh.did(desk, 'signal', 'add', 'home', '--push', '--series', '--keep', '1d', '-q')).trim()
+      const push = async () => {
+        const api = (await readFile(mesh.stage.path(desk, 'api'), 'utf8')).trim()
+        const init = { method: 'POST', headers: { authorization: `Token ${secret}` }, body: 'a value=1\nb value=2' }
+        return (await fetch(`${api}/api/v2/write`, init)).status
+      }
       await push()
       await follow('readings of home', { COUNT: '2' })
-      expect((await push()).code).to.equal(0)
+      expect(await push()).to.equal(204)
     })
   })
 })

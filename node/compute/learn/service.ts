@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { LEARN } from '../../../protocols/learn/index.ts'
 import { serveCalls } from '../../../protocols/shared/call.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -47,14 +48,22 @@ function checksOf({ data, runs }: Participant): Finding[] {
     .list()
     .filter(({ isFrozen }) => isFrozen)
     .map(({ name }) =>
-      warning('learning', `the budget of ${name} is frozen`, `run \`kairos data confirm ${name} --spent EPSILON\``),
+      warning(
+        'learning',
+        `the budget of ${name} is frozen`,
+        suggest`run ${command('data confirm', [name, '--spent', 'EPSILON'], { if: 'chosen' })}`,
+      ),
     )
   const stuck = [...runs]
     .filter(([, { problem }]) => problem !== undefined)
     .map(([id, { record }]) =>
       record.refund?.state === 'due'
-        ? warning('learning', `the refund of the plan ${id} is waiting`, `see \`kairos learn status ${id}\``)
-        : bad('learning', `this node makes no progress in the plan ${id}`, `see \`kairos learn status ${id}\``),
+        ? warning('learning', `the refund of the plan ${id} is waiting`, suggest`see ${command('learn status', [id])}`)
+        : bad(
+            'learning',
+            `this node makes no progress in the plan ${id}`,
+            suggest`see ${command('learn status', [id])}`,
+          ),
     )
   return frozen.length + stuck.length === 0
     ? [good('learning', 'no budget is frozen and no plan is stuck')]

@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { MAX_BLOCK_BYTES, resolvePath, type GetBlock } from '../content/index.ts'
@@ -86,5 +87,5 @@ function check({ cell: { tree } }: JobParts): Finding[] {
   const [stuck, ...others] = marks.filter(([, { report }]) => /^(retrying|failed)$/.test(report?.state ?? ''))
   if (stuck === undefined) return marks.length === 0 ? [] : [good('outside', 'no fetch from outside is failing')]
   const message = `${others.length + 1} pins cannot be fetched from outside, such as ${stuck[0]}`
-  return [warning('outside', message, `\`kairos pin status ${stuck[0]}\` names the failure of each source`)]
+  return [warning('outside', message, suggest`${command('pin status', [stuck[0]!])} names the failure of each source`)]
 }

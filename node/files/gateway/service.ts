@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { featureMapHasEntries } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
@@ -143,5 +144,5 @@ function check({ cellState }: NodeContext, config: GatewayConfig, index: PublicI
   const stuck = index.list().find(({ problem }) => problem !== undefined)
   if (stuck === undefined) return [good('gateway', summary)]
   const message = `the gateway cannot serve all of ${stuck.root.cid}: ${stuck.problem}`
-  return [warning('gateway', message, `see \`kairos pin status ${stuck.root.cid}\``)]
+  return [warning('gateway', message, suggest`see ${command('pin status', [stuck.root.cid])}`)]
 }

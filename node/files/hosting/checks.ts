@@ -83,7 +83,7 @@ export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
   return [good(check, `${held} of ${rows.length} held at ${[...new Set(rows.map(({ host }) => host))].join(', ')}`)]
 }
 
-export const MORE_ROOM = 'Raise content.quota_bytes or free the disk, or lower an allowance with `kairos host allow`.'
+export const MORE_ROOM = suggest`Raise content.quota_bytes or free the disk, or lower an allowance with ${command('host allow', ['CELL', '--space', 'SIZE'], { if: 'chosen' })}.`
 
 /** Says so if the tenants may store more than fits. @param freeBytes - the room for pins on this node */
 export function shortageOf(tree: Tree, freeBytes: number): string | undefined {

@@ -103,7 +103,7 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
       if (tenantMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
       const tenant = await tenants.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
       const shortage = shortageOf(state.tree, (await node.content.space()).freeBytes)
-      return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM}`] }
+      return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM.text}`] }
     }),
     serve(removeTenant, ({ params: { cell, now }, signal }) => tenants.remove(cell, now, signal)),
   ]

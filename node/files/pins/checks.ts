@@ -89,7 +89,7 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
     return warning(
       'pin copies',
       `some copies have failed, and only ${looked} pins were counted`,
-      '`kairos stable` counts all',
+      suggest`${command('stable')} counts all`,
     )
   if (worst === undefined) return good('pin copies', `every pin has enough copies${among}`)
   const { cid, name, wants, has, gap, holders, sleepers } = worst
@@ -98,14 +98,18 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
   const names = holders.join(', ')
   if (gap === 'fetching') return good('pin copies', `${message}, and is being copied to ${names}`)
   if (gap === 'seeking')
-    return warning('pin copies', `${message}, and nobody sends it to ${names}`, `\`kairos pin status ${cid}\` says why`)
-  const plan = '`kairos pin plan` shows what repair will do'
+    return warning(
+      'pin copies',
+      `${message}, and nobody sends it to ${names}`,
+      suggest`${command('pin status', [cid])} says why`,
+    )
+  const plan = suggest`${command('pin plan')} shows what repair will do`
   if (gap === 'unplaced') return warning('pin copies', message, plan)
   if (gap === 'silent')
     return warning(
       'pin copies',
       `${message}, with no answer from ${names}`,
-      phrase(`start ${names}; ${plan}`, command('run', [], onNodes(...holders))),
+      suggest`${phrase(`start ${names}`, command('run', [], onNodes(...holders)))}; ${plan}`,
     )
   // The finding `pins` names this way out too, but not while the fetch is tried again.
   const exit = has === 0 && sleepers === undefined ? suggest`; ${adviseOnLoss(tree, cid)}` : ''

@@ -84,7 +84,13 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
     const message = `this node cannot know whether the chain goes on, because it is not connected to ${names}`
     // A member of a small mesh takes its time from the validators, so it is connected to one if it can be.
     if (isLarge || silent.length < members.length) return asUnknown(good('record quorum', message))
-    return asUnknown(warning('record quorum', message, 'check that the validators run, and see `kairos doctor` there'))
+    return asUnknown(
+      warning(
+        'record quorum',
+        message,
+        suggest`check that the validators run, and see ${command('doctor', [], { on: 'nodes' })} there`,
+      ),
+    )
   }
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total)
@@ -175,7 +181,13 @@ export function checkSigners({
   const names = heldBack(tree).map(findName)
   if (names.length === 0) return []
   const message = `these members have not caught up with the chain, and do not sign for the cell yet: ${someOf(names)}`
-  return [warning('record members', message, 'if this lasts, upgrade them and run `kairos doctor` there')]
+  return [
+    warning(
+      'record members',
+      message,
+      suggest`if this lasts, upgrade them and run ${command('doctor', [], { on: 'nodes' })} there`,
+    ),
+  ]
 }
 
 function engine({ counters: { traps } }: ChainSummary): Finding {

@@ -1,4 +1,4 @@
-import { suggest } from '../../../protocols/shared/advice.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { TimeConfig } from './config.ts'
@@ -50,7 +50,7 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
   return warning(
     check,
     `${summary}${silent}`,
-    'More than two thirds of the validators must answer; see `kairos time sources`.',
+    suggest`More than two thirds of the validators must answer; see ${command('time sources')}.`,
   )
 }
 
@@ -61,7 +61,7 @@ function hostClock({ hostAheadMs, boundMs }: TimeQuality, config: TimeConfig): F
     warning(
       'machine clock',
       message,
-      'Set it by NTP (chronyc tracking, timedatectl). If it is right, look for the wrong one in `kairos time sources`.',
+      suggest`Set it by NTP (chronyc tracking, timedatectl). If it is right, look for the wrong one in ${command('time sources')}.`,
     ),
   ]
 }

@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { humanDuration } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Certificate, ManagedCertificate } from './certificate.ts'
@@ -20,10 +21,14 @@ export function checkCertificate(kept: ManagedCertificate, now: number): Finding
   const check = `certificate ${kept.name}`
   const retry = nextOrderAt > now ? `; the next attempt is in ${span(nextOrderAt - now)}` : ''
   const cause = problem === undefined ? '' : `; ${problem.message}${retry}`
-  const remedy = problem?.hint ?? (kept.source === 'files' ? REPLACE : 'run `kairos https renew`')
+  const remedy = problem?.hint ?? (kept.source === 'files' ? REPLACE : suggest`run ${command('https renew')}`)
   if (certificate === undefined)
     return problem === undefined
-      ? warning(check, 'it is being ordered', 'wait, or run `kairos https renew` to see the result')
+      ? warning(
+          check,
+          'it is being ordered',
+          suggest`wait, or run ${command('https renew', [], { if: 'chosen' })} to see the result`,
+        )
       : bad(check, `there is none yet${cause}`, remedy)
   if (now >= certificate.notAfter)
     return bad(check, `it expired ${span(now - certificate.notAfter)} ago${cause}`, remedy)

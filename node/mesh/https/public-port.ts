@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -100,7 +101,11 @@ export class PublicPort {
     if (state.state !== 'mapped')
       return bad(check, `port ${port} is not forwarded: ${state.reason}`, `${remedy}, or ${byHand}`)
     if (isIP(host) === 4 && !state.address.includes(`/${host}/`))
-      return bad(check, `the router no longer has the address ${host}`, 'run `kairos https setup`, best with a name')
+      return bad(
+        check,
+        `the router no longer has the address ${host}`,
+        suggest`run ${command('https setup')}, best with a name`,
+      )
     return good(check, `the router forwards its port ${port} to this node`)
   }
 

@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { STUN_PROTOCOL } from '../../../protocols/webrtc/index.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -5,7 +6,7 @@ import type { Answerer } from './answerer.ts'
 import { howToInstall } from './library.ts'
 
 const CHECK = 'webrtc'
-const ANSWER_STUN = 'on a reachable member, run `kairos config set webrtc.stun_port 3478` and open that UDP port'
+const ANSWER_STUN = suggest`on a reachable member, run ${command('config set', ['webrtc.stun_port', '3478'], { on: 'fellow', needs: 'restart' })} and open that UDP port`
 
 export async function checkWebRtc(node: NodeContext, answerer?: Answerer, stunPort?: number): Promise<Finding[]> {
   const stun = stunPort === undefined ? [] : [good('stun', `members can ask for their address on UDP port ${stunPort}`)]

@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { channels } from '../channels/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
@@ -85,7 +86,7 @@ async function checkRouting(node: NodeContext, { settings }: Watcher): Promise<F
     warning(
       'alerts',
       `go to channels that do not exist: ${missing.join(', ')}`,
-      'add them with `kairos channel add`, or name others with `kairos alert to CHANNEL`',
+      suggest`add them with ${command('channel add', ['NAME'], { if: 'chosen' })}, or name others with ${command('alert to', ['CHANNEL'], { if: 'chosen' })}`,
     ),
   ]
 }

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { PUSH } from '../../../protocols/push/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { good, warning, type Finding, withSubject } from '../../base/host/findings.ts'
+import { good, warning, withSubject, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { Directory, notWhatsApp } from './directory.ts'
@@ -254,6 +255,6 @@ function handlersOf({ membership }: NodeContext, service: ChannelService): Handl
 function findingOf({ name, host, queued, problem }: ChannelRow): Finding {
   const check = `channel ${name}`
   if (problem === null) return good(check, `goes to ${host}`)
-  const remedy = `check the receiver at ${host}, then run \`kairos channel test ${name}\``
+  const remedy = suggest`check the receiver at ${host}, then run ${command('channel test', [name])}`
   return withSubject(warning(check, `${problem}; waiting messages: ${queued}`, remedy), { kind: 'channel', name })
 }

@@ -1,4 +1,5 @@
 import { quarantines, requestOf } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { certifiedName } from '../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -72,7 +73,7 @@ function quarantineText(node: NodeContext, warden: QuarantineController, peerId:
 }
 
 function quarantineFinding(node: NodeContext, warden: QuarantineController, peerId: string): Finding {
-  const remedy = `check its network, power and log; \`kairos member release ${nameOf(node, peerId)}\` ends the quarantine`
+  const remedy = suggest`check its network, power and log; ${command('member release', [nameOf(node, peerId)], { if: 'chosen' })} ends the quarantine`
   return warning('quarantine', quarantineText(node, warden, peerId), remedy)
 }
 

@@ -2,7 +2,7 @@
 import { memberOf, requestOf, revocationOf, rosterRename, sleeps } from '../../../consensus/cell-state/index.ts'
 import { command, suggest, toAdvice, type Advice } from '../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { printable, shellWord, someOf } from '../../base/cli/text.ts'
+import { printable, someOf } from '../../base/cli/text.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { folders } from '../../files/folders/index.ts'
@@ -13,7 +13,6 @@ import { backup } from '../backup/index.ts'
 import { underWay } from './begin.ts'
 import type { Belongings } from './belongings.ts'
 import { NOTE_KEY } from './feature.ts'
-import { BACKUP_COMMAND } from './text.ts'
 
 /** After this time the operator is taken to want things as they are. */
 const REMIND_MS = 7 * 86_400_000
@@ -122,8 +121,8 @@ export class Aftermath {
       .filter(({ id }) => !joined.has(id))
       .map(({ id, name }) => {
         const isClear = all.filter((one) => one.name === name).length === 1 && !name.startsWith('-')
-        const words = `${shellWord(isClear ? name : id)} ${shellWord(directories[id] ?? 'DIRECTORY')}`
-        return remind(`the folder ${name} has no directory on this machine yet`, `run \`kairos folder join ${words}\``)
+        const adopt = command('folder join', [isClear ? name : id, directories[id] ?? 'DIRECTORY'], { if: 'chosen' })
+        return remind(`the folder ${name} has no directory on this machine yet`, suggest`run ${adopt}`)
       })
   }
 
@@ -137,11 +136,17 @@ export class Aftermath {
     }
     if (!revocationOf(tree, note.old) || node.ifRunning(backup)?.hasSecretsSince(note.time) !== false) return []
     const { withheld = [] } = note
-    const lost = remind(`these signals have not moved here: ${someOf(withheld)}`, 'add them with `kairos signal add`')
+    const lost = remind(
+      `these signals have not moved here: ${someOf(withheld)}`,
+      suggest`add them with ${command('signal add', ['NAME'], { if: 'chosen' })}`,
+    )
     return [
       ...(withheld.length > 0 ? [lost] : []),
       ...(note.hasJournals === false ? [remind(...UNMOVED_JOURNALS)] : []),
-      remind('the backups of the old machine hold a revoked key', `make a new one with \`${BACKUP_COMMAND}\``),
+      remind(
+        'the backups of the old machine hold a revoked key',
+        suggest`make a new one with ${command('backup', ['--secrets', '--content', '-o', 'FILE'], { if: 'chosen' })}`,
+      ),
     ]
   }
 }

@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises'
 import { countsSites } from '../../../consensus/chain/sites.ts'
 import {
+  command,
   connectTo,
   JOIN_ANEW,
   phrase,
@@ -11,7 +12,7 @@ import {
 } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Parts } from '../../base/host/node-context.ts'
-import { bad, diagnosed, good, warning, type Finding } from '../../base/host/findings.ts'
+import { AT_THE_SENSOR, bad, diagnosed, good, lasting, warning, type Finding } from '../../base/host/findings.ts'
 import { IS_MAC, LOCAL_NETWORK } from '../../base/system/system.ts'
 import { expectsPeers } from './expects-peers.ts'
 import { twinTexts } from './twin-text.ts'
@@ -117,7 +118,10 @@ function signal({ coherence }: Parts): Finding {
   if (state === 'running' && reason !== undefined)
     return warning('signal', reason, suggest`set the sensor's clock, or ${configure('signal.times', 'count')}`)
   if (coherence.isStalled)
-    return warning('signal', 'stalled: the source sends no samples', 'check the sensor and its connection')
+    return lasting(
+      warning('signal', 'stalled: the source sends no samples', 'check the sensor and its connection'),
+      AT_THE_SENSOR,
+    )
   const texts = {
     none: 'no signal feeds the chain',
     running: 'the signal runs',
@@ -154,7 +158,7 @@ export function reporting({ pool, membership, chain, coherence, network }: Parts
     return warning(
       'reports',
       message,
-      `a decision needs at least 67 %: run \`kairos signal add --chain\` or set signal.source at ${someOf(others)}`,
+      suggest`a decision needs at least 67 %: run ${command('signal add', ['NAME', '--chain'], { on: 'cells', names: others, if: 'chosen' })} or set signal.source at ${someOf(others)}`,
     )
   }
   return bad(

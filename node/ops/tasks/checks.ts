@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
@@ -17,6 +18,6 @@ export function create({ scheduler, metrics }: Pick<EarlyContext, 'scheduler' | 
 
 function overdueFinding({ name, last }: TaskState): Finding {
   const why = last?.error === undefined ? 'its run has not ended' : `its last run failed: ${last.error}`
-  const remedy = `remove the cause, and try it with \`kairos task run "${name}"\``
+  const remedy = suggest`remove the cause, and try it with ${command('task run', [name])}`
   return warning('tasks', `the task "${name}" is overdue; ${why}`, remedy)
 }

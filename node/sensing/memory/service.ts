@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { counted, humanSize, printable } from '../../base/cli/text.ts'
@@ -166,12 +167,11 @@ function check({ isOn, from, to, bytes, roots }: route.KeptMemory, problem: stri
     return warning(
       name,
       printable(`the last sealing failed: ${problem}`),
-      'remove the cause, and run `kairos memory seal`',
+      suggest`remove the cause, and run ${command('memory seal')}`,
     )
   const closed = roots.filter(({ state }) => state !== 'open').length
   const span = `${from === null ? 'nothing yet' : `${humanSize(bytes)} from ${from} to ${to}`}${isOn ? '' : '; sealing is off'}`
   if (closed === 0) return good(name, span)
-  const remedy =
-    '`kairos memory ls` names them; `kairos memory recover --key-file FILE` opens locked ones, and `kairos pin rm CID` gives one up'
+  const remedy = suggest`${command('memory ls')} names them; ${command('memory recover', ['--key-file', 'FILE'], { if: 'chosen' })} opens locked ones, and ${command('pin rm', ['CID'], { if: 'chosen' })} gives one up`
   return warning(name, `${span}; this node cannot open ${counted(closed, 'root')}`, remedy)
 }

@@ -1,5 +1,5 @@
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
-import { good, warning, type Finding, withSubject } from '../../base/host/findings.ts'
+import { AT_THE_SENSOR, good, lasting, warning, withSubject, type Finding } from '../../base/host/findings.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 import type { SignalComparison } from './routes.ts'
 import { gapText, showCommand } from './text.ts'
@@ -13,7 +13,7 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
     if (input === null) return []
     const check = `signal ${name}`
     const ofCell = (message: string, remedy: string): Finding =>
-      withSubject(warning(check, message, remedy), { kind: 'signal', name, isOfCell: true })
+      withSubject(lasting(warning(check, message, remedy), AT_THE_SENSOR), { kind: 'signal', name, isOfCell: true })
     const own = sites.find(({ peerId }) => peerId === self)!
     const named = (state: string): string =>
       sites.flatMap((site) => (site !== own && site.state === state ? [site.name] : [])).join(', ')
@@ -28,7 +28,12 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
     const isEarly = (input.skipped ?? 0) > 0 && input.readings + input.dropped + input.bad === 0
     if (isEarly) return [good(check, `waiting for the first reading: ${input.problem}`)]
     if (!isDefault && input.problem !== null)
-      return [withSubject(warning(check, input.problem, `check what the sensor sends`), { kind: 'signal', name })]
+      return [
+        withSubject(lasting(warning(check, input.problem, 'check what the sensor sends'), AT_THE_SENSOR), {
+          kind: 'signal',
+          name,
+        }),
+      ]
     if (named('stalled') !== '') return [ofCell(`stalled at ${named('stalled')}`, `${look} on that node`)]
     if (named('different') !== '')
       return [ofCell(`another rhythm or slot at ${named('different')}`, `${look}, and use the same settings`)]
@@ -40,7 +45,9 @@ export function findingsOf(signals: readonly SignalComparison[], self: string, n
 function gapFindings({ name, input }: SignalComparison, nowMs: number): Finding[] {
   const gap = input?.gaps?.findLast(({ cause, noticedMs }) => cause !== 'away' && nowMs - noticedMs < GAP_WARNING_MS)
   const remedy = 'in Mosquitto, set `persistence true` and raise `max_queued_messages`'
-  return gap === undefined ? [] : [warning(`broker of ${name}`, gapText(gap), remedy)]
+  return gap === undefined
+    ? []
+    : [lasting(warning(`broker of ${name}`, gapText(gap), remedy), 'It tells of the last day.')]
 }
 
 export function registerMetrics(metrics: Metrics, all: () => SignalComparison[]): void {

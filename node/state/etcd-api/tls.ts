@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { AUTHORITY, authorities, tokens } from '../tokens/index.ts'
@@ -46,8 +47,7 @@ export class ServerTls {
         warning('etcd', 'only a full node serves etcd.port', 'remove etcd.port, and use the API port with a token'),
       ]
     if (authorities.get(cellState.tree, AUTHORITY) !== undefined) return []
-    const remedy =
-      'issue the first one with `kairos token create NAME --allow kv.read --allow kv.write --certificate DIR`'
+    const remedy = suggest`issue the first one with ${command('token create', ['NAME', '--allow', 'kv.read', '--allow', 'kv.write', '--certificate', 'DIR'], { if: 'chosen' })}`
     return [warning('etcd', 'etcd.port accepts no connection, because the cell has no certificates yet', remedy)]
   }
 

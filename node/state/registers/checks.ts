@@ -1,4 +1,4 @@
-import { shellWord } from '../../base/cli/text.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { isOnTrial } from '../../base/host/trial.ts'
 import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS, storedBytes } from './limits.ts'
@@ -31,7 +31,7 @@ function roomOf(spaces: readonly Space[]): Finding[] {
     )
   if (archivedBytes(spaces) < NEARLY * MAX_ARCHIVED_BYTES) return findings
   const { label } = spaces.reduce((a, b) => (b.archive.bytes > a.archive.bytes ? b : a))
-  const remedy = `copy the values of ${label} to a new space, and then run \`kairos space rm ${label} --force\``
+  const remedy = suggest`copy the values of ${label} to a new space, and then run ${command('space rm', [label, '--force'], { if: 'chosen' })}`
   return [...findings, warning(CHECK, 'the room for deleted keys is nearly used up', remedy)]
 }
 
@@ -50,7 +50,7 @@ function problemsOf(space: Space, views: Views, limit: string | undefined): Find
     const path = `${label}/${forks[0]!.key}`
     const where = forks.length === 1 ? path : `${path} and ${forks.length - 1} more keys`
     const message = `${views.nameOf(writer)} has reused a counter in ${where}: it was restored, or two machines have its key`
-    const remedy = `both values are kept; choose one with \`kairos reg observe ${shellWord(path)}\``
+    const remedy = suggest`both values are kept; choose one with ${command('reg observe', [path], { if: 'chosen' })}`
     findings.push(bad(CHECK, message, remedy))
   }
   if (label !== name) {

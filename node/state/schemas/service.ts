@@ -1,4 +1,5 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -105,7 +106,7 @@ function checksOf(registry: Registry): Finding[] {
     try {
       registry.version(name)
     } catch (error) {
-      const remedy = `add a new version with \`kairos schema add ${name} FILE --compatibility none\``
+      const remedy = suggest`add a new version with ${command('schema add', [name, 'FILE', '--compatibility', 'none'], { if: 'chosen' })}`
       return [bad('schemas', `the schema ${name} cannot be read: ${messageOf(error)}`, remedy)]
     }
   }

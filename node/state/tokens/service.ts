@@ -1,4 +1,5 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { declaredList } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -96,12 +97,24 @@ function checkTokens(rows: readonly TokenRow[]): Finding[] {
   const waiting = [...voided.difference(new Set(valid))]
   if (waiting.length === 0) return rows.length === 0 ? [] : [good('tokens', `${valid.length} valid`)]
   const message = `a recovery or restore voided the tokens of ${waiting.slice(0, 10).join(', ')}`
-  return [warning('tokens', message, 'issue new ones with `kairos token create`, or revoke the old ones')]
+  return [
+    warning(
+      'tokens',
+      message,
+      suggest`issue new ones with ${command('token create', ['NAME'], { if: 'chosen' })}, or revoke the old ones`,
+    ),
+  ]
 }
 
 function checkPolicy(policy: Policy | undefined): Finding[] {
   if (policy === undefined) return []
   if (policy.fault === undefined) return [good('policy', `rules in force: ${policy.rules.length}`)]
   const message = `this node cannot read the policy and refuses all tokens: ${policy.fault}`
-  return [bad('policy', message, 'upgrade this node, or replace the policy with `kairos policy set`')]
+  return [
+    bad(
+      'policy',
+      message,
+      suggest`upgrade this node, or replace the policy with ${command('policy set', ['FILE'], { if: 'chosen' })}`,
+    ),
+  ]
 }

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { formatCommand, type Action } from '../../../protocols/shared/advice.ts'
 import { Failure } from './failure.ts'
-import { carryOut, findOrder } from './orders.ts'
+import { carryOut, findOrder, isReading } from './orders.ts'
 import type { Answer, Complaint, Node, Order } from './types.ts'
 import { explain, isFull, listActions, type World } from './world.ts'
 
@@ -39,7 +39,7 @@ function isOpen(world: World, complaint: Complaint): boolean {
   const { node, isWarning, actions, stays } = complaint
   if (node.state !== 'member' || world.features.some(({ accepts }) => accepts?.(complaint))) return false
   if (actions.some((action) => findOrder(world, complaint, action))) return true
-  return isWarning ? actions.length === 0 && stays === undefined : stays === undefined || !node.isDamaged
+  return isWarning ? actions.every(isReading) && stays === undefined : stays === undefined || !node.isDamaged
 }
 
 export async function collectComplaints(world: World): Promise<Complaint[]> {
@@ -85,7 +85,7 @@ function urgencyOf({ node, source }: Complaint): number {
 }
 
 function describeDeadEnd(complaints: Complaint[], answers: Iterable<string>): Failure {
-  const fault = complaints.find(({ isWarning, actions }) => !isWarning || actions.length > 0)
+  const fault = complaints.find(({ isWarning, actions }) => !isWarning || !actions.every(isReading))
   const lines = [...complaints.map((one) => `${subjectOf(one)}: ${one.text}`), ...answers].join('\n')
   return fault === undefined
     ? new Failure(`the warning "${complaints[0].source}" has neither an action nor a reason to stay`, lines)

@@ -3,11 +3,12 @@ import type { Action, Command } from '../../../protocols/shared/advice.ts'
 import type { Answer, Complaint, Node, Order, Remedy } from './types.ts'
 import { isFull, type World } from './world.ts'
 
-/** Every machine runs once the faults have ended, and these verbs change nothing. */
-const WITHOUT_EFFECT = ['run', 'doctor', 'pin status', 'folder trash ls']
+/** The last words of the verbs that change nothing. */
+const READING = ['doctor', 'status', 'ls', 'plan', 'sources', 'stable']
 /** These ask before they act. */
 const ASKING = ['cell rejoin', 'member replace', 'signal forget']
 
+export const isReading = ({ verb }: Action): boolean => READING.includes(verb.split(' ').at(-1)!)
 const isCalled = ({ names, peerId }: Node, word: string): boolean => peerId === word || names.includes(word)
 const isLost = (world: World, word: string): boolean =>
   world.cells.some(({ name, isGone }) => name === word && isGone) ||
@@ -82,7 +83,8 @@ export function findOrder(world: World, complaint: Complaint, printed: Action, a
   const order = { complaint, action, places, sources, holds: false }
   order.holds = places.length > 0 && (action.from === undefined || sources.length > 0) && holds(world, order)
   const remedy = findRemedy(world, action)
-  const hasEffect = action.needs === 'stop' || !WITHOUT_EFFECT.includes(action.verb)
+  // Every machine runs once the faults have ended.
+  const hasEffect = action.verb === 'run' ? action.needs === 'stop' : !isReading(action)
   return (remedy?.applies ? remedy.applies(order) : order.holds && hasEffect) ? order : undefined
 }
 

@@ -105,7 +105,7 @@ export class HealthService {
     const [[first], lost] = [unhealed, unhealed.map(formatAffected)]
     if (lost.length === 0) {
       const message = `the node is fetching blocks of ${counted(affected.length, 'pin')} again from a whole copy`
-      return [warning('lost blocks', message, '`kairos pin status --local` shows the progress')]
+      return [warning('lost blocks', message, suggest`${command('pin status', ['--local'])} shows the progress`)]
     }
     const remedy = suggest`check that this disk takes writes; start a node that has the content, or add the files again; \`kairos repo verify\` lists them; if the content is gone for good, run ${command('pin rm', [first!.cid, '--all-claims'], { if: 'content-lost' })}`
     return [bad('lost blocks', `blocks are damaged or missing in ${someOf(lost)}`.slice(0, MAX_MESSAGE), remedy)]

@@ -1,4 +1,5 @@
 /** Reports what an owner should change about who has a folder: older devices, and keys of removed nodes. */
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import { roleOf } from '../format/index.ts'
 import { WHY_UPGRADE } from '../home/releases.ts'
@@ -20,7 +21,7 @@ function checkKeys({ opened, address }: Vault): Finding[] {
       warning(
         'folder keys',
         `a removed node issued the recovery key ${key}, which still opens folder ${id}`,
-        `run \`kairos folder key revoke ${id} ${key}\` on a device that owns it`,
+        suggest`run ${command('folder key revoke', [id, key], { on: 'nodes', if: 'chosen' })} on a device that owns it`,
       ),
     )
 }

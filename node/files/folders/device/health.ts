@@ -1,11 +1,12 @@
 /** Findings and metrics leave the device, so they name a folder by its id and name no file. */
 import { command, onNodes, phrase, suggest } from '../../../../protocols/shared/advice.ts'
 import { counted } from '../../../base/cli/text.ts'
-import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
+import { bad, good, lasting, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Folders } from './folders.ts'
 import type { Joined } from './joined.ts'
 
 const CHECK = 'folders'
+const BY_HAND = 'A person must decide about each of these files.'
 const STATES = ['syncing', 'in sync', 'incomplete', 'paused', 'failed'] as const
 
 export function checkFolder(folder: Joined): Finding {
@@ -31,16 +32,18 @@ export function checkFolder(folder: Joined): Finding {
       suggest`${look} says why; ${command('folder resume', [id], { if: 'chosen' })} continues`,
     )
   if (skipped.length > 0)
-    return warning(
-      CHECK,
-      `folder ${id} skips ${counted(skipped.length, 'file')}`,
-      suggest`${look} names each with the reason`,
+    return lasting(
+      warning(
+        CHECK,
+        `folder ${id} skips ${counted(skipped.length, 'file')}`,
+        suggest`${look} names each with the reason`,
+      ),
+      BY_HAND,
     )
   if (conflicts.length > 0)
-    return warning(
-      CHECK,
-      `folder ${id} has ${counted(conflicts.length, 'conflict')}`,
-      suggest`${look} names the copies`,
+    return lasting(
+      warning(CHECK, `folder ${id} has ${counted(conflicts.length, 'conflict')}`, suggest`${look} names the copies`),
+      BY_HAND,
     )
   return good(CHECK, `folder ${id} is ${state}`)
 }
@@ -51,10 +54,13 @@ export function checkTrash(folder: Joined): Finding[] {
   if (unstored === 0) return []
   const remedy = suggest`${command('folder trash ls', [id])} lists the files; restore or empty them`
   return [
-    warning(
-      'folder trash',
-      `the trash of folder ${id} has ${counted(unstored, 'file')} that no stored version has`,
-      remedy,
+    lasting(
+      warning(
+        'folder trash',
+        `the trash of folder ${id} has ${counted(unstored, 'file')} that no stored version has`,
+        remedy,
+      ),
+      BY_HAND,
     ),
   ]
 }

@@ -1,6 +1,7 @@
 // A ticket holds no key. This device remembers each invitation, and shares the folder with the node that redeems it.
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Feature, RunningFeature } from '../../../base/host/feature.ts'
@@ -113,7 +114,11 @@ export function create(node: NodeContext): RunningFeature<Invitations> {
     stop: () => invitations.stop(),
     checks: () =>
       Array.from(invitations.problems.values(), (problem) =>
-        bad('folder invitations', problem, 'run `kairos folder share FOLDER PEER` for the right node'),
+        bad(
+          'folder invitations',
+          problem,
+          suggest`run ${command('folder share', ['FOLDER', 'PEER'], { if: 'chosen' })} for the right node`,
+        ),
       ),
   }
 }

@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { bad, diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { isOutdated } from '../members/outdated.ts'
@@ -30,7 +31,7 @@ export function checkGeneration(parts: Pick<Parts, 'cell' | 'network'> & Estrang
       warning(
         'cell generation',
         `generation ${generation} left ${namesIn(leftBehind)} behind; old members can form a second cell until they rejoin${upgrade}`,
-        'start them, and see what `kairos doctor` says there',
+        suggest`start them, and see what ${command('doctor', [], { on: 'nodes' })} says there`,
       ),
     ),
   ]

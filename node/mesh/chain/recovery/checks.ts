@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { bad, diagnosed, good, lasting, warning, type Finding } from '../../../base/host/findings.ts'
 import type { RecoveryDocument } from './routes.ts'
 
@@ -13,7 +14,11 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
     const message = `${other.by.name} of cell ${other.cell} follows a recovery after epoch ${other.after}, and this node does not`
     findings.push(
       lasting(
-        warning('record split', message, 'ask its operator why; `kairos chain status` shows the checkpoint'),
+        warning(
+          'record split',
+          message,
+          suggest`ask its operator why; ${command('chain status')} shows the checkpoint`,
+        ),
         'Only the operator of that node can bring it back.',
       ),
     )

@@ -14,9 +14,10 @@ import {
   versionToFollow,
 } from '../../../../consensus/chain/sites.ts'
 import type { Change, MeshState } from '../../../../consensus/chain/types.ts'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
-import { shellWord, someOf } from '../../../base/cli/text.ts'
+import { someOf } from '../../../base/cli/text.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { certifiedName, currentMembers, passedOnVersions } from '../../cell/index.ts'
@@ -115,7 +116,7 @@ export function checkSites({ chain: { state }, membership, pool, cellState }: Pa
     .filter((site) => !pool.isSiteReporting(site))
     .map((site) => membership.recall(site)?.name ?? site)
   if (silent.length === 0) return [good('record sites', `all signal sites of the cell ${cell} report`)]
-  const remedy = `check their signals; for a site that is gone for good, run \`kairos validator remove-site ${shellWord(silent[0]!)}\``
+  const remedy = suggest`check their signals; for a site that is gone for good, run ${command('validator remove-site', [silent[0]!], { if: 'lost' })}`
   return [warning('record sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
 }
 

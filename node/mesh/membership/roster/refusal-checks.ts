@@ -1,4 +1,5 @@
 // What `status` and `doctor` say about refusals, at both ends. A node that refuses is running, so it is never just absent.
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { REFUSALS } from '../../../../protocols/admission/index.ts'
 import { diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -71,6 +72,12 @@ export function checkRefusals(parts: Parts): Finding[] {
     .map((one) => {
       const isMeant = one.side === 'local' && (one.isRevoked || one.code === 'E_MEMBER_LEFT')
       if (isMeant) return good('refusals', describeRefusal(one))
-      return diagnosed(warning('refusals', describeRefusal(one), 'see what `kairos doctor` says on that node'))
+      return diagnosed(
+        warning(
+          'refusals',
+          describeRefusal(one),
+          suggest`see what ${command('doctor', [], { on: 'nodes' })} says on that node`,
+        ),
+      )
     })
 }

@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -73,6 +74,6 @@ async function findingOf(node: NodeContext, { id, channel, next, problem }: Remi
   const check = `reminder ${id}`
   const isGone = channel !== null && !(await node.load(channels)).has(channel)
   if (!isGone && problem === null) return good(check, `is due at ${next}`)
-  const remedy = `check the channel with \`kairos channel test ${channel}\`, or run \`kairos practice rm ${id}\``
+  const remedy = suggest`check the channel with ${command('channel test', [channel!])}, or run ${command('practice rm', [id], { if: 'chosen' })}`
   return warning(check, problem ?? `its channel ${channel} was removed`, remedy)
 }

@@ -1,3 +1,4 @@
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
 import { shellWord, someOf } from '../../../base/cli/text.ts'
 import { advice, good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -17,7 +18,7 @@ export function invitations(
   const present = others.filter(({ isAway }) => !isAway)
   if (present.length > 0) return good(check, `${names(present)} can still invite`)
   const remedy = hasOtherMembers
-    ? 'Let another member invite too: `kairos member grant NAME issue`.'
+    ? suggest`Let another member invite too: ${command('member grant', ['NAME', 'issue'], { if: 'chosen' })}.`
     : `Invite the next full node with that right: \`kairos invite --role full --rights issue${mayFound ? ' found' : ''}\`.`
   if (others.length > 0) return warning(check, `the other members that may invite are away: ${names(others)}`, remedy)
   const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
