@@ -26,14 +26,14 @@ describe('the action that doctor prints ends its finding', function () {
     await mesh.run(desk)
   }
 
-  /** Takes the first action of a finding. @param values - for the words in capitals */
+  /** Takes the first action of a finding that is for this node. @param values - for the words in capitals */
   async function follow(check: string, values = {}, byHand?: () => Promise<unknown>): Promise<void> {
-    const { remedy, actions } = await eventually(`doctor finds "${check}"`, () => findProblem(check), 15_000)
-    const [{ verb, args, needs, on }] = actions
-    expect(on).to.equal('here')
+    const { remedy, actions } = await eventually(`doctor finds "${check}"`, () => findProblem(check))
+    const action = actions.find(({ on }) => on === 'here')
+    const { verb, args, needs } = action
     await byHand?.()
     if (verb !== 'run') {
-      expect(remedy).to.include(formatCommand(actions[0]))
+      expect(remedy).to.include(formatCommand(action))
       await mesh.did(desk, ...verb.split(' '), ...args.map((word) => values[word] ?? word))
     }
     if (needs !== undefined) await mesh.end(desk).then(() => mesh.run(desk))
@@ -86,7 +86,7 @@ describe('the action that doctor prints ends its finding', function () {
       for (const name of ['nas', desk])
         await mesh.stage.run(name, { KAIROS_NETWORK_LISTEN: `/ip4/127.0.0.1/tcp/${await freePort()}` })
       const { addresses } = await mesh.json('nas', 'id')
-      await follow('peers', { ADDRESS: addresses[0] })
+      await follow('cell', { ADDRESS: addresses[0] })
     })
   })
 

@@ -161,7 +161,11 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
           ? [
               suggest`${cause} To keep the history of this node, run ${recoverWith(['--keep', self.name], { if: 'chosen' })}. To keep another, do the same there with that node’s name.`,
             ]
-          : [...warnOfRemoval(cell), suggest`${startThem(away)}.${ifLost}`, ifReplaced],
+          : [
+              ...warnOfRemoval(cell),
+              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.${ifLost}`,
+              ifReplaced,
+            ],
       outlook: 'stuck',
     })
   return generationPlan(problem, cell, request)

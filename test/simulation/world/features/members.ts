@@ -213,7 +213,9 @@ export function createFeature(world: World): Feature {
           source === 'successor' || !world.members(node.cell).some(({ replaces }) => replaces),
       },
       'peer connect': {
-        applies: ({ complaint }) => world.fullNodes().some((one) => one !== complaint.node),
+        // A node that is alone in its cell dials the other operators.
+        applies: ({ complaint, action, holds }) =>
+          holds || (action.from!.on === 'fellow' && world.fullNodes().some((one) => one !== complaint.node)),
         async follow({ complaint: { node }, sources }) {
           const answers = []
           for (const other of sources.length > 0 ? sources : world.fullNodes().filter((one) => one !== node))

@@ -467,7 +467,7 @@ describe('the plan that doctor shows', () => {
 
   it('names the voters that are away, and takes none of them for lost by itself', () => {
     const { text, actions } = adviseByPlan(survivor())
-    expect(text).to.include('Start one, three. If they are lost for good, run `kairos recover --lost one three`')
+    expect(text).to.include('If they are lost for good, run `kairos recover --lost one three`')
     expect(actions).to.deep.include({ verb: 'recover', args: ['--lost', 'one', 'three'], on: 'here', if: 'lost' })
   })
 
