@@ -36,9 +36,9 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
   yield* notesOnSealed(tree, identity)
   if (files.key === undefined && !identity.isOwnDirectory)
     yield (
-      'The backup has no secrets, so what the node kept for itself is gone: its signals, registers, reminders, data ' +
-      'sets and the directories that it synced. Add them again with `kairos signal add`, `space create`, ' +
-      '`practice remind`, `data add` and `folder join`.'
+      'The backup has no secrets, so what the node kept for itself is gone: its signals, registers, reminders, ' +
+      'gatherings, data sets and the directories that it synced. Add them again with `kairos signal add`, `space create`, ' +
+      '`practice remind`, `practice gather`, `data add` and `folder join`.'
     )
   if (!header.content && header.pins > 0)
     yield (

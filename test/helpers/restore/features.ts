@@ -298,6 +298,13 @@ const SENSING: Record<string, Data> = {
     },
   },
   suggestions: answers('glyph suggest focus', /box/i),
+  gatherings: {
+    fill: (cell) => cell.did(`practice gather ${cell.made.glyph} --at 1d --for 10m`),
+    async use(cell) {
+      if (!cell.has.stores) return cell.wasTold(/gatherings.*`practice gather`/)
+      await cell.says('practice gatherings', /10m/)
+    },
+  },
   reminders: {
     fill: (cell) => cell.did(`practice remind ${cell.made.glyph} --at 21:30`),
     async use(cell) {
@@ -408,6 +415,7 @@ export const WITHOUT_DATA = [
   'kubo',
   'cluster',
   'practice',
+  'gates',
   'resolutions',
   'coherence',
   'clocks',
