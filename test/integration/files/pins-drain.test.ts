@@ -105,7 +105,7 @@ describe('a full node that leaves while repair is off at the leader', () => {
     ])
     const doctor = await cell.stage.kairos(await cell.leader(), ['doctor'])
     expect(doctor.stdout).to.match(
-      /^WARN {2}pin repair: off \(this node leads the cell\)\n +kairos --path \S+ config set pins.repair/m,
+      /^WARN {2}pin repair: off \(this node leads the cell\)\n +run `kairos --path \S+ config set pins.repair/m,
     )
   })
 })
