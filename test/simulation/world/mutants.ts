@@ -57,6 +57,20 @@ export const MUTANTS: Record<string, Mutant> = {
     ],
     check: /a former member pauses|new generation without an accident|the advice does not mend/,
   },
+  'vote-during-the-trial': {
+    changes: [
+      ['node/mesh/cell/service.ts', 'if (raftId !== FOUNDER_RAFT_ID) await awaitTrial', 'if (false) await awaitTrial'],
+    ],
+    check: /a cell needs a second new generation/,
+  },
+  'stolen-key-is-restored': {
+    changes: [['node/ops/recover/request.ts', 'isSelfStolen = stolen.length < named.length', 'isSelfStolen = false']],
+    check: /a stolen only node gets no new key/,
+  },
+  'latest-fork-is-common': {
+    changes: [['consensus/cell-state/common-state.ts', '= isLeft ? left : right', '= theirs!.at(-2)!']],
+    check: /an export invents a removal/,
+  },
   'sleeper-counts-as-absent': {
     changes: [
       ['node/mesh/chain/recovery/problems.ts', ' && !reachesCell?.(cell)', ''],

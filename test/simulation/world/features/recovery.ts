@@ -1,6 +1,9 @@
 /** Machines are lost, and operators back up, restore and recover their cells. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import type { SimulatedProcess } from '../../system/index.ts'
 import { canInherit, findValidators, hasHeir, isStandingBy } from '../joining.ts'
 import { isLast } from '../orders.ts'
 import { watchRecovery } from '../recovery-checks.ts'
@@ -21,6 +24,9 @@ export function createFeature(world: World): Feature {
   const bereft = new Set<Cell>()
   /** The highest generation of each cell that another operator has accepted, and what each node first saw on the chain. */
   const [accepted, firstSeen] = [new Map<string, number>(), new Map<string, number>()]
+  /** The cells that have got a new generation since the faults ended. */
+  const renewed = new Set<Cell>()
+  const impatient = new Set<Node>()
   /** The commands on each node since the faults ended; undefined while they last. */
   let commands: Map<Node, number> | undefined
 
@@ -36,7 +42,8 @@ export function createFeature(world: World): Feature {
   const findVoters = (cell: Cell): Node[] => world.members(cell).filter(({ kind }) => kind === 'voter')
 
   async function typeRecover(node: Node, flags: string[]): Promise<Answer> {
-    const answer = await world.type(node, ['recover', ...flags, '--yes'])
+    const onSpawn = (process) => impatient.has(node) && void interruptTrial(node, process)
+    const answer = await world.type(node, ['recover', ...flags, '--yes'], { onSpawn })
     const { doneKinds: done = [], advice = [], line, introduction } = answer.json
     const actions = listActions(answer)
     // Only a node that cannot continue the cell by itself is told of a backup and of no other way.
@@ -52,10 +59,24 @@ export function createFeature(world: World): Feature {
     if (commands === undefined) return answer
     if (done.length > 0 && commands.set(node, (commands.get(node) ?? 0) + 1).get(node)! > MAX_COMMANDS)
       world.report('a recovery takes too many commands', `${node.id} has needed more than ${MAX_COMMANDS}`)
+    if (done.includes('generation') && renewed.size === renewed.add(node.cell).size)
+      world.report('a cell needs a second new generation', `${node.id} has started it`)
     const isFinished = answer.ok && flags.length + done.length + advice.length === 0 && !line && !introduction
     if (isFinished && isFull(node) && !(await world.within(20, () => world.get(node, 'members'))))
       world.report('recover reports success in a cell that does not work', node.id)
     return answer
+  }
+
+  /** The vote follows the admission within milliseconds, so a kill at a counted call would rarely meet that moment. */
+  async function interruptTrial(node: Node, process: SimulatedProcess): Promise<void> {
+    let hasEnded = false
+    void process.end.then(() => (hasEnded = true))
+    const other = world.fullNodes(node.cell).find((one) => one !== node) ?? node
+    const isOnTrial = () => existsSync(join(node.path, 'cell.trial'))
+    const isDue = async () =>
+      hasEnded || (isOnTrial() && (await world.get(other, 'cell'))?.voters.includes(node.peerId))
+    while (!(await isDue())) await delay(10)
+    if (!hasEnded && impatient.delete(node)) process.kill('SIGKILL')
   }
 
   async function noteNewKey(node: Node): Promise<void> {
@@ -283,6 +304,11 @@ export function createFeature(world: World): Feature {
             world.report('a stolen only node gets no new key', explain(answer))
         },
       },
+      '{node} will be interrupted if it votes before its trial has ended': {
+        kind: 'recover',
+        onlyInStories: 'it matters only to a node that rejoins',
+        run: (node) => impatient.add(node),
+      },
       '{node} recovers its cell': {
         lastsMs: 50_000,
         kind: 'loss',
@@ -354,6 +380,7 @@ export function createFeature(world: World): Feature {
         await checkRights(cell)
       }
       lines.clear()
+      renewed.clear()
       for (const node of world.nodes) node.lacksState = false
       bereft.clear()
     },
