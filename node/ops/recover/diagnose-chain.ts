@@ -69,7 +69,7 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (chain.healsItself) return stuck(problem, 'The cell recovers the chain by itself while this node runs.', 'wait')
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
   if (isOperator && request.without.length === 0 && chain.problem?.details?.kind === 'operator-forgotten')
-    return { ...stuck(problem, bringBack(chain.offered?.by)), introduction: introduce(facts) }
+    return { ...stuck(problem, bringBack(chain.problem.details.values)), introduction: introduce(facts) }
   if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))
     return haltedPlan(facts, request, problem)
   if (isHalted(facts))
@@ -81,8 +81,8 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   return isOperator ? motionsPlan(facts, request) : planOf({})
 }
 
-function bringBack(name = 'that node'): Advice {
-  const send = sendLine(`Have the line of \`kairos recover --line\` accepted on ${name}`, onNodes(name))
+function bringBack(peerIds: string[] = []): Advice {
+  const send = sendLine('Have the line of `kairos recover --line` accepted on that node', onNodes(...peerIds))
   return suggest`${send}. It then gives up the epochs that it has made alone, and asks for your vote.`
 }
 

@@ -206,10 +206,12 @@ async function rejoin(
   if (hasAnswered) return { ...(await end(true)), endsPlan: true }
   if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
   const backup = phrase('give a backup with --backup FILE', FROM_BACKUP)
+  const keep = (terms: ActionTerms) => recoverWith(['--keep', 'NAME'], terms)
+  const others = suggest`the other members. If they have no quorum, run ${keep({ on: 'fellow', if: 'chosen' })} on one of them with its own name, and then this command again`
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
     hint: isUnreadable
-      ? suggest`the state of the cell is unreadable here. Start the other members. If they have no quorum, run ${recoverWith(['--keep', 'NAME'], { on: 'fellow', if: 'chosen' })} on one of them with its own name, and then this command again. If no member has the state, ${backup}`
-      : suggest`start the other members, or run ${recoverWith([], { on: 'fellow' })} on one of them, and then here again. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', recoverWith(['--keep', 'NAME'], { if: 'last' }))}, or ${backup}`,
+      ? suggest`the state of the cell is unreadable here. Start ${others}. If no member has the state, ${backup}`
+      : suggest`start ${others}. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
   })
 }
 

@@ -64,7 +64,7 @@ export function forgotten({ by, after }: ReportedRecovery, { named }: Naming): C
   const message = `the node ${named(by.key).name} of cell ${by.cell} has continued the chain from epoch ${after}, before this operator joined`
   return new CodedError('E_CHAIN_RECOVERED', message, {
     hint: suggest`do not follow that chain; run ${RECOVER} on a full node, which says how to bring that node back`,
-    details: { kind: 'operator-forgotten' },
+    details: { kind: 'operator-forgotten', values: [peerIdOf(by.key)] },
   })
 }
 

@@ -214,8 +214,9 @@ export function createFeature(world: World): Feature {
       },
       'peer connect': {
         // A node that is alone in its cell dials the other operators.
-        applies: ({ complaint, action, holds }) =>
-          holds || (action.from!.on === 'fellow' && world.fullNodes().some((one) => one !== complaint.node)),
+        applies: ({ complaint, action, sources }) =>
+          sources.some(isRunning) ||
+          (action.from!.on === 'fellow' && world.fullNodes().some((one) => one !== complaint.node)),
         async follow({ complaint: { node }, sources }) {
           const answers = []
           for (const other of sources.length > 0 ? sources : world.fullNodes().filter((one) => one !== node))

@@ -73,8 +73,8 @@ export function createFeature(world: World): Feature {
     void process.end.then(() => (hasEnded = true))
     const other = world.fullNodes(node.cell).find((one) => one !== node) ?? node
     const isOnTrial = () => existsSync(join(node.path, 'cell.trial'))
-    const isDue = async () =>
-      hasEnded || (isOnTrial() && (await world.get(other, 'cell'))?.voters.includes(node.peerId))
+    const letsItVote = (cell) => cell?.generation > 0 && cell.voters.includes(node.peerId)
+    const isDue = async () => hasEnded || (isOnTrial() && letsItVote(await world.get(other, 'cell')))
     while (!(await isDue())) await delay(10)
     if (!hasEnded && impatient.delete(node)) process.kill('SIGKILL')
   }
