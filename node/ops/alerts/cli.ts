@@ -115,7 +115,7 @@ function listText(
     rows.length === 0 ? none : fits ? whole : rows.map((row) => paragraphOf(row, width)).join('\n'),
     ...silences.map(({ id, until, reason }) => printable(`${id} is silenced until ${until}. ${reason}`).trimEnd()),
     watchedText(watched, learning),
-    role === 'relay' ? 'A relay sends no alerts.' : toText([...to, ...browsers]),
+    role === 'relay' ? 'A relay sends no alerts.' : toText([...to, ...browsers], role),
   ].join('\n')
 }
 
@@ -130,6 +130,7 @@ function paragraphOf([since, id, state, what, action]: string[], width: number):
   return `${printable(id!)}, ${state} for ${since}\n${lines.map((line) => `  ${line}\n`).join('')}`
 }
 
-function toText(to: readonly string[]): string {
-  return to.length === 0 ? 'Alerts are sent nowhere; see `kairos alert to --help`.' : `Alerts go to ${to.join(', ')}.`
+function toText(to: readonly string[], role: string | undefined): string {
+  const alerts = role === 'witness' ? 'The alerts of this witness' : 'Alerts'
+  return `${alerts} ${to.length === 0 ? 'are sent nowhere; see `kairos alert to --help`' : `go to ${to.join(', ')}`}.`
 }

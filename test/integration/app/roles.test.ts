@@ -128,7 +128,7 @@ describe('a mesh with a node of each role', () => {
     for (const verb of ['glyph', 'alert', 'pin']) {
       const { stdout, stderr } = await stage.kairos('witness', [verb, 'ls'])
       expect(stderr).to.match(/witness node has only its own \w+, and cannot know those of its cell/)
-      expect(stdout + stderr).not.to.match(/no such glyph|alert to/)
+      expect(stdout + stderr).not.to.match(/no such glyph|^Alerts are sent nowhere/m)
     }
     expect(await stage.did('witness', ['coherence', '-l'])).not.to.match(/no site sends/)
   })

@@ -36,6 +36,7 @@ describe('journals of a mesh', () => {
       type: '/api/v1/members/label',
       data: { subject: 'one', caller: 'owner', outcome: 'ok' },
     })
+    expect(call!.state).to.have.keys('source', 'before', 'after', 'epoch')
     const memory = await mesh.stage.json<MemoryDocument>('one', ['memory', new Date().toISOString()])
     expect(memory.height).to.be.at.least(0)
     const { witnesses } = await checked(call!.index + 1)

@@ -144,7 +144,7 @@ function rowText(row: JournalRow, width: number | undefined, names: ReadonlyMap<
   const { index, time, kind, type, data, state, origin } = row
   const head = `${String(index).padStart(8)}${origin === undefined ? ' ' : '*'} ${time}  `
   if (width === undefined)
-    return `${head}${kind.padEnd(5)}  ${type === kind ? '' : `${printable(type)} `}${printable(JSON.stringify({ ...data, ...(state && { state }) }))}\n`
+    return `${head}${kind.padEnd(5)}  ${type === kind ? '' : `${printable(type)} `}${printable(JSON.stringify(data))}\n`
   const sentence = describeEntry(row).replace(/\w{40,}/g, (id) => names.get(id) ?? id)
   const lines = [`${head}${printable(sentence)}`, ...(state ? [`${' '.repeat(10)}${describeState(state)}`] : [])]
   return lines.map((line) => `${clipped(line, width)}\n`).join('')
