@@ -61,7 +61,7 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [
       ['node/mesh/cell/service.ts', 'if (raftId !== FOUNDER_RAFT_ID) await awaitTrial', 'if (false) await awaitTrial'],
     ],
-    check: /a cell needs a second new generation/,
+    check: /a cell that has worked needs a new generation/,
   },
   'stolen-key-is-restored': {
     changes: [['node/ops/recover/request.ts', 'isSelfStolen = stolen.length < named.length', 'isSelfStolen = false']],

@@ -3,4 +3,6 @@ seed 1
 ash founds a mesh
 bay joins ash as a voter
 bay will be interrupted if it votes before its trial has ended
-bay crashes, and a file of cell/log is flipped
+ash makes a backup
+bay is switched off
+ash is taken back to its backup

@@ -24,8 +24,8 @@ export function createFeature(world: World): Feature {
   const bereft = new Set<Cell>()
   /** The highest generation of each cell that another operator has accepted, and what each node first saw on the chain. */
   const [accepted, firstSeen] = [new Map<string, number>(), new Map<string, number>()]
-  /** The cells that have got a new generation since the faults ended. */
-  const renewed = new Set<Cell>()
+  /** The cells that have had a leader since the faults ended. */
+  const working = new Set<Cell>()
   const impatient = new Set<Node>()
   /** The commands on each node since the faults ended; undefined while they last. */
   let commands: Map<Node, number> | undefined
@@ -59,8 +59,8 @@ export function createFeature(world: World): Feature {
     if (commands === undefined) return answer
     if (done.length > 0 && commands.set(node, (commands.get(node) ?? 0) + 1).get(node)! > MAX_COMMANDS)
       world.report('a recovery takes too many commands', `${node.id} has needed more than ${MAX_COMMANDS}`)
-    if (done.includes('generation') && renewed.size === renewed.add(node.cell).size)
-      world.report('a cell needs a second new generation', `${node.id} has started it`)
+    if (done.includes('generation') && working.size === working.add(node.cell).size)
+      world.report('a cell that has worked needs a new generation', `${node.id} has started it`)
     const isFinished = answer.ok && flags.length + done.length + advice.length === 0 && !line && !introduction
     if (isFinished && isFull(node) && !(await world.within(20, () => world.get(node, 'members'))))
       world.report('recover reports success in a cell that does not work', node.id)
@@ -353,6 +353,11 @@ export function createFeature(world: World): Feature {
     /** A cell without a full node has nobody who could print advice, so its operator follows the manual. */
     async endFaults() {
       commands = new Map()
+      // A damaged store may show only at the next start.
+      for (const node of world.fullNodes().filter(({ cell }) => !world.fullNodes(cell).some((one) => one.isDamaged))) {
+        const { role, hasQuorum } = (await world.get(node, 'cell')) ?? {}
+        if (role === 'leader' && hasQuorum) working.add(node.cell)
+      }
       for (const cell of world.cells.filter((one) => !one.isGone && world.fullNodes(one).length === 0)) {
         if (cell.backups.length === 0) {
           cell.isGone = true
@@ -380,7 +385,7 @@ export function createFeature(world: World): Feature {
         await checkRights(cell)
       }
       lines.clear()
-      renewed.clear()
+      working.clear()
       for (const node of world.nodes) node.lacksState = false
       bereft.clear()
     },
