@@ -58,12 +58,20 @@ describe('the frequency of the sites on the page', () => {
         .locator('li', { hasText: site })
         .getByText(/^49\.(4|39)\d* Hz – 50/)
         .waitFor()
-    await plot.getByText(/lowest 49\.(40|39).* over after/).scrollIntoViewIfNeeded()
+    await plot
+      .getByText(/lowest 49\.(40|39).* over after/)
+      .first()
+      .scrollIntoViewIfNeeded()
+    await plot.getByText('Each of these is only that site’s word.').waitFor()
     await looking.inspect('frequency', ['phone', 'laptop'])
-    await plot.getByRole('button', { name: /^Epoch / }).click()
+    await plot
+      .getByRole('button', { name: /^Epoch / })
+      .first()
+      .click()
     await page
       .getByRole('dialog')
       .getByText(/lowest 49\./)
+      .first()
       .waitFor()
     const download = page.waitForEvent('download')
     await page.getByRole('button', { name: 'Save with its proof' }).click()

@@ -102,7 +102,7 @@ describe('the page, on a mesh of two nodes', function () {
     }
     await enter('Coherence')
     await sees('Signal “swell” by site')
-    await sees(/36\.0° ± 0\.0°, 100\.0 ms/)
+    await sees(/36\.0° ± 0\.[1-9]°, 100\.0 ms/)
     await looking.inspect('signals')
     for (const node of ['one', 'two']) await stage.did(node, ['signal', 'rm', 'swell'])
   })

@@ -383,7 +383,8 @@ export class NamedSignal implements OwnSignal {
     this.#isUntimed = true
     this.#counted.arrived(newest, monotonic)
     this.#noteStep(timeOf(0), newest, toMesh)
-    for (const [k, value] of values.entries()) {
+    for (let k = 0; k < values.length; k++) {
+      const value = values[k]!
       const time = timeOf(k)
       const placed = time + (this.#counted.offsetAt(time) ?? NaN)
       if (Number.isNaN(value)) continue
@@ -420,7 +421,8 @@ export class NamedSignal implements OwnSignal {
     // If the last stamp now lies in the future, the machine's clock or mesh time has been set back since.
     if (this.#lastStamp + offset > now + MAX_AHEAD_S) this.#lastStamp = -Infinity
     let [ahead, behind, aheadS, backS] = [0, 0, 0, 0]
-    for (const [k, value] of values.entries()) {
+    for (let k = 0; k < values.length; k++) {
+      const value = values[k]!
       const stamp = times[k] ?? NaN
       if (Number.isNaN(value)) continue
       this.#isUntimed = Number.isNaN(stamp)

@@ -66,20 +66,24 @@ export function commonSlots(a: Series, b: Series): [Slot, Slot][] {
 
 /** Leaky sums of three terms, with the effective number of slots behind them (Kish). */
 class LeakySums {
-  terms: [number, number, number] = [0, 0, 0]
+  readonly terms: [number, number, number] = [0, 0, 0]
   weight = 0
   #squares = 0
   #number = -Infinity
   readonly #tauSlots: number
+  readonly #decay: number
 
   constructor(tauSlots = TAU_SLOTS) {
     this.#tauSlots = tauSlots
+    this.#decay = Math.exp(-1 / tauSlots)
   }
 
-  add(number: number, [x, y, z]: readonly [number, number, number]): void {
-    const decay = Math.exp((this.#number - number) / this.#tauSlots)
+  add(number: number, x = 0, y = 0, z = 0): void {
+    const decay = number === this.#number + 1 ? this.#decay : Math.exp((this.#number - number) / this.#tauSlots)
     this.#number = number
-    this.terms = [decay * this.terms[0] + x, decay * this.terms[1] + y, decay * this.terms[2] + z]
+    this.terms[0] = decay * this.terms[0] + x
+    this.terms[1] = decay * this.terms[1] + y
+    this.terms[2] = decay * this.terms[2] + z
     this.weight = decay * this.weight + 1
     this.#squares = decay * decay * this.#squares + 1
   }
@@ -120,7 +124,7 @@ function skipArtefacts(common: readonly [Slot, Slot][]): [Slot, Slot][] | undefi
     ([{ number }]) => !(doubted.has(number - 1) || doubted.has(number) || doubted.has(number + 1)),
   )
   const sums = new LeakySums()
-  for (const [{ number }] of clean) sums.add(number, [0, 0, 0])
+  for (const [{ number }] of clean) sums.add(number)
   const isRecent = common.at(-1)![0].number - (clean.at(-1)?.[0].number ?? -Infinity) <= MAX_LOST_SLOTS
   return isRecent && INDEPENDENT * sums.nEff >= MIN_EFFECTIVE_SAMPLES ? clean : undefined
 }
@@ -144,8 +148,8 @@ function judgeProducts(products: readonly Product[]): Pair {
   for (const { u, v, re, im } of products) {
     const boundMs = Math.min(u.boundMs + v.boundMs, 1e15)
     const weight = Math.min(MAX_LAG_WEIGHT, Math.abs(u.value * v.value) / usual)
-    sums.add(u.number, [re, im, boundMs])
-    for (const one of [cross, recent]) one.add(u.number, [weight * re, weight * im, 0])
+    sums.add(u.number, re, im, boundMs)
+    for (const one of [cross, recent]) one.add(u.number, weight * re, weight * im)
     inStep = Math.min(1, (sums.terms[0] ** 2 + sums.terms[1] ** 2) / sums.weight ** 2)
     locked = latch(LATCH, locked, inStep, INDEPENDENT * sums.nEff)
   }
@@ -189,8 +193,8 @@ export function pairWindows(a: Series, b: Series): PairWindows {
 function sumWindows(products: readonly Product[]): PairWindows {
   const [quick, slow] = [new LeakySums(), new LeakySums(MASTER_TAU_SLOTS)]
   for (const { u, re, im } of products) {
-    quick.add(u.number, [re, im, 0])
-    slow.add(u.number, [re, im, 0])
+    quick.add(u.number, re, im)
+    slow.add(u.number, re, im)
   }
   const length = ({ terms, weight }: LeakySums): number => Math.min(1, Math.hypot(terms[0], terms[1]) / weight)
   return { emissary: length(quick), master: length(slow), nEff: INDEPENDENT * quick.nEff, slots: products.length }
@@ -212,7 +216,7 @@ export function compareLevels(a: Series, b: Series): Pair | undefined {
   for (let k = 1; k < common.length; k++) {
     const [[u, v], [lastU, lastV]] = [common[k]!, common[k - 1]!]
     const [du, dv] = [u.value - lastU.value, v.value - lastV.value]
-    sums.add(u.number, [du * dv, du * du, dv * dv])
+    sums.add(u.number, du * dv, du * du, dv * dv)
     inStep = Math.max(-1, Math.min(1, sums.terms[0] / Math.sqrt(sums.terms[1]) / Math.sqrt(sums.terms[2])))
     locked = latch(LATCH, locked, inStep * Math.abs(inStep), sums.nEff)
   }

@@ -56,10 +56,10 @@ export function replayEvents({ hz }: GridCurve): Figure[] {
   ]
 }
 
-/** Runs two sites of this release beside two of 0.6.0, and then disturbs those of this release. */
+/** Runs two sites of this release beside two of 0.7.0, and then disturbs those of this release. */
 export async function measureSites(): Promise<Figure[]> {
-  const [stage, released] = [await Stage.open(), await Checkout.of('0ff44b8')]
-  if (released === undefined) throw new Error('the history of this checkout does not reach back to 0.6.0')
+  const [stage, released] = [await Stage.open(), await Checkout.of('69ccb81')]
+  if (released === undefined) throw new Error('the history of this checkout does not reach back to 0.7.0')
   const [sensors, origin] = [new PushedWaves(stage, RATE_HZ), Math.floor(Date.now() / 1000)]
   const waitFor = (node: string, field: string) =>
     eventually(
@@ -92,7 +92,7 @@ export async function measureSites(): Promise<Figure[]> {
     return [
       { name: 'a split of 0.15 Hz until an epoch names it', value: splitS, unit: 's', target: '≤ 12' },
       await measureEmissary(stage, 'site'),
-      { name: 'CPU time of a site, divided by that of 0.6.0', value: ours! / theirs!, unit: '×', target: '≤ 1.25' },
+      { name: 'CPU time of a site, divided by that of 0.7.0', value: ours! / theirs!, unit: '×', target: '≤ 0.85' },
     ]
   } finally {
     await sensors.stop()

@@ -93,7 +93,7 @@ function lockedPercent(epochs: readonly EpochRow[], from: number, to: number): n
 }
 
 /** Takes the pauses that end within the span, so that its ends cut none. */
-function epochsADay(epochs: readonly EpochRow[], from: number, to: number): number {
+export function epochsADay(epochs: readonly EpochRow[], from: number, to: number): number {
   const times = epochs.map(timeOf)
   const [first, last] = [from, to].map((end) => times.findLastIndex((time) => time <= end))
   return (86_400 * (last! - first!)) / (times[last!]! - times[first!]!)

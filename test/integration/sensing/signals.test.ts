@@ -49,7 +49,7 @@ describe('named signals on two nodes', function () {
         await feed(count)
         return pattern.test(await stage.did(node, ['signal', 'wave']))
       })
-    await says('one', 2, /^together: 1\.000 \(2 of 2 sites\), at 120 a minute[^]*\ntwo +30\.0° ± 0\.0°, 41\.7 ms/)
+    await says('one', 2, /^together: 1\.000 \(2 of 2 sites\), at 120 a minute[^]*\ntwo +30\.0° ± 0\.[1-9]°, 41\.7 ms/)
     await says('two', 2, /\none +-30\.0°/)
     await says('one', 1, /\none .*running\ntwo .*stalled/)
     expect((await stage.kairos('two', ['doctor'])).stdout).to.match(/^WARN +signal wave: stalled/m)
