@@ -75,7 +75,8 @@ describe('a node on drives that are mounted late', () => {
       expect((await stage.kairos('c', [...command, '--yes'])).code, command[0]).to.equal(6)
     expect(await readdir(blocks)).to.deep.equal([])
 
-    await stage.did('c', ['recover', '--new-store', 'blocks', '--yes'])
+    const said = await stage.did('c', ['recover', '--new-store', 'blocks', '--yes'])
+    expect(said).to.match(/first run .*restore FILE.*Start this node/s)
     node = await stage.run('c')
     await untilNotHeld('c', before)
     const after = await pin('c')
