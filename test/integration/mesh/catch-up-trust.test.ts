@@ -106,7 +106,14 @@ describe('whom a node believes when it catches up', () => {
   /** Lets a node of this height meet one peer. The outcome is the basis of its skip, `replays` or `waits`. */
   async function meet(height: number, { peerId: peer }: Libp2p, given = {}, of = mesh) {
     const localChain = await localChainOf(of, height, 64)
-    const { now = () => SOON, elapsed = () => 0, client = syncClient(self), isFellow = false, ...more } = given
+    const {
+      now = () => SOON,
+      elapsed = () => 0,
+      client = syncClient(self),
+      isFellow = false,
+      rounds = 1,
+      ...more
+    } = given
     const signal = AbortSignal.timeout(30_000)
     let skipped: Skip | undefined
     const facts = {
@@ -152,7 +159,9 @@ describe('whom a node believes when it catches up', () => {
       const { bytes, block, certificate } = of.finals[localChain.state.height]
       return participant.commit([{ block: { value: block.value, bytes }, certificate }])
     }
-    const chosen = await choose([{ peer, ...(await syncClient(self).head(peer, signal)) }])
+    const sources = [{ peer, ...(await syncClient(self).head(peer, signal)) }]
+    const chosen = []
+    for (let round = 0; round < rounds; round++) chosen.push(...(await choose(sources)))
     expect(localChain.state.height).to.equal(skipped === undefined ? height : HEAD)
     const outcome = skipped?.basis ?? (chosen.length > 0 ? 'replays' : 'waits')
     return { outcome, skipped, participant, choose, replayNext, localChain }
@@ -208,7 +217,7 @@ describe('whom a node believes when it catches up', () => {
   it('lets a witness wait for a peer with all epochs, and keeps its epochs when it skips', async () => {
     expect(await outcome(3, peers.pruned, { keep: 0 })).to.equal('waits')
     let ms = 0
-    const met = await meet(3, peers.pruned, { keep: 0, elapsed: () => (ms += 10_000) })
+    const met = await meet(3, peers.pruned, { keep: 0, rounds: 2, elapsed: () => (ms += 10_000) })
     expect([met.outcome, await met.localChain.chain.firstFrom(1)]).to.deep.equal(['signatures', 1])
   })
 
@@ -275,7 +284,9 @@ describe('whom a node believes when it catches up', () => {
   it('makes a lone node wait for a checkpoint beyond the trusting period, however long that takes', async () => {
     let ms = 0
     for (const keep of [64, 0])
-      expect(await outcome(28, peers.whole, { ...alone, keep, elapsed: () => (ms += 10_000) })).to.equal('waits')
+      expect(await outcome(28, peers.whole, { ...alone, keep, rounds: 2, elapsed: () => (ms += 10_000) })).to.equal(
+        'waits',
+      )
     expect(await outcome(28, peers.whole, { ...alone, configured: at(HEAD) })).to.equal('checkpoint')
   })
 
