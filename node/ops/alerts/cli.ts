@@ -130,7 +130,7 @@ function paragraphOf([since, id, state, what, action]: string[], width: number):
   return `${printable(id!)}, ${state} for ${since}\n${lines.map((line) => `  ${line}\n`).join('')}`
 }
 
-function toText(to: readonly string[], role: string | undefined): string {
+function toText(to: readonly string[], role?: string): string {
   const alerts = role === 'witness' ? 'The alerts of this witness' : 'Alerts'
   return `${alerts} ${to.length === 0 ? 'are sent nowhere; see `kairos alert to --help`' : `go to ${to.join(', ')}`}.`
 }
