@@ -1,6 +1,6 @@
 // Carries out the steps of a plan with the operations that the single commands use.
 import { dirname, join } from 'node:path'
-import { phrase, suggest, hintOf } from '../../../protocols/shared/advice.ts'
+import { hintOf, phrase, suggest, type ActionTerms } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'

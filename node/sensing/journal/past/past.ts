@@ -6,7 +6,7 @@ import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { optionalService } from '../../../base/host/feature.ts'
-import { warning, type Finding } from '../../../base/host/findings.ts'
+import { lasting, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { openDatabase, type Database } from '../../../base/storage/database.ts'
 import { readOptional, writeFileDurable } from '../../../base/storage/files.ts'
@@ -74,7 +74,10 @@ export class Past {
     return this.#unread
       .filter(({ directory }) => existsSync(directory))
       .map(({ directory, reason }) =>
-        warning('earlier journal', printable(`the memory in ${directory} was not read in full: ${reason}`), remedy),
+        lasting(
+          warning('earlier journal', printable(`the memory in ${directory} was not read in full: ${reason}`), remedy),
+          'Only its owner can give that directory up.',
+        ),
       )
   }
 
