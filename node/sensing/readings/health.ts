@@ -1,4 +1,4 @@
-import { suggest, configure } from '../../../protocols/shared/advice.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { asRisk, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { ReadingsConfig } from './config.ts'
@@ -11,11 +11,11 @@ const NEARLY_FULL = 0.8
 const TIMEOUT_MS = 5000
 
 /** The findings of `doctor`, which become alerts too. */
-export function findingsOf(site: Site, config: ReadingsConfig): Finding[] {
+export function findingsOf(site: Site, config: ReadingsConfig, self: { peerId: string; role: string }): Finding[] {
   const all = [...site.signals.values()]
   if (all.length === 0) return []
   const waiting = all.reduce((sum, { readings }) => sum + readings, 0)
-  const findings = [...all.flatMap(findingsOfSignal), ...findingsOfRoom(site, config)]
+  const findings = [...all.flatMap((one) => findingsOfSignal(one, self)), ...findingsOfRoom(site, config)]
   if (findings.length === 0) findings.push(good(CHECK, `${waiting} readings wait to be handed in`))
   return waiting === 0 ? findings : [...findings, riskOf(waiting, config)]
 }
@@ -25,9 +25,20 @@ function riskOf(waiting: number, { hand_in_s: handInS }: ReadingsConfig): Findin
   return asRisk(warning('backlog', `the readings that wait to be handed in would be lost: ${waiting}`, remedy))
 }
 
-function findingsOfSignal({ terms: { signal }, failure, refusal, readings, series }: KeptSignal): Finding[] {
+function findingsOfSignal(
+  { terms: { signal }, failure, refusal, readings, series }: KeptSignal,
+  { peerId, role }: { peerId: string; role: string },
+): Finding[] {
   const check = `${CHECK} of ${signal}`
-  const hint = failure?.error instanceof CodedError ? failure.error.hint : undefined
+  const error = failure?.error instanceof CodedError ? failure.error : undefined
+  const forget = command('signal forget', [signal, peerId], {
+    on: role === 'full' ? 'here' : 'fellow',
+    if: 'content-lost',
+  })
+  const hint =
+    error?.code === 'E_CONTENT_NOT_FOUND'
+      ? suggest`start the members that are away; if the block is lost, ${forget} on a full node deletes all that the cell holds of this site’s readings`
+      : error?.hint
   const cause = failure === undefined ? '' : `; the cell does not take the backlog: ${messageOf(failure.error)}`
   if (refusal !== undefined)
     return [bad(check, `new readings are not kept: ${refusal}${cause}`, hint ?? 'make room for the backlog')]

@@ -85,7 +85,7 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
         }
       },
     },
-    checks: () => findingsOf(site, config),
+    checks: () => findingsOf(site, config, node.membership.self),
   }
 }
 

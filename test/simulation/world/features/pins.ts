@@ -253,7 +253,10 @@ export function createFeature(world: World): Feature {
       },
     },
     remedies: {
-      'pin rm': { applies: ({ complaint, action }) => !isOwed(complaint.node, action.args[0]), follow: giveUpLost },
+      'pin rm': {
+        applies: ({ complaint, action }) => action.if === 'content-lost' && !isOwed(complaint.node, action.args[0]),
+        follow: giveUpLost,
+      },
     },
     // The manual says that this check fails for a day after the owner has removed the pin of a feature.
     accepts: ({ source, text }) =>
