@@ -59,7 +59,7 @@ describe('the frequency of the sites on the page', () => {
         .getByText(/^49\.(4|39)\d* Hz – 50/)
         .waitFor()
     await plot
-      .getByText(/lowest 49\.(40|39).* over after/)
+      .getByText(/lowest 49\.(4 |40|39).* over after/)
       .first()
       .scrollIntoViewIfNeeded()
     await plot.getByText('Each of these is only that site’s word.').waitFor()
