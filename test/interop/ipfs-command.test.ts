@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdir, readFile, symlink, utimes, writeFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
 import { writeTree } from '../helpers/content/gateway.ts'
@@ -46,6 +46,42 @@ describe('the `ipfs` command', () => {
     expect(await node.did('add', '-rQ', tree, '--cid-version=1', '--no-raw-leaves')).to.equal(
       await same('add', '-rnQ', tree, '--cid-version=1', '--raw-leaves=false'),
     )
+  })
+
+  it('keeps modes and times with the CIDs of Kubo, and each program gets the tree of the other', async () => {
+    const files = {
+      ...FILES,
+      'run.sh': 'exit',
+      'logs/a.log': 'a',
+      'b.log': 'b',
+      ...Object.fromEntries(many('sharded', 1025)),
+    }
+    const project = await writeTree(stage.path('project'), files)
+    await mkdir(`${project}/nothing`, { mode: 0o700 })
+    await symlink('run.sh', `${project}/link`)
+    await chmod(`${project}/run.sh`, 0o755)
+    await chmod(`${project}/docs`, 0o3755)
+    await utimes(`${project}/run.sh`, 1_430_000_000, 1_430_000_000)
+    const both = ['--preserve-mode', '--preserve-mtime', '--ignore=*.log']
+    for (const options of [[both[0]], [both[1]], [both[2], '--cid-version=0'], [...both, '--cid-version=1']])
+      expect(await node.did('add', '-rnQ', project, ...options), `${options}`).to.equal(
+        await same('add', '-rQ', project, ...options),
+      )
+    await same('add', '-nwQ', `${project}/run.sh`, '--preserve-mode', '--preserve-mtime')
+    const cid = await kubo.ipfs('add', '-rQ', project, ...both)
+    expect(await node.did('add', '-rQ', project, '--pin', ...both)).to.equal(cid)
+    // The blocks are the same at both, because the CID is.
+    await node.did('get', cid, '-o', stage.path('by-kairos'))
+    await kubo.ipfs('get', cid, '-o', stage.path('by-kubo'))
+    await ours('get', cid, '-o', stage.path('through-api'))
+    for (const copy of ['by-kairos', 'by-kubo', 'through-api'])
+      for (const path of ['run.sh', 'nothing', 'docs/large']) {
+        const [got, own] = await Promise.all([stage.path(copy, path), `${project}/${path}`].map((one) => lstat(one)))
+        expect([got.mode, Math.floor(got.mtimeMs / 1000)], `${copy}/${path}`).to.deep.equal([
+          own.mode,
+          Math.floor(own.mtimeMs / 1000),
+        ])
+      }
   })
 
   it('shards directories at the same size as Kubo', async () => {

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import * as fc from 'fast-check'
-import { parseIgnores } from '../../node/files/folders/sync/ignore.ts'
+import { parseIgnores } from '../../node/base/storage/ignore.ts'
 import { upFrom } from '../../node/files/folders/sync/tree.ts'
 import { rounds } from '../helpers/seeds.ts'
 

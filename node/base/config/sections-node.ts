@@ -18,6 +18,11 @@ export const addresses = z.array(
   z.string().refine(isAddress, { error: 'a multiaddr such as /ip4/127.0.0.1/tcp/18789' }),
 )
 
+const TIME = '([01]\\d|2[0-3]):[0-5]\\d'
+export const rateHours = z
+  .array(z.string().regex(new RegExp(`^${TIME}-(${TIME}|24:00)$`), { error: 'a span such as 08:00-23:00' }))
+  .max(24)
+
 export const node = z
   .strictObject({
     role: z.enum(ROLES).default('full').describe('The role of this node; its certificate must grant the role.'),
@@ -43,6 +48,18 @@ export const network = z
       .min(131_072)
       .exactOptional()
       .describe('Bytes of content that the node sends to all peers in a second. There is no limit by default.'),
+    download_rate_bytes: z
+      .number()
+      .int()
+      .min(131_072)
+      .exactOptional()
+      .describe('Bytes of content that the node receives from all peers in a second. There is no limit by default.'),
+    rate_spares_lan: flag(false, 'The two limits do not hold for direct connections to private addresses.'),
+    rate_hours: rateHours
+      .default([])
+      .describe(
+        'The spans of local time in which the two limits hold, such as 08:00-23:00. By default they hold all day.',
+      ),
     relay: z
       .strictObject({
         enabled: z

@@ -5,17 +5,15 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
+import { withAttributes } from './attributes.ts'
 import { USUAL_LAYOUT, type Layout } from './layout.ts'
+import type { BlockSink, FileAttributes } from './types.ts'
 
 /** A larger directory is sharded. The layout says what is measured. */
 const MAX_FLAT_BYTES = 262_144
 /** A link has at least a CID of this length. */
 const MIN_LINK_BYTES = 34
 const FANOUT = 256
-
-export interface BlockSink {
-  put(cid: CID, bytes: Uint8Array): unknown
-}
 
 /** Something that is stored, and the bytes of all of its blocks. */
 export interface Stored {
@@ -48,11 +46,12 @@ export async function storeDirectory(
   entries: ReadonlyMap<string, Packed>,
   blocks: BlockSink,
   layout = USUAL_LAYOUT,
+  attributes?: FileAttributes,
 ): Promise<Stored> {
   const sink = { blocks, cidVersion: layout.cidVersion }
   if (entries.size * MIN_LINK_BYTES <= MAX_FLAT_BYTES) {
     const links = [...entries].map(([name, packed]) => linkTo(name, packed))
-    const block = encode(new UnixFS({ type: 'directory' }), links)
+    const block = encode(new UnixFS({ type: 'directory' }), links, attributes)
     const size =
       layout.shardsBy === 'block'
         ? block.length
@@ -62,7 +61,7 @@ export async function storeDirectory(
   const hashed: Hashed[] = []
   for (const [name, packed] of entries)
     hashed.push({ name, packed, hash: keyOf(await murmur364.encode(Buffer.from(name))) })
-  return storeShard(hashed, 0, sink)
+  return storeShard(hashed, 0, sink, attributes)
 }
 
 type Target = { blocks: BlockSink } & Pick<Layout, 'cidVersion'>
@@ -74,7 +73,12 @@ interface Hashed {
   hash: string
 }
 
-async function storeShard(entries: readonly Hashed[], depth: number, sink: Target): Promise<Stored> {
+async function storeShard(
+  entries: readonly Hashed[],
+  depth: number,
+  sink: Target,
+  attributes?: FileAttributes,
+): Promise<Stored> {
   if (depth === entries[0]!.hash.length) {
     const names = entries.slice(0, 2).map(({ name }) => JSON.stringify(name))
     throw new CodedError('E_INVALID_INPUT', `${names.join(' and ')} have the same hash in a sharded directory`, {
@@ -95,11 +99,11 @@ async function storeShard(entries: readonly Hashed[], depth: number, sink: Targe
   const data = taken.subarray(taken.findIndex((byte) => byte !== 0))
   const type = 'hamt-sharded-directory'
   const unixfs = new UnixFS({ type, data, fanout: BigInt(FANOUT), hashType: BigInt(murmur364.code) })
-  return store(encode(unixfs, links), links, sink)
+  return store(encode(unixfs, links, attributes), links, sink)
 }
 
-function encode(unixfs: UnixFS, links: dagPb.PBLink[]): Uint8Array {
-  return dagPb.encode(dagPb.prepare({ Data: unixfs.marshal(), Links: links }))
+function encode(unixfs: UnixFS, links: dagPb.PBLink[], attributes: FileAttributes | undefined): Uint8Array {
+  return dagPb.encode(dagPb.prepare({ Data: withAttributes(unixfs.marshal(), attributes), Links: links }))
 }
 
 async function store(block: Uint8Array, links: readonly dagPb.PBLink[], sink: Target): Promise<Stored> {

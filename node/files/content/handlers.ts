@@ -60,7 +60,9 @@ type AddParams = ParamsOf<typeof addContent>
 
 function entriesOf(call: Call<AddParams>): AsyncIterable<AddEntry> {
   if (isOf(call, MULTIPART_TYPE)) return readMultipart(call.upload(), call.header('content-type'))
-  return isOf(call, TAR_TYPE) ? readTar(call.upload()) : oneFile(call)
+  return isOf(call, TAR_TYPE)
+    ? readTar(call.upload(), call.params.preserveMode || call.params.preserveMtime)
+    : oneFile(call)
 }
 
 function isOf(call: Call<AddParams>, type: string): boolean {
@@ -73,8 +75,8 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 
 function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
   const { name, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
-  const { cidVersion, rawLeaves, chunker, ...given } = rest
-  const layout = kuboLayout({ cidVersion, rawLeaves, chunker })
+  const { cidVersion, rawLeaves, chunker, preserveMode, preserveMtime, ...given } = rest
+  const layout = kuboLayout({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime })
   const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()
   const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
   // The one file of a request has one of these names if it has none.

@@ -9,6 +9,8 @@ export interface Layout {
   maxLinks: number
   /** What is measured to decide whether a directory is sharded: its whole block, or only its names and CIDs. */
   shardsBy: 'block' | 'links'
+  /** The attributes that are stored with each entry that has them. */
+  keeps?: { mode: boolean; mtime: boolean }
 }
 
 /** The profile unixfs-v1-2025. */
@@ -25,6 +27,8 @@ export interface LayoutOptions {
   cidVersion?: number | undefined
   rawLeaves?: boolean | undefined
   chunker?: string | undefined
+  preserveMode?: boolean | undefined
+  preserveMtime?: boolean | undefined
 }
 
 /**
@@ -32,13 +36,25 @@ export interface LayoutOptions {
  *
  * @throws {CodedError} E_PARAMETER
  */
-export function kuboLayout({ cidVersion, rawLeaves, chunker }: LayoutOptions): Layout | undefined {
-  if ((cidVersion ?? rawLeaves ?? chunker) === undefined) return undefined
+export function kuboLayout(options: LayoutOptions): Layout | undefined {
+  const { cidVersion, rawLeaves, chunker, preserveMode: mode = false, preserveMtime: mtime = false } = options
+  const keeps = mode || mtime ? { mode, mtime } : undefined
+  if ((cidVersion ?? rawLeaves ?? chunker ?? keeps) === undefined) return undefined
+  if (keeps && rawLeaves)
+    throw new CodedError('E_PARAMETER', 'a raw block cannot hold a mode or a time', { hint: 'leave out raw leaves' })
   const leafBytes = chunker === undefined ? 262_144 : Number(/^size-(\d+)$/.exec(chunker)?.[1])
   if (!(leafBytes >= 1 && leafBytes <= USUAL_LAYOUT.leafBytes))
     throw new CodedError('E_PARAMETER', 'the chunker must be size-BYTES, with 1 to 1048576 bytes', {
       hint: 'for rabin or buzhash, add the content with Kubo and import the archive from `ipfs dag export`',
     })
   const isV1 = cidVersion === 1
-  return { cidVersion: isV1 ? 1 : 0, hasRawLeaves: rawLeaves ?? isV1, leafBytes, maxLinks: 174, shardsBy: 'links' }
+  const hasRawLeaves = rawLeaves ?? (isV1 && keeps === undefined)
+  return {
+    cidVersion: isV1 ? 1 : 0,
+    hasRawLeaves,
+    leafBytes,
+    maxLinks: 174,
+    shardsBy: 'links',
+    ...(keeps && { keeps }),
+  }
 }

@@ -1,9 +1,11 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { decodeName } from './file-names.ts'
-import type { AddEntry } from './types.ts'
+import { formatSeconds } from './file-times.ts'
+import type { AddEntry, FileAttributes } from './types.ts'
 
 const MAX_HEAD_BYTES = 16_384
 const MAX_LINK_BYTES = 4096
+const FILE_NAME = /;\s*filename=(?:"([^"\r]*)"|([^\s;]*))/i
 const [LINE_END, HEAD_END] = [Buffer.from('\r\n'), Buffer.from('\r\n\r\n')]
 
 /**
@@ -20,12 +22,12 @@ export async function* readMultipart(source: AsyncIterable<Uint8Array>, type = '
   await readAtMost(input.until(delimiter), MAX_HEAD_BYTES, 'the text before the first part')
   while (!(await input.startsWith('--'))) {
     const head = (await readAtMost(input.until(HEAD_END), MAX_HEAD_BYTES, 'the head of a part')).toString('latin1')
-    const path = pathIn(head)
+    const entry = { path: pathIn(head), ...attributesIn(head) }
     const kind = /\r\ncontent-type:\s*([^\s;]+)/i.exec(head)?.[1]?.toLowerCase()
     const content = input.until(delimiter)
-    if (kind === 'application/x-directory') yield { path }
-    else if (kind !== 'application/symlink') yield { path, content }
-    else yield { path, link: decodeName(await readAtMost(content, MAX_LINK_BYTES, 'the target of a link')) }
+    if (kind === 'application/x-directory') yield entry
+    else if (kind !== 'application/symlink') yield { ...entry, content }
+    else yield { ...entry, link: decodeName(await readAtMost(content, MAX_LINK_BYTES, 'the target of a link')) }
     for await (const _ of content) continue
   }
 }
@@ -43,13 +45,31 @@ export async function readAtMost(chunks: AsyncIterable<Uint8Array>, maxBytes: nu
 }
 
 function pathIn(head: string): string {
-  const [, quoted, bare = ''] = /;\s*filename=(?:"([^"\r]*)"|([^\s;]*))/i.exec(head) ?? []
+  const [, quoted, bare = ''] = FILE_NAME.exec(head) ?? []
   const bytes = (quoted ?? bare)
     .replaceAll('+', ' ')
     .replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
   const names = decodeName(Buffer.from(bytes, 'latin1')).split('/')
   if (names.includes('..')) throw new CodedError('E_PATH_UNSAFE', 'a path in the upload contains ..')
   return names.filter((name) => name !== '' && name !== '.').join('/')
+}
+
+/** Kubo's clients send them as a query in the name of the part, or in headers of their own. */
+function attributesIn(head: string): FileAttributes {
+  const read = (name: string, value: string) =>
+    new RegExp(`(?:[?&]${name}=|\r\n${name}: *)(${value})`, 'i').exec(head.replace(FILE_NAME, ''))?.[1]
+  const [mode, seconds] = [read('mode', '[0-7]{1,12}'), read('mtime', '-?\\d{1,18}')]
+  return {
+    ...(mode !== undefined && { mode: fromGoMode(Number.parseInt(mode, 8)) }),
+    ...(seconds !== undefined && {
+      mtime: formatSeconds(BigInt(seconds), Number(read('mtime-nsecs', '\\d{1,9}') ?? 0)),
+    }),
+  }
+}
+
+/** Go keeps the setuid, setgid and sticky bits at the places 23, 22 and 20. */
+function fromGoMode(mode: number): number {
+  return (mode & 0o777) | ((mode >> 12) & 0o6000) | ((mode >> 11) & 0o1000)
 }
 
 function malformed(why: string): CodedError {

@@ -15,8 +15,19 @@ export const addRow = z
   .meta({ id: 'AddRow' })
 export type AddRow = z.output<typeof addRow>
 
+const attributes = {
+  mode: count.exactOptional().describe('The permission bits, if they are stored'),
+  mtime: z.string().exactOptional().describe('The time of modification in Unix seconds, if it is stored'),
+}
+
 export const lsRow = z
-  .object({ name: z.string(), cid: z.string(), type: z.enum(['file', 'directory', 'symlink']), size: bytes })
+  .object({
+    name: z.string(),
+    cid: z.string(),
+    type: z.enum(['file', 'directory', 'symlink']),
+    size: bytes,
+    ...attributes,
+  })
   .meta({ id: 'LsRow' })
 export type LsRow = z.output<typeof lsRow>
 
@@ -27,6 +38,7 @@ export const statDocument = z
     size: bytes,
     dagSize: bytes.describe('Includes all linked blocks'),
     blocks: count,
+    ...attributes,
   })
   .meta({ id: 'StatDocument' })
 export type StatDocument = z.output<typeof statDocument>

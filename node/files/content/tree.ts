@@ -56,7 +56,7 @@ export async function* walkTree(root: CID, options: TreeOptions, join = joinName
 export async function* list(root: CID, options: TreeOptions): AsyncGenerator<LsRow> {
   const visit: Visitor<Place, LsRow> = (bytes, { cid, context }): Visited<Place, LsRow> => {
     const node = decodeNode(cid, bytes)
-    const entry = { name: context.path.toWellFormed(), cid: cid.toString() }
+    const entry = { name: context.path.toWellFormed(), cid: cid.toString(), ...node.attributes }
     if (isLeaf(node)) {
       const type = node.type === 'symlink' ? node.type : 'file'
       return { output: [{ ...entry, type, size: node.size }], children: [] }

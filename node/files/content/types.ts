@@ -52,7 +52,7 @@ export interface ContentLimits {
   blockTimeoutMs?: number
 }
 
-export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'isReadOnly' | 'onProblem'> {
+export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'isReadOnly' | 'onProblem' | 'onBusy'> {
   /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
   members?: readonly string[]
 }
@@ -142,13 +142,12 @@ export interface ContentOperations {
   stat(path: string, signal: AbortSignal, options?: { shallow?: boolean }): Promise<StatDocument>
 }
 
-export interface AddEntry {
+export interface AddEntry extends FileAttributes {
   path: string
   /** Absent for a directory and a link. */
   content?: AsyncIterable<Uint8Array>
   /** Where a symbolic link leads. */
   link?: string
-  mode?: number
 }
 
 export interface AddOptions {
@@ -168,6 +167,10 @@ export interface ArchiveWatch {
   beforeStore(cid: CID, bytes: Uint8Array): Promise<void>
   /** Also called when the import fails. */
   end(): Promise<void>
+}
+
+export interface BlockSink {
+  put(cid: CID, bytes: Uint8Array): unknown
 }
 
 /** What UnixFS may store with a file. A field is absent if it was not stored. */

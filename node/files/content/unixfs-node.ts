@@ -5,6 +5,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { reader } from 'protons-runtime'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { decodeName } from './file-names.ts'
+import { formatSeconds } from './file-times.ts'
 import type { FileAttributes } from './types.ts'
 
 /** Numbers of protobuf fields: PBNode.Links, PBLink.Name, and the mode in the data of UnixFS. */
@@ -59,7 +60,13 @@ export function decodeNode(cid: CID, bytes: Uint8Array): UnixFsNode {
   const mode = fieldsIn(node.Data!, MODE).length > 0 ? unixfs.mode : undefined
   const shape = shapeOf(cid, bytes, node, unixfs)
   if (mode === undefined && mtime === undefined) return shape
-  return { ...shape, attributes: { ...(mode !== undefined && { mode }), ...(mtime && { mtime: secondsOf(mtime) }) } }
+  return {
+    ...shape,
+    attributes: {
+      ...(mode !== undefined && { mode }),
+      ...(mtime && { mtime: formatSeconds(mtime.secs, mtime.nsecs) }),
+    },
+  }
 }
 
 /**
@@ -75,12 +82,6 @@ function fieldsIn(message: Uint8Array, field: number): Uint8Array[] {
     if (tag >>> 3 === field) found.push(bytes ?? message.subarray(start, input.pos))
   }
   return found
-}
-
-function secondsOf({ secs, nsecs = 0 }: NonNullable<UnixFS['mtime']>): string {
-  const nanoseconds = secs * 1_000_000_000n + BigInt(nsecs)
-  const digits = String(nanoseconds < 0 ? -nanoseconds : nanoseconds).padStart(10, '0')
-  return `${nanoseconds < 0 ? '-' : ''}${digits.slice(0, -9)}.${digits.slice(-9)}`
 }
 
 function shapeOf(cid: CID, bytes: Uint8Array, node: dagPb.PBNode, unixfs: UnixFS): Shape {

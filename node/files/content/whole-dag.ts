@@ -118,7 +118,7 @@ export async function statDag(root: CID, options: TreeOptions, shallow: boolean)
   const node = decodeNode(root, bytes)
   const size = 'size' in node ? node.size : 0
   const type = node.type === 'shard' ? 'directory' : node.type
-  const total = { cid: root.toString(), type, size, dagSize: 0, blocks: 0 }
+  const total = { cid: root.toString(), type, size, dagSize: 0, blocks: 0, ...node.attributes }
   const seen = new Set<string>()
   const count = (cid: CID, size: number): boolean => {
     if (!isNew(seen, cid)) return false

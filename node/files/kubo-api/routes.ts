@@ -58,6 +58,8 @@ export const swarmPeers = command('swarm/peers', 'status.read', {
 })
 export const add = command('add', 'content.add', {
   ...layoutParams,
+  'preserve-mode': flag(false),
+  'preserve-mtime': flag(false),
   pin: flag(true),
   'pin-name': word.exactOptional(),
   'only-hash': flag(false),

@@ -59,6 +59,7 @@ export function refuseSpellings(command: string, params: Record<string, unknown>
   const isBare = (name: string): boolean => params[name] === '' && UNSUPPORTED[name] === 'false' && name !== 'to-files'
   refuseOptions(
     Object.fromEntries(Object.entries(params).map(([name, value]) => [name, isBare(name) ? 'true' : value])),
+    command === 'add' ? ['preserve-mode', 'preserve-mtime'] : [],
   )
 }
 
@@ -66,7 +67,14 @@ type Pinning = GivenParams<typeof addContent>
 /** The answer is kept in memory until the upload has ended. */
 const MAX_ENTRIES = 250_000
 
-type FileParams = { 'cid-version': number; 'raw-leaves'?: boolean; chunker?: string; 'wrap-with-directory': boolean }
+type FileParams = {
+  'cid-version': number
+  'raw-leaves'?: boolean
+  chunker?: string
+  'wrap-with-directory': boolean
+  'preserve-mode'?: boolean
+  'preserve-mtime'?: boolean
+}
 
 /**
  * Adds the files of a multipart upload. The rows are returned only when all is stored and pinned: these APIs have no way
@@ -84,6 +92,8 @@ export async function addFiles(
     cidVersion: params['cid-version'],
     rawLeaves: params['raw-leaves'],
     chunker: params.chunker || undefined,
+    preserveMode: params['preserve-mode'] || undefined,
+    preserveMtime: params['preserve-mtime'] || undefined,
   }
   const wrap = params['wrap-with-directory']
   const type = (call.header('content-type') ?? '').replace(/^[^;]*/, MULTIPART_TYPE)

@@ -21,7 +21,12 @@ export interface PinContent {
    */
   fetch(
     origins: readonly string[],
-    options?: { isRemote?: boolean; members?: readonly string[]; onProblem?: (problem: FetchProblem) => void },
+    options?: {
+      isRemote?: boolean
+      members?: readonly string[]
+      onProblem?: (problem: FetchProblem) => void
+      onBusy?: () => void
+    },
   ): GetBlock
 }
 

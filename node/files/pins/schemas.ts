@@ -266,6 +266,7 @@ const pinCopy = z
       .literal(true)
       .exactOptional()
       .describe('Present if the holder may be off; while it is, the status is `remote`'),
+    isAway: z.literal(true).exactOptional().describe('Present if the holder has not been connected for some seconds'),
     proven: isoTime.nullable().describe('When the copy last passed an audit; null if it never has'),
   })
   .meta({ id: 'PinCopy' })

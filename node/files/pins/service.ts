@@ -121,7 +121,7 @@ export class NodePins implements PinOperations, Service {
     this.#tracker = new Tracker({
       now: clock.now,
       pins: local,
-      fetch: ({ origins, members = [] }, onProblem) => content.fetch(origins, { members, onProblem }),
+      fetch: ({ origins, members = [] }, onProblem, onBusy) => content.fetch(origins, { members, onProblem, onBusy }),
       onChange: (cid) => this.#trackerChanged(cid),
     })
     const agreed = (this.#agreed = new AgreedPins({ ...init, clock }))
@@ -444,6 +444,7 @@ export class NodePins implements PinOperations, Service {
 
   async #repair(signal: AbortSignal): Promise<void> {
     this.#repairer.watch()
+    this.#observer.noteAbsences()
     await this.#repairer.step(signal)
   }
 }

@@ -88,7 +88,7 @@ export class OwnPins implements PinOperations, Service {
     this.#tracker = new Tracker({
       now: this.#clock.now,
       pins: init.local,
-      fetch: ({ origins }, onProblem) => init.content.fetch(origins, { onProblem }),
+      fetch: ({ origins }, onProblem, onBusy) => init.content.fetch(origins, { onProblem, onBusy }),
       onChange: (cid) => this.#tell(cid),
     })
     this.#tasks = [{ name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() }]

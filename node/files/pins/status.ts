@@ -19,6 +19,8 @@ const FILTER_STEP = MAX_ASKED_CIDS
 const MAX_SEARCH_MS = 15_000
 /** The pages that continue a list within this time do not wait again for a holder that was silent. */
 const SILENCE_KEPT_MS = 20_000
+/** A member that has only lost its connection is back within this time. */
+const AWAY_AFTER_MS = 3_000
 
 export interface StatusPagesInit {
   mesh: Pick<PinMesh, 'self' | 'peerIdOf'>
@@ -96,6 +98,7 @@ export interface ObserverInit {
 
 /** Finds out which copies of a pin there are, here and at the other nodes that are to hold one. */
 export class Observer {
+  #absentSinceMs = new Map<string, number>()
   readonly #init: ObserverInit
   /** The holders that did not answer their last question. Lists run side by side, so none of them clears this. */
   readonly #silences = new Map<string, { error: unknown; waitMs: number; untilMs: number }>()
@@ -176,7 +179,17 @@ export class Observer {
     if (said !== undefined && !('failure' in said)) return unseen('it does not know of the pin yet', system())
     if (said === undefined || sleeps(cell.tree, peerId))
       return { ...unseen('it sleeps, and fetches what it lacks when it is back', system()), status: 'remote' }
-    return { ...unseen(messageOf(said.failure), system()), status: 'cluster_error' }
+    const isAway = performance.now() - (this.#absentSinceMs.get(peerId) ?? Infinity) >= AWAY_AFTER_MS
+    return { ...unseen(messageOf(said.failure), system()), status: 'cluster_error', ...(isAway && { isAway }) }
+  }
+
+  /** Notes since when each member has not been connected. */
+  noteAbsences(): void {
+    const { cell, mesh } = this.#init
+    const absent = seats(cell.tree).filter(({ peerId }) => peerId !== mesh.self && !mesh.isConnected(peerId))
+    this.#absentSinceMs = new Map(
+      absent.map(({ peerId }) => [peerId, this.#absentSinceMs.get(peerId) ?? performance.now()]),
+    )
   }
 
   #document(pin: AgreedPin, copies: PinCopy[], isLocal: boolean): PinStatusDocument {

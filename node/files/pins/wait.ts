@@ -14,7 +14,7 @@ const SPARE_HOLDER_MS = 3_000
  * Looks again and again, with growing pauses, until enough copies are pinned. Yields each status that has changed.
  *
  * Without a timeout, it does not wait long for holders that the minimum does not need and that are unreachable or cannot
- * store, because that may never change.
+ * store, because that may never change. It does not wait at all for those that are known to be away.
  *
  * @param doneHere - aborts when the copy of this node is whole: that ends a pause
  * @throws {CodedError} E_PARAMETER where more copies are waited for than there are to be, E_DAG_TOO_LARGE or
@@ -44,7 +44,9 @@ export async function* untilPinned(
     refuseFailed(status, copies)
     stuckSince = timeoutMs === undefined && lacksOnlyStuck(status) ? (stuckSince ?? now()) : undefined
     const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
-    if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
+    const isKnownAway =
+      stuckSince !== undefined && status.copies.every((one) => one.status === 'pinned' || one.isAway || isAsleep(one))
+    if ((isKnownAway || stuckMs >= SPARE_HOLDER_MS) && copies === undefined && hasMinimum(status)) return
     const ms = backoffMs(looks, FIRST_LOOK_MS, LAST_LOOK_MS)
     if (now() + ms > deadline) throw late(status, copies)
     await sleep(ms, wake).catch(() => signal.throwIfAborted())

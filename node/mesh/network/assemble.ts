@@ -1,3 +1,5 @@
+import type { Stream } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Identify } from '@libp2p/identify'
@@ -13,7 +15,7 @@ import { dhtService } from './dht/dht.ts'
 import { encrypterOf } from './transport/encrypter.ts'
 import { gossipService } from './gossip/gossip.ts'
 import type { LanePort } from './lanes/port.ts'
-import { UploadLimit } from './transport/upload-limit.ts'
+import { LineLimits } from './transport/line-limits.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
 import { gateDht, gateGossip } from './patches/limit-gates.ts'
 import { reusePeerIds } from './patches/libp2p.ts'
@@ -52,8 +54,15 @@ export async function assembleLibp2p(
   const encrypters = [await encrypterOf(config.transport, membership.host)]
   // `/p2p-circuit` asks for a place at a relay, which reach/reservations.ts finds.
   const listen = config.listen.filter((address) => address !== '/p2p-circuit')
+  const [limits, addresses] = [new LineLimits(config.line), new WeakMap<Stream, Multiaddr | undefined>()]
+  const findAddress = (stream: Stream): Multiaddr | undefined => {
+    if (!addresses.has(stream))
+      addresses.set(stream, libp2p.getConnections().find(({ streams }) => streams.includes(stream))?.remoteAddr)
+    return addresses.get(stream)
+  }
   const lanes: LanePort = {
-    uploadLimit: config.uploadBytesPerSecond ? new UploadLimit(config.uploadBytesPerSecond) : undefined,
+    limits,
+    findLimit: (direction, stream) => limits.find(direction, () => findAddress(stream)),
     traffic: new PeerTraffic(),
   }
   const base = libp2pOptions({ config: { ...config, listen }, encrypters, lanes, ...parts })
@@ -85,7 +94,7 @@ export async function assembleLibp2p(
       ...(relays ? { relay: await relayServer(config.relay) } : {}),
     },
   }
-  const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
+  const libp2p: MeshLibp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
   libp2p.use(streamGate(membership))
   gateGossip(libp2p.services.pubsub, membership)
   gateDht(libp2p.services.dht, membership)

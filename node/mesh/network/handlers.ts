@@ -5,6 +5,7 @@ import { listOwnRoster } from '../cell/index.ts'
 import { agreedMembers } from './peers/agreed-members.ts'
 import { answerFullNodes, createCellSearch } from './peers/cell-search.ts'
 import { checkNetwork } from './checks.ts'
+import { lanePortOf } from './lanes/port.ts'
 import { observeReach } from './metrics.ts'
 import { overviewOfPeers, pageOfPeers, requireKnownCell } from './peers/peer-pages.ts'
 import * as route from './routes.ts'
@@ -13,8 +14,10 @@ export function create(node: NodeContext): RunningFeature {
   const { operations, network, metrics } = node
   network.expectMembers(() => agreedMembers(node))
   observeReach(metrics, network)
+  const { limits } = lanePortOf(network.libp2p)!
   return {
     ...(node.cell === undefined && createCellSearch(node)),
+    warnings: () => limits.describe(),
     checks: () => checkNetwork(node),
     answers: {
       'full-nodes': answerFullNodes(node),
@@ -34,6 +37,10 @@ export function create(node: NodeContext): RunningFeature {
         ...overviewOfPeers(await operations.peers(), params),
         ...(network.isLarge && { isLarge: true as const }),
       })),
+      serve(route.changeLimits, ({ params }) => {
+        limits.change(params)
+        return {}
+      }),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),
       serve(route.connectPeer, ({ params, signal }) => operations.connect(params.address, signal)),
     ],

@@ -45,7 +45,7 @@ export function libp2pOptions({ config, encrypters, gater, trusted, sockets, lan
       boundedWebSockets({ maxConnections, trusted }),
     ],
     connectionEncrypters: encrypters as EncrypterFactory[],
-    streamMuxers: [nodeMuxer(lanes?.uploadLimit)] as NonNullable<Libp2pOptions['streamMuxers']>,
+    streamMuxers: [nodeMuxer(lanes?.findLimit)] as NonNullable<Libp2pOptions['streamMuxers']>,
     connectionManager: {
       maxConnections: config.maxConnections,
       maxIncomingPendingConnections: limits.LIBP2P_MAX_PENDING,

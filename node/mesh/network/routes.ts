@@ -1,6 +1,7 @@
 import { z } from 'zod'
+import { rateHours } from '../../base/config/sections-node.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { count, peer } from '../../base/http/shapes.ts'
+import { count, nothing, peer } from '../../base/http/shapes.ts'
 import { peerRow, pingRow } from './schemas.ts'
 
 export const listPeers = defineRoute({
@@ -67,4 +68,24 @@ export const connectPeer = defineRoute({
   summary: 'Connects to a member by its multiaddr.',
   params: z.strictObject({ address: z.string().min(1).max(1024).describe('Multiaddr, peer id or name') }),
   answers: { document: peerRow },
+})
+
+const rate = z
+  .int()
+  .refine((bytes) => bytes === 0 || bytes >= 131_072)
+  .exactOptional()
+  .describe('Bytes a second, at least 131072; 0 ends the limit')
+
+export const changeLimits = defineRoute({
+  method: 'POST',
+  path: '/api/v1/peers/limits',
+  policy: 'admin',
+  summary: 'Changes the limits on uploads and downloads until the node stops. `kairos config set` stores them too.',
+  params: z.strictObject({
+    upload_rate_bytes: rate,
+    download_rate_bytes: rate,
+    rate_spares_lan: z.boolean().exactOptional(),
+    rate_hours: rateHours.exactOptional(),
+  }),
+  answers: { document: nothing },
 })

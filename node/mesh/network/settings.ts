@@ -14,7 +14,7 @@ export function networkConfig(config: Config): NetworkConfig {
     upnp: network.upnp,
     allowRanges: network.allow_ranges,
     maxConnections: network.max_connections,
-    uploadBytesPerSecond: network.upload_rate_bytes,
+    line: network,
     transport: security.transport,
     relay: {
       ...(network.relay.enabled === undefined ? {} : { enabled: network.relay.enabled }),

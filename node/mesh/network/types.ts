@@ -13,6 +13,7 @@ import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { DhtNamespace, GossipMessage, TopicSpec } from '../../base/host/network-hooks.ts'
 import type { ValueRecords } from './dht/value-records.ts'
+import type { LineSettings } from './transport/line-limits.ts'
 
 export type { GossipMessage, TopicSpec }
 
@@ -28,8 +29,7 @@ export interface NetworkConfig {
   /** The operator's own address ranges, which get the looser limits. Loopback is always included. */
   allowRanges: string[]
   maxConnections: number
-  /** The limit for the blocks that the node sends to all peers together. */
-  uploadBytesPerSecond?: number | undefined
+  line?: LineSettings
   transport: 'noise' | 'tls'
   relay: RelayConfig
 }

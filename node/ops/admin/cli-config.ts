@@ -77,9 +77,28 @@ function registerSet(config: Command, io: Io): void {
       await document.write()
       const now = await effectiveValue(path, io, key)
       await io.document({ key, value: now }, () => `${key} = ${JSON.stringify(now)}`)
-      io.note('a running node takes it when it starts again')
+      const isTaken = await tellRunningNode(io, paths.lock, key, now)
+      io.note(isTaken ? 'the running node has taken it' : 'a running node takes it when it starts again')
     })
   examples(command, 'kairos config set logging.level debug')
+}
+
+/** Only the limits on uploads and downloads change at once. @returns whether a running node has taken the value */
+async function tellRunningNode(io: Io, lock: string, key: string, value: unknown): Promise<boolean> {
+  const name = /^network\.(\w+_rate_bytes|rate_\w+)$/.exec(key)?.[1]
+  const { lockHolder } = await import('../../base/storage/lock.ts')
+  // With --api, the file of this directory need not be that of the node which would answer.
+  if (name === undefined || io.flags.api !== undefined || (await lockHolder(lock)) === undefined) return false
+  const [{ createClient }, { changeLimits }] = await Promise.all([
+    import('../../base/cli/client.ts'),
+    import('../../mesh/network/index.ts'),
+  ])
+  return createClient(io)
+    .ask(changeLimits, { [name]: value ?? 0 })
+    .then(
+      () => true,
+      () => false,
+    )
 }
 
 function registerValidate(config: Command, io: Io): void {

@@ -12,13 +12,14 @@ import {
   type WaitFlags,
   showWaiting,
 } from '../../pins/index.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { writeTar } from '../tar/write.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { writeTar, type TarEntry } from '../tar/write.ts'
 import type { AddRow } from '../schemas.ts'
 import { createClient, onSocket } from '../../../base/cli/client.ts'
 import { readInput, readStdin } from '../../../base/cli/input.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/route.ts'
+import type { Ignores } from '../../../base/storage/ignore.ts'
 import type { HandedFile } from '../by-path.ts'
 import { notUtf8 } from '../file-names.ts'
 import { kuboLayout } from '../layout.ts'
@@ -48,6 +49,10 @@ interface Flags extends WaitFlags {
   quieter?: true
   hidden?: true
   dereference?: true
+  ignore?: string[]
+  ignoreRulesPath?: string
+  preserveMode?: true
+  preserveMtime?: true
   onlyHash?: true
   car?: true
   byPath?: true
@@ -70,6 +75,14 @@ export const register: Register = (program, io) => {
     .option('-Q, --quieter', 'print only the last CID')
     .option('-H, --hidden', 'include names that begin with a dot')
     .option('--dereference', 'follow symbolic links instead of adding the links')
+    .option(
+      '--ignore <pattern>',
+      'leave out the paths that match, as in .gitignore; may be repeated',
+      (one, all: string[] = []) => [...all, one],
+    )
+    .option('--ignore-rules-path <file>', 'leave out the paths that the rules in this file match')
+    .option('--preserve-mode', 'store the permissions, with the CIDs that `ipfs add` makes')
+    .option('--preserve-mtime', 'store the times of modification, with the CIDs that `ipfs add` makes')
     .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
     .option('--car', 'import the blocks of a CAR archive')
     .option('--by-path', 'let the node read the file itself, and fail if it cannot')
@@ -91,6 +104,7 @@ export const register: Register = (program, io) => {
     'kairos add hello.txt --pin --rmin 2 --wait',
     'kairos add -r site --pin --public',
     'kairos add -r photos --cid-version 0',
+    'kairos add -r site --ignore node_modules --preserve-mode',
     'kairos add --car photos.car --pin',
   )
 }
@@ -151,18 +165,25 @@ function checkFlags(paths: string[], flags: Flags): void {
     refuse('--rmin, --rmax, --for and --wait go with --pin')
   if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
     refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
+  if (flags.byPath !== undefined && keepsAttributes(flags)) refuse('--by-path stores no mode and no time')
+  if (flags.recursive === undefined && (flags.ignore ?? flags.ignoreRulesPath) !== undefined)
+    refuse('--ignore and --ignore-rules-path go with -r')
+  if (paths[0] === '-' && keepsAttributes(flags)) refuse('stdin has no mode and no time to preserve')
   if (pin === undefined && flags.public !== undefined) refuse('--public goes with --pin')
   if (onlyHash !== undefined && (pin ?? car) !== undefined)
     refuse('--only-hash stores nothing, so nothing can be pinned')
   if (car !== undefined && wrapWithDirectory !== undefined)
     refuse('--car stores blocks as they are, without a directory')
   if (kuboLayout(layoutOptions(flags)) !== undefined && car !== undefined)
-    refuse('--car stores blocks as they are, so --cid-version, --raw-leaves and --chunker do not apply')
+    refuse('--car stores blocks as they are, so --cid-version, --raw-leaves, --chunker and --preserve-… do not apply')
 }
 
-function layoutOptions({ cidVersion, rawLeaves, chunker }: Flags) {
-  return { cidVersion: cidVersion === undefined ? undefined : Number(cidVersion), rawLeaves, chunker }
+function layoutOptions({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime }: Flags) {
+  const version = cidVersion === undefined ? undefined : Number(cidVersion)
+  return { cidVersion: version, rawLeaves, chunker, preserveMode, preserveMtime }
 }
+
+const keepsAttributes = (flags: Flags): boolean => (flags.preserveMode ?? flags.preserveMtime) === true
 
 async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
   let hasRows = false
@@ -183,6 +204,7 @@ async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress):
 async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Flags): AsyncIterable<AddRow | AddPinRow> {
   const isAsked = flags.byPath !== undefined
   if (given === '-' || others.length > 0 || flags.car !== undefined || given.includes('\uFFFD')) return
+  if (keepsAttributes(flags)) return
   const found = await stat(given, { bigint: true }).catch((error: unknown) => {
     if (isAsked) throw error
   })
@@ -258,29 +280,48 @@ async function bodyOf(io: Io, paths: string[], flags: Flags, { count }: Progress
 }
 
 /** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */
-async function streamOf(io: Io, [path = '', ...others]: string[], { name }: Flags) {
+async function streamOf(io: Io, [path = '', ...others]: string[], flags: Flags) {
+  const { name } = flags
   if (path === '-')
     return {
       path: name ?? 'stdin',
       content: watchStdin(readStdin(io), (io.stdin as { fd?: number }).fd, (text) => warn(io, text)),
     }
-  const found = others.length === 0 ? await stat(path).catch(() => undefined) : undefined
+  const found = others.length === 0 && !keepsAttributes(flags) ? await stat(path).catch(() => undefined) : undefined
   if (found === undefined || !(found.isFIFO() || (found.isFile() && found.size === 0))) return undefined
   return { path: name ?? basename(path), content: readInput(path, io.signal) }
 }
 
-function filesOf(io: Io, paths: string[], { name, recursive, hidden, dereference, wrapWithDirectory }: Flags) {
+/** The patterns come after the rules of the file, so they have the last word. */
+async function readIgnores(io: Io, { ignore = [], ignoreRulesPath: file }: Flags): Promise<Ignores | undefined> {
+  if (file === undefined && ignore.length === 0) return undefined
+  const [{ parseIgnores, rulesIn, MAX_IGNORE_BYTES }, { readAtMost }] = await Promise.all([
+    import('../../../base/storage/ignore.ts'),
+    import('../multipart.ts'),
+  ])
+  const bytes = file === undefined ? Buffer.of() : await readAtMost(readInput(file, io.signal), MAX_IGNORE_BYTES, file)
+  try {
+    return parseIgnores([rulesIn(bytes, file ?? ''), ...ignore].join('\n'))
+  } catch (cause) {
+    throw new CodedError('E_INVALID_INPUT', messageOf(cause))
+  }
+}
+
+async function* filesOf(io: Io, paths: string[], flags: Flags): AsyncIterable<TarEntry> {
+  const { name, recursive, hidden, dereference, wrapWithDirectory } = flags
   const options: FilesOptions = {
     recursive: recursive === true,
     hidden: hidden === true,
     dereference: dereference === true,
     wrap: wrapWithDirectory === true,
+    ignores: await readIgnores(io, flags),
+    hasAttributes: keepsAttributes(flags),
     note: io.note,
     warn: (text) => warn(io, text),
     signal: io.signal,
   }
   const entries = localEntries(paths, options)
-  return name === undefined ? entries : renamed(entries, name)
+  yield* name === undefined ? entries : renamed(entries, name)
 }
 
 /** Unlike a note, this is also printed with `-q`. */

@@ -3,6 +3,7 @@ import { createClient } from '../../../base/cli/client.ts'
 import { widthOf } from '../../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../../base/cli/program.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
+import { describeAttributes } from '../file-times.ts'
 import { listDirectory } from '../routes.ts'
 import type { LsRow } from '../schemas.ts'
 
@@ -12,12 +13,12 @@ const LEAST_WITH_CIDS = 100
 
 export const register: Register = (program, io) => {
   const command = longFlag(program.command('ls <cid>'), io)
-    .description('list a directory (CID or CID/path)')
+    .description('list a directory (CID or CID/path); -l also shows stored modes and times')
     .action(async (text: string) => {
       const client = createClient(io)
       const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
       for await (const row of client.rows(listDirectory, { path: await contentMeant(client, text) }))
-        await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row)}`)
+        await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row, io.isLong === true)}`)
       if (!hasCids && io.flags.json === undefined) io.note('(-l shows the CIDs)')
     })
   examples(
@@ -27,7 +28,8 @@ export const register: Register = (program, io) => {
   )
 }
 
-function describe({ type, size, name }: LsRow): string {
+function describe({ type, size, name, ...attributes }: LsRow, isLong: boolean): string {
+  const stored = isLong ? describeAttributes(attributes).map(([, text]) => `${text}  `) : []
   const shown = type === 'directory' ? '-' : humanSize(size)
-  return `${shown.padStart(SIZE_WIDTH)}  ${printable(name)}${type === 'directory' ? '/' : ''}`
+  return `${shown.padStart(SIZE_WIDTH)}  ${stored.join('')}${printable(name)}${type === 'directory' ? '/' : ''}`
 }

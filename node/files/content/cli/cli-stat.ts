@@ -1,4 +1,5 @@
 import type { StatDocument } from '../schemas.ts'
+import { describeAttributes } from '../file-times.ts'
 import { statContent } from '../routes.ts'
 import type { Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
@@ -17,11 +18,12 @@ export const register: Register = (program, io) => {
   })
 }
 
-function describe({ cid, type, size, dagSize, blocks }: StatDocument): string {
+function describe({ cid, type, size, dagSize, blocks, ...attributes }: StatDocument): string {
   return list([
     ['cid', cid],
     ['type', type],
     ['size', `${humanSize(size)} (${size} bytes)`],
+    ...describeAttributes(attributes),
     ['stored', `${humanSize(dagSize)} in ${blocks} block${blocks === 1 ? '' : 's'}`],
   ])
 }

@@ -15,6 +15,8 @@ export interface BlockFetchInit {
   /** Gets the block from anyone. @throws when nobody sends it in time */
   search(signal: AbortSignal): Promise<Uint8Array>
   onProblem(code: FetchProblem['code'], message: string): void
+  /** The block has not come yet, but a holder that was asked for it is sending. */
+  onBusy?: (() => void) | undefined
 }
 
 type Outcome = { bytes: Uint8Array } | { failed: unknown } | 'nothing'
@@ -55,6 +57,7 @@ export class BlockFetch {
         this.#askMore()
         if (this.#asks.size === 0) throw this.#failure
         const outcome = await this.#next()
+        if (outcome === undefined && this.#isAnySending()) this.#init.onBusy?.()
         if (typeof outcome !== 'object') continue
         if ('bytes' in outcome) return outcome.bytes
         this.#failure = outcome.failed
@@ -84,6 +87,15 @@ export class BlockFetch {
     return [...this.#asks].every(
       ({ holder }) => holder === undefined || client.silentMs(holder.peer) >= SILENT_HEDGE_MS,
     )
+  }
+
+  /** An ask begins with no silence, so only one that is older than the silence shows that bytes have come. */
+  #isAnySending(): boolean {
+    const { client } = this.#init
+    return [...this.#asks].some(({ holder, sinceMs }) => {
+      const silentMs = holder && client.pending(holder.peer) > 0 ? client.silentMs(holder.peer) : Infinity
+      return silentMs < SILENT_HEDGE_MS && silentMs + ASK_CHECK_MS < performance.now() - sinceMs
+    })
   }
 
   #isOld(): boolean {

@@ -41,6 +41,8 @@ export interface FetchOptions {
   isReadOnly?: boolean
   /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
+  /** Called while a block takes long although its holder is sending, as on a slow or limited line. */
+  onBusy?: () => void
 }
 
 interface Fetched {
@@ -151,6 +153,7 @@ export class Fetcher {
       },
       search: (either) => this.#search(cid, operation, either, onRefused),
       onProblem: (code, message) => operation.problem(cid, code, message),
+      onBusy: operation.onBusy,
     })
     const bytes = await fetch.run()
     operation.fetched()
@@ -208,12 +211,14 @@ export class Fetcher {
 class Operation {
   readonly holders: Holders
   readonly stored = new WeakSet<Uint8Array>()
+  readonly onBusy: FetchOptions['onBusy']
   readonly #options: FetchOptions
   #problem: FetchProblem | undefined
   #lastBlockMs: number | undefined
 
   constructor(facts: HolderFacts, options: FetchOptions) {
     this.#options = options
+    this.onBusy = options.onBusy
     this.holders = new Holders(facts, options.holders)
   }
 

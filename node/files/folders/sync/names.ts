@@ -5,7 +5,7 @@ import { isBadOnWindows } from '../../../base/system/names.ts'
 /** This directory holds the marker, the trash, and files that are being written or replaced. It is never synced. */
 export const OWN_DIRECTORY = '.kairos-folder'
 export const TRASH_DIRECTORY = 'trash'
-export { IGNORE_FILE } from './ignore.ts'
+export { IGNORE_FILE } from '../../../base/storage/ignore.ts'
 
 export const MAX_FILES = 250_000
 export const MAX_DIRECTORY_ENTRIES = 50_000

@@ -1,5 +1,5 @@
 import type { Cause } from './causes.ts'
-import type { Ignores } from './ignore.ts'
+import type { Ignores } from '../../../base/storage/ignore.ts'
 import { IGNORE_FILE } from './names.ts'
 import { hasNewPrivacy } from './permissions.ts'
 import type { StoredFile } from './ports.ts'

@@ -2,8 +2,15 @@ import { findCause } from './causes.ts'
 import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
 import { isAbsence, readBytes, reasonOf, type Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
-import { ignoresOfAll, isRuleCopy, MAX_IGNORE_BYTES, MAX_RULE_COPIES, parseIgnores, rulesIn } from './ignore.ts'
-import type { Ignores } from './ignore.ts'
+import {
+  ignoresOfAll,
+  isRuleCopy,
+  MAX_IGNORE_BYTES,
+  MAX_RULE_COPIES,
+  parseIgnores,
+  rulesIn,
+} from '../../../base/storage/ignore.ts'
+import type { Ignores } from '../../../base/storage/ignore.ts'
 import { IGNORE_FILE, isOwnName, isTooDeep, MAX_DIRECTORY_ENTRIES, MAX_ENTRIES, OWN_DIRECTORY } from './names.ts'
 import { TOO_DEEP, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
 import type { Entries } from './sync-index.ts'

@@ -32,9 +32,11 @@ export const addContent = defineRoute({
         .min(0)
         .max(1)
         .exactOptional()
-        .describe('With this or the next two, CIDs are those of `ipfs add`'),
+        .describe('With this or the next four, CIDs are those of `ipfs add`'),
       rawLeaves: z.boolean().exactOptional(),
       chunker: z.string().max(64).exactOptional().describe('size-BYTES'),
+      preserveMode: z.boolean().exactOptional().describe('Store the modes of a tree'),
+      preserveMtime: z.boolean().exactOptional().describe('Store its times of modification'),
       ...addPinParams,
     })
     .refine(...replicationOrder),

@@ -242,7 +242,11 @@ export class Tracker {
     await pins.pin(CID.parse(pin.cid), {
       mode: pin.mode,
       isBackground: pin.isBackground,
-      get: fetch(pin, (problem) => (running.problem = problem)),
+      get: fetch(
+        pin,
+        (problem) => (running.problem = problem),
+        () => (running.movedAt = this.#now()),
+      ),
       signal: running.controller.signal,
       onProgress: (progress) => {
         if (progress.blocks !== running.progress?.blocks) {

@@ -58,8 +58,9 @@ export interface TrackerInit {
    * A way to get the blocks of one pin; it remembers who holds them.
    *
    * @param onProblem - called with the cause that holds up a block, whenever that changes
+   * @param onBusy - called while a block is on its way over a slow or limited line, which is no stall
    */
-  fetch: (pin: Wanted, onProblem: (problem: FetchProblem) => void) => GetBlock
+  fetch: (pin: Wanted, onProblem: (problem: FetchProblem) => void, onBusy: () => void) => GetBlock
   /** A pin has entered another status, or ended. */
   onChange?: (cid: string) => void
   limits?: Partial<TrackerLimits>

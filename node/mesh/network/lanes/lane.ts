@@ -7,13 +7,14 @@ import { MAX_RECORD_BYTES, recordHead, RecordReader } from '../../../../protocol
 import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
 import { Pacer } from '../transport/pacer.ts'
-import type { UploadLimit } from '../transport/upload-limit.ts'
+import type { Direction } from '../transport/line-limits.ts'
+import type { RateLimit } from '../transport/rate-limit.ts'
 
 /** More than this is not handed to a socket that has yet to send it. */
 const MAX_UNSENT_BYTES = 1_048_576
 
 export interface LaneInit {
-  uploadLimit: UploadLimit | undefined
+  findLimit(direction: Direction): RateLimit | undefined
   /** The queueing delay that blocks may cause on the way to the peer. */
   slackMs(): number
   received(bytes: number): void
@@ -37,6 +38,8 @@ export class Lane {
   readonly #markers: number[] = []
   readonly #frames: Uint8Array[] = []
   readonly #keepalive = setInterval(() => this.#tick(), limits.KEEPALIVE_MS).unref()
+  /** The limits at which this lane may wait. */
+  readonly #limits = new Set<RateLimit>()
   #queuedBytes = 0
   #unsentAnswers = 0
   #silentPeriods = 0
@@ -84,13 +87,13 @@ export class Lane {
     }
     const frame = this.#frames.shift()!
     this.#queuedBytes -= costOf(frame)
-    if (this.#queuedBytes < limits.MAX_QUEUED_BYTES && this.#socket.isPaused()) this.#socket.resume()
+    if (this.#socket.isPaused()) this.#regulate()
     return frame
   }
 
   /** Sends as much of the data as the link and the upload limit have room for. */
   send(data: Uint8ArrayList): SendResult {
-    const { uploadLimit, onDrain } = this.#init
+    const [uploadLimit, { onDrain }] = [this.#findLimit('upload'), this.#init]
     const paced = this.#socket.writableLength < MAX_UNSENT_BYTES ? this.#pacer.room(onDrain) : 0
     const room = paced === 0 || uploadLimit === undefined ? paced : Math.min(paced, uploadLimit.room(onDrain))
     if (room === 0) return { sentBytes: 0, canSendMore: false }
@@ -116,7 +119,7 @@ export class Lane {
     if (this.#closed !== undefined) return
     this.#closed = error
     clearInterval(this.#keepalive)
-    this.#init.uploadLimit?.forget(this.#init.onDrain)
+    for (const limit of this.#limits) for (const wake of [this.#init.onDrain, this.#regulate]) limit.forget(wake)
     this.#socket.destroy()
     this.#changed.resolve()
     this.#init.onClose(error, isBroken)
@@ -135,15 +138,29 @@ export class Lane {
       const dataBytes = this.#reader.push(chunk)
       if (dataBytes > 0) this.#init.received(dataBytes)
       countBuffers(chunk.length)
+      this.#findLimit('download')?.sent(chunk.length, this.#regulate)
+      this.#regulate()
     } catch (error) {
       this.close(asError(error), true)
     }
   }
 
+  #findLimit(direction: Direction): RateLimit | undefined {
+    const limit = this.#closed === undefined ? this.#init.findLimit(direction) : undefined
+    if (limit !== undefined) this.#limits.add(limit)
+    return limit
+  }
+
+  /** A paused lane answers its markers late, so the sender keeps little in flight and does not fill the line. */
+  readonly #regulate = (): void => {
+    const isFull = this.#queuedBytes >= limits.MAX_QUEUED_BYTES
+    if (isFull || this.#findLimit('download')?.room(this.#regulate) === 0) this.#socket.pause()
+    else if (this.#socket.isPaused()) this.#socket.resume()
+  }
+
   #onFrame(frame: Uint8Array): void {
     this.#frames.push(frame)
     this.#queuedBytes += costOf(frame)
-    if (this.#queuedBytes >= limits.MAX_QUEUED_BYTES) this.#socket.pause()
     this.#changed.resolve()
   }
 

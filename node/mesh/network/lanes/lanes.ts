@@ -101,7 +101,7 @@ export class Lanes {
     const traffic = this.#port.traffic.of(connection.remotePeer.toString()) ?? { receivedBytes: 0, sentBytes: 0 }
     const lane: Lane = new Lane(open, {
       ...events,
-      uploadLimit: this.#port.uploadLimit,
+      findLimit: (direction) => this.#port.limits.find(direction, () => connection.remoteAddr),
       slackMs: () => slackMsOf(connection.streams, URGENT_PROTOCOLS),
       sent: (bytes) => void (traffic.sentBytes += bytes),
       received(bytes) {

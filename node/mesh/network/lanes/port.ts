@@ -1,11 +1,13 @@
 import type { Socket } from 'node:net'
-import type { Libp2p } from '@libp2p/interface'
+import type { Libp2p, Stream } from '@libp2p/interface'
 import type { PeerTraffic } from '../peers/peer-traffic.ts'
-import type { UploadLimit } from '../transport/upload-limit.ts'
+import type { Direction, LineLimits } from '../transport/line-limits.ts'
+import type { RateLimit } from '../transport/rate-limit.ts'
 
 /** What the network shares with its lanes. It is a service of libp2p, because a browser cannot load the lanes themselves. */
 export interface LanePort {
-  readonly uploadLimit: UploadLimit | undefined
+  readonly limits: LineLimits
+  findLimit(direction: Direction, stream: Stream): RateLimit | undefined
   readonly traffic: PeerTraffic
   /** Is set while the node has lanes. */
   lanes?: {

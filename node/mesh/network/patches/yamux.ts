@@ -7,7 +7,8 @@ import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { asError } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
-import type { UploadLimit } from '../transport/upload-limit.ts'
+import type { Direction } from '../transport/line-limits.ts'
+import type { RateLimit } from '../transport/rate-limit.ts'
 import { YamuxDecoder, type FrameHeader } from '../transport/yamux-decoder.ts'
 import { Pacer } from '../transport/pacer.ts'
 import { wantedWindow, WindowBudget } from '../transport/receive-window.ts'
@@ -30,7 +31,7 @@ export interface BulkOptions {
   /** What windows may have beyond the ordinary maximum: those of one connection, and those of the node together. */
   connectionBudgetBytes: number
   nodeBudgetBytes: number
-  uploadLimit?: UploadLimit | undefined
+  findLimit?: ((direction: Direction, stream: Stream) => RateLimit | undefined) | undefined
 }
 
 /** The internals of a muxer of @libp2p/yamux, which its types do not expose. */
@@ -82,8 +83,8 @@ export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => St
       const stream = newStream(...args)
       // A stream learns its protocol only after it is made.
       const isBulk = (): boolean => protocols.includes(stream.protocol)
-      controlWindow(stream, isBulk, budget)
-      pace(stream, isBulk, pacer, bulk?.uploadLimit)
+      controlWindow(stream, isBulk, budget, () => bulk?.findLimit?.('download', stream))
+      pace(stream, isBulk, pacer, () => bulk?.findLimit?.('upload', stream))
       waitForWholeDrain(stream)
       return stream
     }
@@ -131,7 +132,10 @@ function pacerOf(muxer: YamuxMuxer, urgentProtocols: readonly string[]): Pacer {
   return pacer
 }
 
-function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, limit: UploadLimit | undefined): void {
+type FindLimit = () => RateLimit | undefined
+
+function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, findLimit: FindLimit): void {
+  let limit: RateLimit | undefined
   const sendData = stream.sendData.bind(stream)
   const wake = (): void => stream.onMuxerDrain()
   stream.addEventListener('close', () => {
@@ -140,6 +144,7 @@ function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, limit: U
   })
   stream.sendData = (data) => {
     if (!isBulk()) return sendData(data)
+    limit = findLimit()
     const paced = pacer.room(wake)
     const room = paced === 0 || limit === undefined ? paced : Math.min(paced, limit.room(wake))
     if (room === 0) return { sentBytes: 0, canSendMore: false }
@@ -160,10 +165,16 @@ function waitForWholeDrain(stream: Stream): void {
   }
 }
 
-function controlWindow(stream: YamuxStream, isBulk: () => boolean, budget: WindowBudget): void {
+/** A limit on downloads gives window back slowly, so the sender waits and the connection stays free for other streams. */
+function controlWindow(stream: YamuxStream, isBulk: () => boolean, budget: WindowBudget, findLimit: FindLimit): void {
   const ordinaryBytes = stream.maxStreamWindowSize
   let extraBytes = 0
-  stream.addEventListener('close', () => (extraBytes += budget.take(-extraBytes)))
+  let limit: RateLimit | undefined
+  const wake = (): void => stream.sendWindowUpdate()
+  stream.addEventListener('close', () => {
+    extraBytes += budget.take(-extraBytes)
+    limit?.forget(wake)
+  })
 
   function resize(elapsedMs: number): void {
     const use = { windowBytes: stream.recvWindow, elapsedMs, roundTripMs: stream.getRTT() }
@@ -183,9 +194,14 @@ function controlWindow(stream: YamuxStream, isBulk: () => boolean, budget: Windo
     // The flags answer the opening of a stream and are given only once.
     const flag = stream.getSendFlags()
     if (flag === 0 && stream.recvWindowCapacity > stream.recvWindow / 2) return
-    if (flag === 0) resize(now - stream.epochStart)
+    limit = flag === 0 && isBulk() && stream.status === 'open' ? findLimit() : undefined
+    const room = limit?.room(wake) ?? Infinity
+    if (room === 0) return
+    // A limited stream gets its window in small parts, whose pace says nothing about the link.
+    if (flag === 0 && room >= stream.recvWindow / 2) resize(now - stream.epochStart)
     // Window that was granted cannot be taken back.
-    const length = Math.max(0, stream.recvWindow - stream.recvWindowCapacity)
+    const length = Math.min(room, Math.max(0, stream.recvWindow - stream.recvWindowCapacity))
+    limit?.sent(length, wake)
     stream.recvWindowCapacity += length
     stream.epochStart = now
     stream.sendFrame({ type: WINDOW_UPDATE, flag, streamID: stream.streamId, length })

@@ -4,8 +4,7 @@ import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
 import { LANE_PROTOCOL } from '../../../../protocols/lane/constants.ts'
 import { RAFT_PROTOCOL } from '../../../../protocols/raft/constants.ts'
 import * as limits from '../limits.ts'
-import { patchedYamux } from '../patches/yamux.ts'
-import type { UploadLimit } from './upload-limit.ts'
+import { patchedYamux, type BulkOptions } from '../patches/yamux.ts'
 
 /** A search fetches the block that it finds over bitswap. */
 const BITSWAP_PROTOCOL = '/ipfs/bitswap/1.2.0'
@@ -13,7 +12,7 @@ const BITSWAP_PROTOCOL = '/ipfs/bitswap/1.2.0'
 export const URGENT_PROTOCOLS = [RAFT_PROTOCOL, BFT_PROTOCOL]
 
 /** The stream muxer of a node, with its limits. */
-export function nodeMuxer(uploadLimit?: UploadLimit): () => StreamMuxerFactory {
+export function nodeMuxer(findLimit?: BulkOptions['findLimit']): () => StreamMuxerFactory {
   return patchedYamux(
     {
       maxInboundStreams: 256,
@@ -34,7 +33,7 @@ export function nodeMuxer(uploadLimit?: UploadLimit): () => StreamMuxerFactory {
       urgentProtocols: URGENT_PROTOCOLS,
       connectionBudgetBytes: limits.CONNECTION_WINDOW_BUDGET_BYTES,
       nodeBudgetBytes: limits.NODE_WINDOW_BUDGET_BYTES,
-      uploadLimit,
+      findLimit,
     },
   )
 }

@@ -185,7 +185,7 @@ describe('lanes for blocks', () => {
   })
 
   it('leave further streams on libp2p after one was cut inside a frame, at no cost to either end', async () => {
-    const { dialler, listener } = await pair({ config: { uploadBytesPerSecond: 8 * MIB } })
+    const { dialler, listener } = await pair({ config: { line: { upload_rate_bytes: 8 * MIB } } })
     await untilOnLane(() => dialler.fetch(listener))
     const [before, { socket }] = [laneBytes(), lanes()[0]!]
     // The markers' answers arrive while a block is under way.
@@ -197,15 +197,27 @@ describe('lanes for blocks', () => {
   })
 
   it('obey the upload limit', async () => {
-    const { dialler, listener } = await pair({ config: { uploadBytesPerSecond: 64 * MIB } })
+    const { dialler, listener } = await pair({ config: { line: { upload_rate_bytes: 64 * MIB } } })
     await untilOnLane(() => dialler.fetch(listener))
-    const limit = lanePortOf(listener.network.libp2p)!.uploadLimit!
+    const limit = lanePortOf(listener.network.libp2p)!.limits.upload
     let [allowed, counted] = [0, 0]
     const [room, sent, before] = [limit.room.bind(limit), limit.sent.bind(limit), laneBytes()]
     limit.room = (wake) => (allowed = room(wake))
     limit.sent = (bytes, wake) => void ((counted += bytes <= allowed ? bytes : NaN), sent(bytes, wake))
     await dialler.fetch(listener)
     expect(counted).to.be.above(3 * MIB)
+    expect(laneBytes() - before).to.be.above(3 * MIB)
+  })
+
+  it('obey a limit on downloads that comes while they are open', async () => {
+    const { dialler, listener } = await pair()
+    await untilOnLane(() => dialler.fetch(listener))
+    const { limits } = lanePortOf(dialler.network.libp2p)!
+    limits.change({ download_rate_bytes: 4 * MIB })
+    const [before, began] = [laneBytes(), performance.now()]
+    await dialler.fetch(listener)
+    // A lower bound holds on a machine of any speed.
+    expect(performance.now() - began).to.be.at.least((1000 * (laneBytes() - before - MIB)) / (4 * MIB))
     expect(laneBytes() - before).to.be.above(3 * MIB)
   })
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { parseIgnores } from '../../../../node/files/folders/sync/ignore.ts'
+import { parseIgnores } from '../../../../node/base/storage/ignore.ts'
 import { conflictPath } from '../../../../node/files/folders/sync/names.ts'
 import { Device, MemoryVersions } from '../../../helpers/content/folder-devices.ts'
 import { inFull } from '../../../helpers/in-full.ts'

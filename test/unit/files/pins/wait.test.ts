@@ -34,6 +34,29 @@ describe('pins: waiting for copies', () => {
     expect(await wait([half], { copies: 1 })).to.equal('1 rows')
   })
 
+  it('ends at the first look if only a holder that is known to be away lacks its copy', async () => {
+    const away = { ...copy('c', 'cluster_error'), isAway: true as const }
+    expect(
+      await wait(
+        [
+          [...whole, away],
+          [...whole, copy('c', 'pinned')],
+        ],
+        {},
+      ),
+    ).to.equal('1 rows')
+    expect(
+      await wait(
+        [
+          [...half, away],
+          [...whole, away],
+        ],
+        {},
+      ),
+    ).to.equal('2 rows')
+    expect(await wait([[away], [copy('c', 'pinned')]], {})).to.equal('2 rows')
+  })
+
   it('for more than there are to be is refused, also where two of them are in one domain', async () => {
     expect(await wait([half], { copies: 3 })).to.match(/^E_PARAMETER .* 3 copies .* to be 2/)
     expect(await wait([half, whole], { copies: 2 }, 1)).to.match(/^E_PARAMETER .* 2 copies .* to be 1/)

@@ -8,7 +8,7 @@ import { createLibp2p } from 'libp2p'
 import { CONNECTION_WINDOW_BUDGET_BYTES, MAX_STREAM_WINDOW_BYTES } from '../../../../node/mesh/network/limits.ts'
 import { nodeMuxer } from '../../../../node/mesh/network/transport/muxer.ts'
 import { MIN_SEND_WINDOW_BYTES } from '../../../../node/mesh/network/transport/send-window.ts'
-import { UploadLimit } from '../../../../node/mesh/network/transport/upload-limit.ts'
+import { LineLimits } from '../../../../node/mesh/network/transport/line-limits.ts'
 import { Pacer, type PacerInit } from '../../../../node/mesh/network/transport/pacer.ts'
 import { wantedWindow, WindowBudget } from '../../../../node/mesh/network/transport/receive-window.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
@@ -17,6 +17,11 @@ import { inFull } from '../../../helpers/in-full.ts'
 import { until } from '../../../helpers/network/libp2p-pair.ts'
 
 const MIB = 1_048_576
+
+function limitedMuxer(settings) {
+  const limits = new LineLimits(settings)
+  return nodeMuxer((direction) => limits.find(direction, () => undefined))
+}
 
 interface Link {
   bytesPerMs: number
@@ -216,13 +221,23 @@ describe('streams of blocks on real connections', () => {
   })
 
   inFull.it('share the limit on uploads, which other streams do not count against', async () => {
-    const limited = nodeMuxer(new UploadLimit(2 * MIB))
+    const limited = limitedMuxer({ upload_rate_bytes: 2 * MIB })
     const pairs = [await open(BLOCKS_PROTOCOL, yamux(), limited), await open(BLOCKS_PROTOCOL, yamux(), limited)]
     const began = performance.now()
     await Promise.all(pairs.map(([sender, receiver]) => transfer(sender, receiver, 1)))
     // A lower bound holds on a machine of any speed.
     expect(performance.now() - began).to.be.at.least(880)
-    await transfer(...(await open('/other/1.0.0', yamux(), nodeMuxer(new UploadLimit(1)))), 1)
+    await transfer(...(await open('/other/1.0.0', yamux(), limitedMuxer({ upload_rate_bytes: 1 }))), 1)
+  })
+
+  inFull.it('share the limit on downloads, which other streams do not count against', async () => {
+    const limited = limitedMuxer({ download_rate_bytes: 2 * MIB })
+    const pairs = [await open(BLOCKS_PROTOCOL, limited, yamux()), await open(BLOCKS_PROTOCOL, limited, yamux())]
+    const began = performance.now()
+    await Promise.all(pairs.map(([sender, receiver]) => transfer(sender, receiver, 1)))
+    // Each stream begins with a window of 256 KiB, and an idle node may take a tenth of a second's worth at once.
+    expect(performance.now() - began).to.be.at.least(630)
+    await transfer(...(await open('/other/1.0.0', limitedMuxer({ download_rate_bytes: 1 }), yamux())), 1)
   })
 
   for (const [protocol, extraBytes] of [

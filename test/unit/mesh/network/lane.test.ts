@@ -22,7 +22,7 @@ describe('a lane', () => {
     mock.timers.enable({ apis: ['setInterval'] })
     const ignore = (): void => undefined
     lane = new Lane((onData) => own.on('data', onData), {
-      uploadLimit: undefined,
+      findLimit: () => undefined,
       slackMs: () => 100,
       received: ignore,
       sent: ignore,

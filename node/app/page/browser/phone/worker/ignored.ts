@@ -1,7 +1,7 @@
 /** No device receives a file that the folder's rules ignore, so a phone must not call it saved. */
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import type { Entry, FileEntry } from '../../../../../files/folders/format/listing.ts'
-import * as rules from '../../../../../files/folders/sync/ignore.ts'
+import * as rules from '../../../../../base/storage/ignore.ts'
 import { upFrom } from '../../../../../files/folders/sync/tree.ts'
 
 /**

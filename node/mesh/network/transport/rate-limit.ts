@@ -2,16 +2,21 @@ const TICK_MS = 20
 /** What an idle node may send at once, as a time at the full rate. It also makes up for a late timer. */
 const BURST_MS = 100
 
-/** Limits the blocks that a node sends on all its connections together. Streams take turns, so none of them falls silent. */
-export class UploadLimit {
-  readonly #bytesPerMs: number
+/** A transfer counts as held back for this long after it has last waited. */
+const HELD_MS = 2000
+
+/** Limits the blocks that a node sends or receives on all its connections together. Streams take turns, so none of them falls silent. */
+export class RateLimit {
+  /** It is 0 while there is no limit. */
+  bytesPerSecond = 0
   readonly #waiting = new Set<() => void>()
   #allowedBytes = 0
   #atMs = performance.now()
   #timer: NodeJS.Timeout | undefined
+  #heldAtMs = -Infinity
 
-  constructor(bytesPerSecond: number) {
-    this.#bytesPerMs = bytesPerSecond / 1000
+  get isHoldingBack(): boolean {
+    return this.bytesPerSecond > 0 && performance.now() - this.#heldAtMs < HELD_MS
   }
 
   /** @returns how many bytes may be sent next; at 0, `wake` is called when there may be room again */
@@ -19,6 +24,7 @@ export class UploadLimit {
     if (this.#timer === undefined) this.#refill()
     if (this.#allowedBytes >= 1) return Math.floor(this.#allowedBytes)
     this.#waiting.add(wake)
+    this.#heldAtMs = performance.now()
     this.#timer ??= setTimeout(() => this.#tick(), TICK_MS)
     return 0
   }
@@ -43,10 +49,8 @@ export class UploadLimit {
 
   #refill(): void {
     const nowMs = performance.now()
-    this.#allowedBytes = Math.min(
-      BURST_MS * this.#bytesPerMs,
-      this.#allowedBytes + (nowMs - this.#atMs) * this.#bytesPerMs,
-    )
+    const bytesPerMs = this.bytesPerSecond / 1000
+    this.#allowedBytes = Math.min(BURST_MS * bytesPerMs, this.#allowedBytes + (nowMs - this.#atMs) * bytesPerMs)
     this.#atMs = nowMs
   }
 }

@@ -1,5 +1,5 @@
-/** The rules of `.kairosignore`. A phone reads them too, so this file imports nothing of Node. */
-import { encodingOf } from '../../../base/storage/encoding.ts'
+/** Rules in the syntax of `.gitignore`, for folders and `add`. A phone reads them too, so this file imports nothing of Node. */
+import { encodingOf } from './encoding.ts'
 
 export const IGNORE_FILE = '.kairosignore'
 export const MAX_RULE_COPIES = 16

@@ -1,0 +1,51 @@
+import { randomBytes } from 'node:crypto'
+import { expect } from 'chai'
+import { Household } from '../helpers/cell/household.ts'
+import { eventually } from '../helpers/processes.ts'
+
+describe('a household with a slow line or an absent holder', function () {
+  this.timeout(300_000)
+  let mesh: Household
+  const pin = async (bytes: number, ...flags: string[]) =>
+    (await mesh.stage.did('desk', ['add', '-', '-Q', '--pin', ...flags], { input: randomBytes(bytes) })).trim()
+  const copyAt = async (name: string, cid: string) =>
+    (await mesh.json('desk', 'pin', 'status', cid)).copies.find((one) => one.name === name)
+  beforeEach(async () => {
+    mesh = await Household.open()
+    await mesh.found('desk')
+    await mesh.join('nas', 'desk')
+    await mesh.signers('desk', ['desk', 'nas'])
+  })
+  afterEach(() => mesh.close())
+
+  it('limits a running holder, which says so and never fails, until the limit ends', async () => {
+    const cid = await pin(9_000_000, '--rmin', '1', '--rmax', '1', '--wait')
+    const { stderr } = await mesh.kairos('nas', 'config', 'set', 'network.download_rate_bytes', '128KiB')
+    expect(stderr).to.include('the running node has taken it')
+    await mesh.did('desk', 'pin', 'add', cid, '--rmin', '2', '--rmax', '2')
+    await eventually('nas has three blocks', async () => {
+      const { status, reason, attempts, progress } = await copyAt('nas', cid)
+      expect(status).to.be.oneOf(['pin_queued', 'pinning', 'cluster_error'])
+      if (status === 'pinning') expect([reason?.code ?? 'fetching', attempts]).to.deep.equal(['fetching', 0])
+      return progress?.blocks >= 4
+    })
+    const held = 'network.download_rate_bytes holds downloads back to 128 KiB a second'
+    expect((await mesh.json('nas', 'status')).warnings).to.include(held)
+    await mesh.did('nas', 'kv', 'put', 'beside', 'the transfer')
+    await mesh.did('nas', 'config', 'set', 'network.download_rate_bytes', '')
+    expect((await mesh.json('nas', 'status')).warnings).not.to.include(held)
+    await eventually('nas has it all', async () => (await copyAt('nas', cid)).status === 'pinned', 5000)
+  })
+
+  it('does not wait for a holder that is known to be away', async () => {
+    await mesh.join('attic', 'desk')
+    await mesh.signers('desk', ['desk', 'nas', 'attic'])
+    const first = await pin(10, '--wait')
+    await mesh.end('attic')
+    await eventually('attic counts as away', async () => (await copyAt('attic', first)).isAway)
+    // The time is virtual, so it does not depend on this machine.
+    const began = performance.now()
+    await pin(10, '--wait')
+    expect(performance.now() - began).to.be.below(1000)
+  })
+})
