@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { command, configure, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { asRisk, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { ReadingsConfig } from './config.ts'
