@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { convertToHertz } from '../../../consensus/chain/events.ts'
+import { MAX_OMEGA } from '../../../consensus/chain/limits.ts'
 import { nominalHzOf } from '../../../consensus/chain/reference.ts'
 import { isSummary, sitesIn, summariesIn, type SignedSummary } from '../../../consensus/chain/summaries/summary.ts'
 import type { AgreedEvent, EpochBlock, SiteEvent } from '../../../consensus/chain/types.ts'
@@ -121,7 +122,8 @@ export class SiteEvents {
   }
 
   #readClaim({ event, omega = 0 }: Signed, author: Uint8Array | undefined, cell?: string): SiteClaim[] {
-    if (event === undefined) return []
+    // A report may name any ω, and an infinite frequency could not be stored.
+    if (event === undefined || omega > MAX_OMEGA) return []
     const peerId = author && peerIdOf(author)
     const member = peerId === undefined ? undefined : this.#node.membership.recall(peerId)
     const site = peerId !== undefined && { site: { peerId, name: member?.name ?? peerId } }

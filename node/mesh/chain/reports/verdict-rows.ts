@@ -1,4 +1,5 @@
 import { convertToHertz } from '../../../../consensus/chain/events.ts'
+import { MAX_OMEGA } from '../../../../consensus/chain/limits.ts'
 import { dissentersAmong, hertzOf, nominalHzOf, type WeighedSite } from '../../../../consensus/chain/reference.ts'
 import type { AgreedEvent, EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
@@ -91,7 +92,8 @@ export function valueRow(value: Omit<SiteValue, 't'> & { omega?: number | undefi
     ...ownFrequency(value),
     ...(frequency && { frequencySpan: { from: iso(frequency.toMs - frequency.spanMs), to: iso(frequency.toMs) } }),
     ...(slip && { slip }),
-    ...(event && { event: describeEvent(convertToHertz(event, nominalHzOf(omega))) }),
+    // A report may name any ω, and JSON cannot hold an infinite frequency.
+    ...(event && omega <= MAX_OMEGA && { event: describeEvent(convertToHertz(event, nominalHzOf(omega))) }),
   }
 }
 

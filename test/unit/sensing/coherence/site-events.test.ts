@@ -51,13 +51,20 @@ describe('the row of a verified report', () => {
     // The verifier shows these as the mesh, the name and the T of the row.
     expect(new Set(hidden.map(([path]) => path.split('.')[1]))).to.eql(new Set(['mesh', 'author', 'sync']))
   })
+
+  it('has no event in hertz that JSON cannot hold, whatever ω the site names', () => {
+    expect(describeReport({ ...REPORT, omega: Number.MAX_VALUE })).to.not.have.property('event')
+  })
 })
 
 describe('the list of the events of single sites', () => {
   const LOST = { startMs: 1000, voltageLostMs: 1000 }
 
   /** Each epoch is a list of the events of three sites of one cell. */
-  async function follow(epochs: (object | undefined)[][], { isReachable = true, isSummarised = true } = {}) {
+  async function follow(
+    epochs: (object | undefined)[][],
+    { isReachable = true, isSummarised = true, omega = REPORT.omega } = {},
+  ) {
     const stored = new Map<string, Uint8Array>()
     const store = {
       entries: () => [...stored].toReversed(),
@@ -78,7 +85,7 @@ describe('the list of the events of single sites', () => {
     const list = new SiteEvents(node as never, { find } as never, () => 'mains')
     for (const [at, events] of epochs.entries()) {
       reports = events.map((event, site) => {
-        const { event: _, ...calm } = { ...REPORT, author: new Uint8Array(32).fill(site + 1) }
+        const { event: _, ...calm } = { ...REPORT, omega, author: new Uint8Array(32).fill(site + 1) }
         const report = { ...calm, ...(event && { event }) } as PhaseReport
         const bytes = envelopeCodec.encode({ b: encodeReport(report), s: new Uint8Array(64) })
         return { ...report, t: report.sync, bytes, isCollapsed: false, isLight: false }
@@ -116,6 +123,11 @@ describe('the list of the events of single sites', () => {
     expect([listed.length, listed[0]!.site, asked]).to.eql([1, undefined, 1])
     expect(listSiteFacts(present, [], 0)[0]!.text).to.include('a site of the cell a says that it lost its voltage')
     expect(listSiteFacts(present, [{ id: 'voltage' }] as never, 0)).to.eql([])
+  })
+
+  it('leaves out the event of a site whose ω is beyond any rhythm', async () => {
+    const options = { isSummarised: false, omega: Number.MAX_VALUE }
+    expect(await follow([[{ startMs: 500, lowestPpb: -9e6 }]], options)).to.deep.include({ listed: [], present: [] })
   })
 
   inFull.it('keeps the newest 10,000', async () => {
