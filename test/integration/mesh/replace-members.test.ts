@@ -11,7 +11,7 @@ describe('a cell that has removed a member whose signature the chain needs', () 
   const rounds = async () => (await mesh.chain('beta'))?.counters.rounds ?? 0
   const doctor = async () => (await mesh.stage.kairos('beta', ['doctor', '--json'])).stdout
 
-  it('counts again after the motion that doctor prints, without a new generation', async function () {
+  it('counts again after the motion that doctor plans, without a new generation', async function () {
     this.timeout(180_000)
     await mesh.found(['alpha', 'beta'], 200)
     await Promise.all([mesh.run('alpha'), mesh.run('beta')])
@@ -30,19 +30,18 @@ describe('a cell that has removed a member whose signature the chain needs', () 
     await mesh.end('second')
     await mesh.end('beta')
     await Promise.all([mesh.run('alpha'), mesh.run('beta')])
-    const [, motion] = await eventually('doctor prints the motion', async () =>
-      /`kairos (validator move members [^`]+)`/.exec(await doctor()),
-    )
-    const { id } = await eventually('the motion is moved', () =>
-      mesh.stage.json('alpha', motion.split(' ')).catch(() => undefined),
-    )
-    expect(await mesh.vote('beta', id, true)).to.include({ ok: true })
+    await eventually('doctor prints the plan', async () => /Its plan: Move that \w+ speaks for/.test(await doctor()))
+    const line = await eventually('the motion is moved', async () => {
+      const { stdout } = await mesh.stage.kairos('beta', ['recover', '--yes', '--json'])
+      return stdout !== '' && JSON.parse(stdout).line
+    })
+    await mesh.stage.did('alpha', ['recover', '--accept', line, '--yes'])
 
     await eventually('the cell attests its revocation', async () =>
       (await mesh.validators('alpha')).revoked.some((row) => row.peerId === peerId),
     )
     expect((await beta()).members).to.have.length(1)
-    expect(await doctor()).not.to.include('move members')
+    expect(await doctor()).not.to.include('still needs the signatures')
     expect(await mesh.stage.json('beta', ['cell', 'status'])).to.include({ generation: 0 })
   })
 })
