@@ -134,6 +134,12 @@ function pacerOf(muxer: YamuxMuxer, urgentProtocols: readonly string[]): Pacer {
 
 type FindLimit = () => RateLimit | undefined
 
+/** A limit that no longer holds for a stream would otherwise keep it among those that wait, also after it has closed. */
+function replaceLimit(last: RateLimit | undefined, next: RateLimit | undefined, wake: () => void) {
+  if (last !== next) last?.forget(wake)
+  return next
+}
+
 function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, findLimit: FindLimit): void {
   let limit: RateLimit | undefined
   const sendData = stream.sendData.bind(stream)
@@ -144,7 +150,7 @@ function pace(stream: YamuxStream, isBulk: () => boolean, pacer: Pacer, findLimi
   })
   stream.sendData = (data) => {
     if (!isBulk()) return sendData(data)
-    limit = findLimit()
+    limit = replaceLimit(limit, findLimit(), wake)
     const paced = pacer.room(wake)
     const room = paced === 0 || limit === undefined ? paced : Math.min(paced, limit.room(wake))
     if (room === 0) return { sentBytes: 0, canSendMore: false }
@@ -194,7 +200,7 @@ function controlWindow(stream: YamuxStream, isBulk: () => boolean, budget: Windo
     // The flags answer the opening of a stream and are given only once.
     const flag = stream.getSendFlags()
     if (flag === 0 && stream.recvWindowCapacity > stream.recvWindow / 2) return
-    limit = flag === 0 && isBulk() && stream.status === 'open' ? findLimit() : undefined
+    limit = replaceLimit(limit, flag === 0 && isBulk() && stream.status === 'open' ? findLimit() : undefined, wake)
     const room = limit?.room(wake) ?? Infinity
     if (room === 0) return
     // A limited stream gets its window in small parts, whose pace says nothing about the link.
