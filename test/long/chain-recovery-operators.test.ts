@@ -33,15 +33,15 @@ describe('a chain of three operators, one of which is killed for good', () => {
     await did('alpha', 'epoch', 'export', 'latest', '-o', mesh.stage.path('old'))
     await mesh.kill('gamma')
     await untilState(mesh, 'alpha', 'halted')
-    for (const args of [
-      ['status'],
-      ['doctor'],
-      ['validators', 'move', 'remove-operator', 'gamma'],
-      ['chain', 'recover'],
-    ]) {
+    for (const [args, command] of [
+      [['status'], 'recover` finds the way out'],
+      [['doctor'], 'recover --lost gamma'],
+      [['validators', 'move', 'remove-operator', 'gamma'], 'chain recover --without gamma'],
+      [['chain', 'recover'], 'chain recover --without gamma'],
+    ] as const) {
       const { code, stdout, stderr } = await kairos('alpha', ...args)
       expect(code, args.join(' ')).to.not.equal(0)
-      expect((stdout + stderr).replace(/\s+/g, ' '), args.join(' ')).to.include('chain recover --without gamma')
+      expect((stdout + stderr).replace(/\s+/g, ' '), args.join(' ')).to.include(command)
     }
   })
 

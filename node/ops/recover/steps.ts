@@ -218,7 +218,7 @@ async function rejoin(
 /**
  * Only the pauses count as waiting, so a machine that starts or answers slowly gets as many looks as a fast one.
  *
- * @param mustJoin - whether the cell has several, so that the word of just any leader is not enough
+ * @param mustJoin - whether the cell has several generations, so that the word of just any leader is not enough
  */
 async function leaderAnswers({ io, node, request }: Work, directory: string, mustJoin: boolean): Promise<boolean> {
   io.note('Asking the other members, which can take a minute.')
