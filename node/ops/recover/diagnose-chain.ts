@@ -263,10 +263,10 @@ function offerWithdrawal(underWay: ChainFacts['underWay']): Advice[] {
 function waitingPlan(underWay: NonNullable<ChainFacts['underWay']>, line: string | null): Plan {
   const { waiting } = underWay
   const obstacles = waiting.filter(({ kind }) => kind !== 'operator' && kind !== 'unsigned')
-  const advice = obstacles.map(({ kind, text }) =>
+  const advice = obstacles.map(({ kind, text, actions = [] }) =>
     kind === 'unaccepted'
       ? 'Another cell has changed its members. Pass the lines of all operators to one `kairos recover --accept`.'
-      : `The recovery is held up: ${text}.`,
+      : phrase(`The recovery is held up: ${text}.`, ...actions),
   )
   const problems = ['This operator has asked for a recovery of the chain, which is not complete yet.']
   return planOf({

@@ -212,7 +212,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     unaccepted,
     duty: chain.participation.state.duty,
     healsItself: chain.participation.facts.ownRecovery === 'due',
-    underWay: without && { without, hasSigned, waiting: waiting.map(({ kind, text }) => ({ kind, text })) },
+    underWay: without && { without, hasSigned, waiting },
     offered: told === undefined ? null : { height: told.height, checkpoint: told.checkpoint, by: told.by.name },
     recoveredAt: recoveries.at(-1)?.height ?? 0,
     isContradicted: (await chain.trust.confidence()) === 'contradicted',

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { actions } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
 import { changeDocument, participationDocument } from '../../mesh/chain/index.ts'
@@ -91,7 +92,7 @@ const chain = z.object({
     .object({
       without: z.array(z.string()),
       hasSigned: z.boolean(),
-      waiting: z.array(z.object({ kind: z.string(), text: z.string() })),
+      waiting: z.array(z.object({ kind: z.string(), text: z.string(), actions })),
     })
     .nullable(),
   offered: z.object({ height: count, checkpoint: z.string(), by: z.string() }).nullable(),

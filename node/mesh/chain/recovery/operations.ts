@@ -14,6 +14,7 @@ import type { Participant } from '../../../../consensus/chain/participation/part
 import type { Facts } from '../../../../consensus/chain/participation/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
+import { adviceOf, suggest, toAdvice } from '../../../../protocols/shared/advice.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
@@ -317,15 +318,21 @@ export class RecoveryOperations {
     // Other terms can have the same cause, because the missing epochs may have removed an operator.
     const isBehind = stuck && without.length > 0 && obstacles.some(({ kind }) => kind === 'operator')
     const all = isBehind ? [{ kind: 'catching-up' } as const, ...obstacles] : obstacles
-    return all.map((obstacle) => ({
-      // Released clients know a fixed list of kinds.
-      kind: obstacle.kind === 'floor' ? 'invalid' : obstacle.kind,
-      cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
-      text:
+    return all.map((obstacle) => {
+      const { text, actions } = toAdvice(
         stuck && (obstacle.kind === 'elsewhere' || obstacle.kind === 'catching-up')
-          ? `${stuck.message}; ${stuck.hint}`
+          ? suggest`${stuck.message}; ${adviceOf(stuck, '')}`
           : problems.obstacleText(obstacle, this.#cell, without, naming),
-    }))
+      )
+      // Released clients know a fixed list of kinds.
+      const kind = obstacle.kind === 'floor' ? 'invalid' : obstacle.kind
+      return {
+        kind,
+        cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
+        text,
+        ...(actions.length > 0 && { actions }),
+      }
+    })
   }
 
   get #waitsForPeople(): boolean {

@@ -1,6 +1,6 @@
 import type { MeshState, Obstacle, ReportedRecovery } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { command, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, phrase, RECOVER, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Naming } from '../documents.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -69,7 +69,12 @@ export function forgotten({ by, after }: ReportedRecovery, { named }: Naming): C
 }
 
 /** @param without - the terms of the recovery that is under way */
-export function obstacleText(obstacle: Obstacle, own: string, without: readonly string[], { named }: Naming): string {
+export function obstacleText(
+  obstacle: Obstacle,
+  own: string,
+  without: readonly string[],
+  { named }: Naming,
+): string | Advice {
   if (obstacle.kind === 'catching-up') return 'this node is asking other nodes for later epochs'
   const { cell } = obstacle
   switch (obstacle.kind) {
@@ -85,7 +90,13 @@ export function obstacleText(obstacle: Obstacle, own: string, without: readonly 
       return `${named(obstacle.key).name} of cell ${cell} asks for a recovery at epoch ${obstacle.floor}, but the elapsed time explains at most ${obstacle.limit}: check the clocks of the signers; if they are right and this lasts, ${leaveOut}`
     }
     case 'absent':
-      return `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos member rm\``
+      return phrase(
+        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos member rm\``,
+        command('member rm', [peerIdOf(obstacle.key)], {
+          if: 'lost',
+          ...(cell !== own && { on: 'cells', names: [cell] }),
+        }),
+      )
     case 'elsewhere':
       return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts and \`kairos doctor\` there has no remedy, its cell can remove it with \`kairos member rm\``
     case 'unsigned':

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { actions } from '../../../base/host/findings.ts'
 import { defineRoute } from '../../../base/http/route.ts'
 import { count, errorDocument, nothing, peer } from '../../../base/http/shapes.ts'
 import { participationDocument } from '../schemas.ts'
@@ -30,6 +31,7 @@ const recoveryDocument = z
         kind: z.enum(['operator', 'absent', 'elsewhere', 'unsigned', 'unaccepted', 'invalid', 'catching-up']),
         cell: z.string(),
         text: z.string(),
+        actions,
       }),
     ),
     recoveries: z
