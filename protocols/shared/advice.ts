@@ -3,7 +3,7 @@
 /**
  * Where a command is typed.
  * - `here`: on the node that gave the advice.
- * - `nodes`: on each node in `names`.
+ * - `nodes`: on each node in `names`, or without names on those that the sentence means.
  * - `fellow`: on one other full node of this cell.
  * - `members`: on every other node of this cell.
  * - `cells`: on a full node of each cell in `names`, or of any operator if there are no names.

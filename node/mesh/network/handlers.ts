@@ -14,10 +14,10 @@ export function create(node: NodeContext): RunningFeature {
   const { operations, network, metrics } = node
   network.expectMembers(() => agreedMembers(node))
   observeReach(metrics, network)
-  const { limits } = lanePortOf(network.libp2p)!
+  const limits = lanePortOf(network.libp2p)?.limits
   return {
     ...(node.cell === undefined && createCellSearch(node)),
-    warnings: () => limits.describe(),
+    warnings: () => limits?.describe() ?? [],
     checks: () => checkNetwork(node),
     answers: {
       'full-nodes': answerFullNodes(node),
@@ -38,7 +38,7 @@ export function create(node: NodeContext): RunningFeature {
         ...(network.isLarge && { isLarge: true as const }),
       })),
       serve(route.changeLimits, ({ params }) => {
-        limits.change(params)
+        limits?.change(params)
         return {}
       }),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),

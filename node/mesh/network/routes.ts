@@ -87,5 +87,6 @@ export const changeLimits = defineRoute({
     rate_spares_lan: z.boolean().exactOptional(),
     rate_hours: rateHours.exactOptional(),
   }),
+  subject: [],
   answers: { document: nothing },
 })

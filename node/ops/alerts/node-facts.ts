@@ -111,18 +111,21 @@ export function isAsleep({ cellState, network, membership }: NodeContext, peerId
 /**
  * The facts that are cheap to check. They are seen before the findings that they explain.
  *
- * @param plan - what the diagnosis advised when `doctor` last found an accident
+ * @param plan - the finding with the diagnosis of the last accident that `doctor` has found
  */
 export function nodeFacts(
   node: NodeContext,
   config: WatchConfig,
   absent: ReadonlyMap<string, string>,
-  plan?: string,
+  plan?: Finding,
 ): Condition[] {
+  // The plan may be half a minute old, or about something else.
+  const findAdvice = (...members: string[]): string | undefined =>
+    plan?.actions?.some(({ names }) => members.some((name) => names?.includes(name))) ? plan.remedy : undefined
   const facts = [...absent.values()].map((name): Condition => ({
     id: `member-down/${slug(name)}`,
     text: `the member ${name} is not connected`,
-    action: plan ?? 'start it, and see what `kairos doctor` advises',
+    action: findAdvice(name) ?? 'start it, and see what `kairos doctor` advises',
     severity: 'critical',
     scope: 'cell',
     causes: [NO_QUORUM],
@@ -132,7 +135,7 @@ export function nodeFacts(
     facts.push({
       id: NO_QUORUM,
       text: `the cell has no quorum${absent.size === 0 ? '' : `; not connected: ${[...absent.values()].join(', ')}`}`,
-      action: plan ?? 'start the other voters, and see what `kairos doctor` advises',
+      action: findAdvice(...absent.values()) ?? 'start the other voters, and see what `kairos doctor` advises',
       severity: 'critical',
       scope: 'node',
     })

@@ -1,4 +1,5 @@
 import { diskAction, fillingOf, fillingText } from '../forecast/index.ts'
+import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { signals as signalsFeature, type Signals } from '../../sensing/signals/index.ts'
 import { AlertTracker, covers, isFact, slug, type Entry } from './tracker.ts'
@@ -45,7 +46,7 @@ export class Watcher implements Alerts {
   readonly #unheard = new Set<string>()
   #signals: Signals | undefined
   #findings: Condition[] | undefined
-  #plan: string | undefined
+  #plan: Finding | undefined
   #examining: Promise<void> | undefined
   #filling: Condition[] | undefined
   #silences = new Map<string, number>()
@@ -96,7 +97,7 @@ export class Watcher implements Alerts {
       .doctor()
       .then((findings) => {
         this.#findings = findingFacts(findings, clock.now())
-        this.#plan = findings.find(({ isDiagnosed, actions }) => isDiagnosed && actions)?.remedy
+        this.#plan = findings.find(({ isDiagnosed, actions }) => isDiagnosed && actions)
       })
       .finally(() => (this.#examining = undefined)))
   }
@@ -136,13 +137,14 @@ export class Watcher implements Alerts {
     const agreed = isSigned ? chainFacts(summary, chain.state.policy, nowMs) : []
     const conditions = [
       ...agreed,
-      ...listSiteFacts(this.#node.siteEvents.present, agreed, nowMs),
       ...nodeFacts(this.#node, this.#config, absent, this.#plan),
       ...witnessed,
       ...(this.#findings ?? []),
       ...(this.#filling ?? []),
       ...verdicts.flatMap((verdict) => verdict.conditions),
       ...this.series.look(),
+      // These come last, because a large outage has more of them than there are places for alerts.
+      ...listSiteFacts(this.#node.siteEvents.present, agreed, nowMs),
     ].filter(({ id }) => !this.#config.ignore.some((pattern) => covers(pattern, id)))
     const isUnseen = (id: string): boolean => this.#isUnseen(id, nowMs)
     this.unknown = new Set([

@@ -80,13 +80,15 @@ function describeSplit({ generation }: CellFacts, rivals: readonly Rival[]): str
 function askForChoice({ self, chain }: RunningFacts, cell: CellFacts, rivals: readonly Rival[]): Plan {
   const vote = chain.operators.length > 1 ? ' Keep the one that the other operators have accepted.' : ''
   const { name, number, isLater } = rivals[0]!
-  const own = recoverWith(['--keep', self.name], { ...onNodes(...listNames(rivals)), if: 'chosen' })
+  // No node yields to a history without a leader, so this node would first have to give its own one.
+  const isLed = cell.leader !== null
+  const own = recoverWith(['--keep', self.name], { ...(isLed && onNodes(...listNames(rivals))), if: 'chosen' })
   const other = recoverWith(['--keep', name], { if: 'chosen' })
   const revoke = recoverWith(['--stolen', name], { if: 'stolen' })
   const { text } =
-    suggest`To keep this history, run ${own} on ${namesIn(rivals)}. To keep the other, run ${other} here.${vote} Whoever yields keeps its differing pins, names and keys in an export. If that node is stolen, run ${revoke}.`
+    suggest`To keep this history, run ${own} ${isLed ? '' : 'here, and then '}on ${namesIn(rivals)}. To keep the other, run ${other} here.${vote} Whoever yields keeps its differing pins, names and keys in an export. If that node is stolen, run ${revoke}.`
   // Both sides name the same usual choice: the later generation, and of two equal ones the accepted one.
-  const yields = number === cell.generation && vote !== '' && chain.unaccepted === null ? false : isLater
+  const yields = !isLed || (number === cell.generation && vote !== '' && chain.unaccepted === null ? false : isLater)
   return stuck(describeSplit(cell, rivals), { text, actions: [revoke, ...(yields ? [other, own] : [own, other])] })
 }
 

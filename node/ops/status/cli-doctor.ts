@@ -69,7 +69,9 @@ function report(io: Io, findings: readonly Finding[], width: number | undefined)
 /** Several facts have one plan, which is printed with the first of them. */
 function withoutRepeatedPlan(one: Finding, all: readonly Finding[]): Finding {
   const first = all.find(({ isDiagnosed, remedy }) => isDiagnosed && remedy === one.remedy)
-  return one.isDiagnosed && first !== one ? { ...one, remedy: 'The remedy above ends this too.' } : one
+  return one.isDiagnosed && first !== one
+    ? { ...one, remedy: 'Follow the advice above first, and then run `kairos doctor` again.' }
+    : one
 }
 
 function markOf({ ok, remedy, isAdvice, isUnknown }: Finding): string {

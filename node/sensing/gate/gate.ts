@@ -59,7 +59,8 @@ export class Gate {
     if (signal === CLOCKS && clocks === undefined) return `epoch ${height} does not sign the clocks`
     if (signal === CLOCKS) return clocks!.isLocked ? undefined : `epoch ${height} signs no lock of the clocks`
     // The chain knows a rhythm and no name.
-    if (this.#node.ifRunning(signals)?.feedsChain(signal, frequency?.nominalHz) !== true)
+    const agreedHz = policy.rhythm ? policy.rhythm / (2 * Math.PI) : undefined
+    if (this.#node.ifRunning(signals)?.feedsChain(signal, frequency?.nominalHz ?? agreedHz) !== true)
       return `this node hears no signal ${signal} that feeds the chain`
     if (split !== undefined || (dissent?.islands ?? 0) > 0) return `epoch ${height} signs an island of ${signal}`
     return collapsed === true ? undefined : `epoch ${height} signs no lock of ${signal}`

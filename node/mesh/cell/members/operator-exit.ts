@@ -103,14 +103,21 @@ export function checkSeats(node: NodeContext): Finding[] {
   return state.operators.flatMap(({ cell, members }) => {
     const motion = findRemoval(state, cell)
     if (motion === undefined || !members.map(peerIdOf).includes(peerIdOf(motion.by))) return []
-    const [vote, message] = [`kairos validator vote ${formatId(motion).slice(0, 12)}`, `${cell} asks to leave the mesh`]
+    const [vote, message] = [
+      command('validator vote', [formatId(motion).slice(0, 12)], { if: 'chosen' }),
+      `${cell} asks to leave the mesh`,
+    ]
     if (mayVote(node, motion))
       return warning(
         'record seat',
         message,
-        `run \`${vote}\` to agree, or add --no; first move what ${cell} hosts for you`,
+        suggest`run ${vote} to agree, or add --no; first move what ${cell} hosts for you`,
       )
     if (cell !== self.cell) return []
-    return warning('record seat', message, `keep this node running until the other operators have run "${vote}"`)
+    return warning(
+      'record seat',
+      message,
+      suggest`keep this node running until the other operators have run ${{ ...vote, on: 'validators' }}`,
+    )
   })
 }
