@@ -15,6 +15,7 @@ export const PLACES = ['here', 'nodes', 'fellow', 'members', 'cells', 'validator
 /**
  * What only a person can know, and must hold before the action is taken.
  * - `lost`, `stolen`: the nodes or cells that the arguments name are gone for good, or in the wrong hands.
+ * - `damaged`: the other voter cannot start, because its stores are damaged.
  * - `genuine`: the other node belongs to the mesh.
  * - `replaced`: the cell has gone on with other machines.
  * - `last`: no other member has the state of the cell.
@@ -25,6 +26,7 @@ export const PLACES = ['here', 'nodes', 'fellow', 'members', 'cells', 'validator
 export const PREMISES = [
   'lost',
   'stolen',
+  'damaged',
   'genuine',
   'replaced',
   'last',

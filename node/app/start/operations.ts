@@ -3,7 +3,6 @@ import { createCellOperations } from '../../mesh/cell/operations.ts'
 import { createChainOperations } from '../../mesh/chain/operations.ts'
 import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
-import { withRemedy, type Finding } from '../../base/host/findings.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'
 import { peerIdNamed } from '../../mesh/membership/named-peer.ts'
@@ -91,6 +90,7 @@ export type {
 import { withoutHidden } from '../../files/pins/hidden-pins.ts'
 export type { QueryFilter, QueryParams, QueryRow, QueryTarget, QueryTopic } from '../../ops/query/routes.ts'
 export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from '../../ops/status/schemas.ts'
+import { withPlan } from './doctor-plan.ts'
 
 /**
  * Assembles every answer from the services, and decides nothing itself.
@@ -155,13 +155,4 @@ export function createOperations(
     events: (cursor, signal) => events.watch(cursor, signal),
   }
   return operations
-}
-
-/** A damaged store can make the diagnosis fail, and each finding then keeps its own remedy. */
-async function withPlan(findings: Finding[], loadDiagnosis?: () => Promise<Diagnosis>): Promise<Finding[]> {
-  if (loadDiagnosis === undefined || !findings.some(({ isDiagnosed }) => isDiagnosed)) return findings
-  const plan = await loadDiagnosis()
-    .then((diagnosis) => diagnosis.advise())
-    .catch(() => undefined)
-  return findings.map((one) => (one.isDiagnosed && plan ? withRemedy(one, plan) : one))
 }

@@ -76,7 +76,9 @@ function registerSet(config: Command, io: Io): void {
       document.set(key, value)
       await document.write()
       const now = await effectiveValue(path, io, key)
-      await io.document({ key, value: now }, () => `${key} = ${JSON.stringify(now)}`)
+      await io.document({ key, value: now }, () =>
+        now === undefined ? `${key} is not set` : `${key} = ${JSON.stringify(now)}`,
+      )
       const isTaken = await tellRunningNode(io, paths.lock, key, now)
       io.note(isTaken ? 'the running node has taken it' : 'a running node takes it when it starts again')
     })
@@ -89,10 +91,8 @@ async function tellRunningNode(io: Io, lock: string, key: string, value: unknown
   const { lockHolder } = await import('../../base/storage/lock.ts')
   // With --api, the file of this directory need not be that of the node which would answer.
   if (name === undefined || io.flags.api !== undefined || (await lockHolder(lock)) === undefined) return false
-  const [{ createClient }, { changeLimits }] = await Promise.all([
-    import('../../base/cli/client.ts'),
-    import('../../mesh/network/index.ts'),
-  ])
+  const { createClient } = await import('../../base/cli/client.ts')
+  const { changeLimits } = await import('../../mesh/network/index.ts')
   return createClient(io)
     .ask(changeLimits, { [name]: value ?? 0 })
     .then(

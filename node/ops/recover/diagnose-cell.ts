@@ -153,6 +153,10 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
     listEmptyVoters(cell).length > 0
       ? 'Let a `recover` that runs there finish first.'
       : 'They run another history, which has no leader either.'
+  const ifDamaged =
+    silent.length === 1
+      ? suggest` If it does not start because its stores are damaged, run ${recoverWith(['--keep', self.name], { if: 'damaged' })} here first.`
+      : ''
   if (namesNobody(request) && !mayPresume(request))
     return planOf({
       problems: [problem],
@@ -163,7 +167,7 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
             ]
           : [
               ...warnOfRemoval(cell),
-              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.${ifLost}`,
+              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.${ifLost}${ifDamaged}`,
               ifReplaced,
             ],
       outlook: 'stuck',

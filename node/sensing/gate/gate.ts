@@ -61,7 +61,7 @@ export class Gate {
     // The chain knows a rhythm and no name.
     const agreedHz = policy.rhythm ? policy.rhythm / (2 * Math.PI) : undefined
     if (this.#node.ifRunning(signals)?.feedsChain(signal, frequency?.nominalHz ?? agreedHz) !== true)
-      return `this node hears no signal ${signal} that feeds the chain`
+      return `this node hears no signal ${signal} that feeds the chain; the gate of the machines’ clocks is called ${CLOCKS}`
     if (split !== undefined || (dissent?.islands ?? 0) > 0) return `epoch ${height} signs an island of ${signal}`
     return collapsed === true ? undefined : `epoch ${height} signs no lock of ${signal}`
   }

@@ -23,6 +23,6 @@ export function checkExpiry(rows: readonly TokenRow[], now: number, lifetimeOf: 
   })
   if (ending.length === 0) return []
   const named = ending.slice(0, 10).map(({ subject, expires }) => `${subject} on ${expires.slice(0, 10)}`)
-  const remedy = suggest`issue new tokens or certificates with ${command('token create', ['NAME'], { if: 'chosen' })}, or revoke those that are no longer used`
+  const remedy = suggest`issue new tokens or certificates with ${command('token create', ['NAME', '--allow', 'RIGHT'], { if: 'chosen' })}, or revoke those that are no longer used`
   return [warning('token expiry', `these tokens expire soon: ${named.join(', ')}`, remedy)]
 }

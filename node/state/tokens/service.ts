@@ -101,7 +101,7 @@ function checkTokens(rows: readonly TokenRow[]): Finding[] {
     warning(
       'tokens',
       message,
-      suggest`issue new ones with ${command('token create', ['NAME'], { if: 'chosen' })}, or revoke the old ones`,
+      suggest`issue new ones with ${command('token create', ['NAME', '--allow', 'RIGHT'], { if: 'chosen' })}, or revoke the old ones`,
     ),
   ]
 }

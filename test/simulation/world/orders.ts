@@ -63,6 +63,7 @@ function holds(world: World, { action, places, sources }: Order): boolean {
     case 'last':
       return places.every((one) => isLast(world, one))
     case 'chosen':
+    case 'damaged':
     case 'content-lost':
       return false
     default:

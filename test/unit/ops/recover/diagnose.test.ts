@@ -471,6 +471,14 @@ describe('the plan that doctor shows', () => {
     expect(actions).to.deep.include({ verb: 'recover', args: ['--lost', 'one', 'three'], on: 'here', if: 'lost' })
   })
 
+  it('offers a way on when the only missing voter cannot start', () => {
+    const facts = survivor()
+    facts.cell.members = facts.cell.members.filter(({ name }) => name !== 'three')
+    const keep = { verb: 'recover', args: ['--keep', facts.self.name], on: 'here', if: 'damaged' }
+    expect(adviseByPlan(facts).actions).to.deep.include(keep)
+    expect(adviseByPlan(survivor()).actions).not.to.deep.include(keep)
+  })
+
   it('does not offer --lost for a voter that refuses this node, because the command would refuse that', () => {
     const refusals = [{ ...named('one'), cell: 'alpha', side: 'remote', code: 'E_CERT_EXPIRED', isKnown: true }]
     expect(commands({ ...survivor(), refusals })).to.include('recover --lost three')
