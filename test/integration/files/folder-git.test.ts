@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
@@ -48,11 +48,17 @@ describe('a Git repository in a folder', function () {
     }
   }
 
+  /** Syncs as after `folder resume`, so that no earlier loss counts any more. */
+  async function accept(): Promise<void> {
+    merger!.acceptsMassChange = true
+    assert.equal(await sync(), 'settled')
+  }
+
   /** Syncs a branch that has changed the files in `both`, and added those in `added`. */
-  async function start(): Promise<void> {
+  async function start(format = 'sha1'): Promise<void> {
     write('.kairos-folder/id', 'a')
     write('.kairosignore', '.git')
-    git('init -qb main')
+    git(`init -qb main --object-format=${format}`)
     fill('both', 'first')
     commit('both')
     git('checkout -qb other')
@@ -66,29 +72,81 @@ describe('a Git repository in a folder', function () {
     assert.equal(await sync(), 'settled')
   }
 
-  it('goes on after checkouts, and pauses when the files that came back are deleted', async () => {
+  it('goes on after checkouts, and waits while Git is at work', async () => {
     await start()
     for (const branch of ['main', 'other']) {
       git(`checkout -q ${branch}`)
       assert.equal(await sync(), 'settled')
     }
-    remove('added')
+    remove('untracked')
     write('.git/index.lock', '')
     assert.equal(await sync(), 'again')
     utimesSync(at('.git/index.lock'), 0, 0)
     assert.equal(await sync(), 'mass change')
-    remove('.git/index.lock')
-    commit('added')
+  })
+
+  it('goes on after committed files are deleted, and pauses when the repository goes too', async () => {
+    await start()
+    remove('added')
+    assert.equal(await sync(), 'settled')
+    remove('.git')
+    assert.equal(await sync(), 'mass change')
+  })
+
+  it('goes on through a merge that stops at a conflict, is aborted, and is resolved the next time', async () => {
+    await start()
+    git('checkout -q main')
+    write('both/0', 'mine')
+    commit('both')
+    git('gc -q')
+    await accept()
+    for (const finish of [() => git('merge --abort'), () => (write('both/0', 'ours'), commit('both'))]) {
+      assert.throws(() => git('merge other'), { stdout: /CONFLICT/ })
+      assert.equal(await sync(), 'settled')
+      await accept()
+      finish()
+      assert.equal(await sync(), 'settled')
+    }
+  })
+
+  for (const format of ['sha1', 'sha256'])
+    it(`goes on after a stash of changed and untracked files, with ${format} and converted line ends`, async () => {
+      await start(format)
+      git('config core.autocrlf input')
+      git('config core.safecrlf false')
+      fill('both', 'changed\r\n')
+      await accept()
+      git('stash -q -- both')
+      assert.equal(await sync(), 'settled')
+      git('stash -qu -- untracked')
+      assert.equal(await sync(), 'settled')
+    })
+
+  it('goes on after a checkout in a clone that shares the objects of another', async () => {
+    await start()
+    renameSync(at('.git/objects'), join(home, 'objects'))
+    write('.git/objects/info/alternates', `# shared\n${join(home, 'objects')}\n`)
+    git('checkout -q main')
+    assert.equal(await sync(), 'settled')
+  })
+
+  it('pauses when changes that were never committed are thrown away', async () => {
+    await start()
+    fill('both', 'changed')
+    await accept()
+    git('checkout -q -- both')
     assert.equal(await sync(), 'mass change')
   })
 
   const accidents = {
     'untracked files are deleted': () => remove('untracked'),
-    'its files are overwritten': () => {
-      // File times advance in ticks.
-      do write('both/0', 'scrambled')
-      while (statSync(at('both/0')).ctimeMs <= statSync(at('.git/logs/HEAD')).mtimeMs + 1)
+    'untracked files are overwritten': () => fill('untracked', 'scrambled'),
+    'the files and the objects are overwritten': () => {
       fill('both', 'scrambled')
+      for (const path of globSync('.git/objects/??/*', { cwd: at('') })) {
+        remove(path)
+        write(path, 'scrambled')
+      }
     },
     'the repository loses its objects': () => remove('.git/objects'),
   }
@@ -108,7 +166,7 @@ describe('a Git repository in a folder', function () {
       git(`-c repack.useDeltaBaseOffset=${format === 'sha1'} repack -adfq`)
       const index = readdirSync(at('.git/objects/pack')).find((name) => name.endsWith('.idx'))
       assert.match(git(`verify-pack -v .git/objects/pack/${index}`), /tree( +\d+){4} /)
-      const open = (bytes: number) => new GitObjects(realDisk, at('.git/objects'), { bytes })
+      const open = (bytes: number) => new GitObjects(realDisk, [at('.git/objects')], { bytes })
       for (const id of commits) assert.equal(await open(1e6).findFile(id, 'd/2'), git(`rev-parse ${id}:d/2`))
       await assert.rejects(open(8000).findFile(commits[0], 'd/2'), /too large/)
     })

@@ -1,4 +1,4 @@
-/** Reads Git's commits and trees. Git itself is never run, because another device may have written its configuration. */
+/** Reads Git's objects. Git itself is never run, because another device may have written its configuration. */
 import { join } from 'node:path'
 import { inflateSync } from 'node:zlib'
 import type { Disk } from './disk.ts'
@@ -14,13 +14,14 @@ const [COUNTS_AT, IDS_AT] = [8, 1032]
 /** Every method throws if the repository is damaged or the budget is spent. */
 export class GitObjects {
   readonly #disk: Disk
-  readonly #directory: string
+  readonly #directories: readonly string[]
   readonly #budget: { bytes: number }
   readonly #trees = new Map<string, Map<string, string>>()
 
-  constructor(disk: Disk, directory: string, budget: { bytes: number }) {
+  /** @param directories - the repository's own objects, and those that it shares with others */
+  constructor(disk: Disk, directories: readonly string[], budget: { bytes: number }) {
     this.#disk = disk
-    this.#directory = directory
+    this.#directories = directories
     this.#budget = budget
   }
 
@@ -35,27 +36,38 @@ export class GitObjects {
     if (known !== undefined) return known
     const id =
       path === ''
-        ? /^tree (\w+)/.exec(String(await this.#read(commit)))![1]
+        ? /^tree (\w+)/.exec(String(await this.read(commit)))![1]
         : (await this.#list(commit, parentOf(path))).get(`${nameOf(path).normalize()}/`)
     const entries =
-      id === undefined ? new Map() : (this.#trees.get(id) ?? parseTree(await this.#read(id), id.length / 2))
+      id === undefined ? new Map() : (this.#trees.get(id) ?? parseTree(await this.read(id), id.length / 2))
     this.#trees.set(`${commit}/${path}`, entries).set(id ?? '', entries)
     return entries
   }
 
-  async #read(id: string): Promise<Buffer> {
-    const path = join(this.#directory, id.slice(0, 2), id.slice(2))
+  async read(id: string): Promise<Buffer> {
+    for (const directory of this.#directories) {
+      const bytes = await this.#readFrom(directory, id)
+      if (bytes !== undefined) return bytes
+    }
+    throw new Error(`the repository lacks the object ${id}`)
+  }
+
+  async #readFrom(directory: string, id: string): Promise<Buffer | undefined> {
+    const path = join(directory, id.slice(0, 2), id.slice(2))
     const loose = await this.#disk.stat(path)
-    if (loose !== undefined) {
+    if (loose?.kind === 'file') {
       const bytes = this.#inflate(await this.#slice(path, 0, loose.size))
       return bytes.subarray(bytes.indexOf(0) + 1)
     }
-    for (const name of (await this.#disk.list(join(this.#directory, 'pack'))).keys()) {
-      const index = join(this.#directory, 'pack', name)
+    const packs = join(directory, 'pack')
+    // A folder that another device has filled may lack the empty directory.
+    if ((await this.#disk.stat(packs)) === undefined) return undefined
+    for (const name of (await this.#disk.list(packs)).keys()) {
+      const index = join(packs, name)
       const offset = name.endsWith('.idx') ? await this.#findOffset(index, Buffer.from(id, 'hex')) : undefined
       if (offset !== undefined) return this.#unpack(index.replace(/idx$/, 'pack'), offset, id.length / 2)
     }
-    throw new Error(`the repository lacks the object ${id}`)
+    return undefined
   }
 
   async #findOffset(index: string, id: Buffer): Promise<number | undefined> {
@@ -76,7 +88,7 @@ export class GitObjects {
     let [at, size] = [0, head[0]! & 15]
     for (let scale = 16; head[at++]! & 128; scale *= 128) size += (head[at]! & 127) * scale
     let base: Buffer | undefined
-    if (type === ID_DELTA) base = await this.#read(head.toString('hex', at, (at += idBytes)))
+    if (type === ID_DELTA) base = await this.read(head.toString('hex', at, (at += idBytes)))
     if (type === OFFSET_DELTA) {
       let distance = head[at]! & 127
       while (head[at++]! & 128) distance = (distance + 1) * 128 + (head[at]! & 127)
@@ -93,7 +105,7 @@ export class GitObjects {
     const readSparse = (mask: number): number =>
       [0, 1, 2, 3].reduce((sum, byte) => sum + ((mask >> byte) & 1 ? delta[at++]! * 256 ** byte : 0), 0)
     readSize()
-    const result = Buffer.alloc(this.#spend(readSize()))
+    const result = Buffer.alloc(this.spend(readSize()))
     for (let end = 0; end < result.length;) {
       const step = delta.readUInt8(at++)
       if (step < 128) end += delta.copy(result, end, at, (at += step))
@@ -106,18 +118,17 @@ export class GitObjects {
   }
 
   async #slice(path: string, offset: number, length: number): Promise<Buffer> {
-    return Buffer.from(await this.#disk.slice(path, offset, this.#spend(length)))
+    return Buffer.from(await this.#disk.slice(path, offset, this.spend(length)))
   }
 
   #inflate(bytes: Buffer): Buffer {
     const result = inflateSync(bytes, { maxOutputLength: MAX_OBJECT_BYTES })
-    this.#spend(result.length)
+    this.spend(result.length)
     return result
   }
 
-  #spend(bytes: number): number {
-    this.#budget.bytes -= Math.max(bytes, MIN_COST_BYTES)
-    if (bytes <= MAX_OBJECT_BYTES && this.#budget.bytes >= 0) return bytes
+  spend(bytes: number): number {
+    if (bytes <= MAX_OBJECT_BYTES && (this.#budget.bytes -= Math.max(bytes, MIN_COST_BYTES)) >= 0) return bytes
     throw new Error('the repository is too large to be read')
   }
 }

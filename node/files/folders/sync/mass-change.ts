@@ -1,6 +1,7 @@
 import type { Folder } from './folder.ts'
 import { findCheckouts } from './git-checkouts.ts'
 import type { Step, Trees } from './plan.ts'
+import type { StoredFile } from './ports.ts'
 
 const MIN_FILES = 100
 const WINDOW_MS = 10 * 60_000
@@ -14,7 +15,7 @@ const GENERATED = /(?:^|\/)(?:node_modules|__pycache__)\//
 interface Loss {
   hash: string
   atMs: number
-  writtenMs: number
+  stored: StoredFile | undefined
   isErased: boolean
   /** The pack or the `.git` that has the content now. */
   keeper?: string | undefined
@@ -38,11 +39,12 @@ export class MassChange {
     // A file that was only moved has not vanished.
     const kept = new Set(folder.local.entries().map(([, entry]) => (entry.kind === 'file' ? entry.hash : '')))
     for (const [path, { hash, isErased }] of this.#lost) if (isErased && kept.has(hash)) this.#lost.delete(path)
-    const open = [...this.#lost].flatMap(([path, { keeper, writtenMs }]) =>
-      keeper !== undefined || GENERATED.test(path) ? [] : { path, writtenMs },
+    const open = [...this.#lost].flatMap(([path, { keeper, stored }]) =>
+      keeper !== undefined || GENERATED.test(path) ? [] : { path, stored },
     )
     if (!this.#isOverLimit(open.length)) return 'ordinary'
-    const { explained, isRunning, hasRepository } = await findCheckouts(folder, open, signal)
+    const maxMisses = Math.max(MIN_FILES, this.#filesBefore / 4)
+    const { explained, isRunning, hasRepository } = await findCheckouts(folder, open, maxMisses, signal)
     for (const [path, git] of explained) this.#lost.get(path)!.keeper = git
     if (!this.#isOverLimit(open.length - explained.size)) return 'ordinary'
     if (isRunning) return 'unsure'
@@ -60,9 +62,9 @@ export class MassChange {
       const old =
         step.do === 'erase' || step.do === 'upload' || step.do === 'add directory' ? base.get(step.path) : undefined
       if (old?.kind !== 'file' || (step.do === 'upload' && step.file.hash === old.hash)) continue
-      const stored = remote.get(step.path)
-      const writtenMs = stored?.kind === 'file' ? stored.mtimeMs : 0
-      this.#lost.set(step.path, { hash: old.hash, atMs: now, writtenMs, isErased: step.do === 'erase' })
+      const entry = remote.get(step.path)
+      const stored = entry?.kind === 'file' ? entry : undefined
+      this.#lost.set(step.path, { hash: old.hash, atMs: now, stored, isErased: step.do === 'erase' })
     }
     // These files stay noted, because they count after all if their keeper goes too.
     for (const [path, lost] of this.#lost)
