@@ -460,6 +460,8 @@ class MeshNetwork implements Network {
     const { addressBook, memory, replay } = this.#made
     const steps = [
       ...this.#parts.toReversed().map((part) => () => part.stop()),
+      // A peer redials at once, and would take the end of that new connection for a crash.
+      () => void (this.isIsolated = true),
       () => closeInbound(this.libp2p),
       () => this.libp2p.stop(),
       // A stop that has failed early leaves the listeners open.
