@@ -15,7 +15,7 @@ const REFUSED = [
   /^(folder (keep|only) -|signal set --keep$|host allow --retain$)/,
   // No release has let the last value of these count.
   /^up -/,
-  / --when-locked$|^practice gather -/,
+  / --(when-locked|ignore-rules-path)$|^practice gather -/,
   /^signal (events|feed) -|^signal \w+ --(pmu|pmu-id|station|channel)$|^memory (keep|show|recover) -/,
 ]
 /** These select nothing to delete, and wrapper scripts repeat them. */
