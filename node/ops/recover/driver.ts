@@ -170,7 +170,8 @@ function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Rep
   const all = [...new Map(given.map((one) => [one.text, one])).values()]
   const [advice, asTyped] = [all.map(({ text }) => text), all.map((one) => asTypedHere(io, one))]
   const actions = [
-    ...(line === null ? [] : [recoverWith(['--accept', line], { on: 'validators' })]),
+    // The report has its line only once, because scripts take it out with grep.
+    ...(line === null ? [] : [recoverWith(['--accept', 'LINE'], { on: 'validators' })]),
     ...all.flatMap((one) => one.actions),
   ]
   const lines = [

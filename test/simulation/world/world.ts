@@ -306,7 +306,9 @@ export function explain({ ok, json, stderr, error }: Answer): string {
 }
 
 export function listActions({ json, error }: Answer): Action[] {
-  return [json.actions, error?.actions, json.problem?.actions].flatMap((actions) => actions ?? [])
+  return [json.actions, error?.actions, json.problem?.actions]
+    .flatMap((actions) => actions ?? [])
+    .map((one) => (one.on === 'validators' && json.line ? { ...one, args: ['--accept', json.line] } : one))
 }
 
 function splitWords(command: string | string[]): string[] {
