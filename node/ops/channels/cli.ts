@@ -20,7 +20,7 @@ export const register: Register = (program, io) => {
     isDefault: true,
     description: 'list the channels, and what waits on this node',
     examples: ['kairos channel ls'],
-    ownView: { what: 'channels', roles: ['light'] },
+    ownView: { what: 'channels', roles: ['light', 'witness'] },
     text: ({ channels }, _, role) =>
       channels.length === 0
         ? `${role ? 'This node has' : 'There are'} no channels. Add one with \`kairos channel add\`.`

@@ -104,7 +104,7 @@ export const register: Register = (program, io) => {
     'kairos add hello.txt --pin --rmin 2 --wait',
     'kairos add -r site --pin --public',
     'kairos add -r photos --cid-version 0',
-    'kairos add -r site --ignore node_modules --preserve-mode',
+    'kairos add -r photos --ignore "*.tmp" --preserve-mtime',
     'kairos add --car photos.car --pin',
   )
 }
