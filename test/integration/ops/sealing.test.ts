@@ -68,7 +68,8 @@ describe('a sealed node key', () => {
   })
 
   it('leaves no secret on the disk, and works with backups, doctor and export', async () => {
-    const password = randomBytes(16).toString('hex')
+    // The database compresses its tables, and would replace four hex digits that it has seen before.
+    const password = randomBytes(16).toString('base64url')
     const { port } = broker.address() as AddressInfo
     const node = await stage.run('one')
     await stage.did('one', [
