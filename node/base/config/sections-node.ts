@@ -18,6 +18,7 @@ export const addresses = z.array(
   z.string().refine(isAddress, { error: 'a multiaddr such as /ip4/127.0.0.1/tcp/18789' }),
 )
 
+export const MIN_RATE_BYTES = 131_072
 const TIME = '([01]\\d|2[0-3]):[0-5]\\d'
 export const rateHours = z
   .array(z.string().regex(new RegExp(`^${TIME}-(${TIME}|24:00)$`), { error: 'a span such as 08:00-23:00' }))
@@ -45,13 +46,13 @@ export const network = z
     upload_rate_bytes: z
       .number()
       .int()
-      .min(131_072)
+      .min(MIN_RATE_BYTES)
       .exactOptional()
       .describe('Bytes of content that the node sends to all peers in a second. There is no limit by default.'),
     download_rate_bytes: z
       .number()
       .int()
-      .min(131_072)
+      .min(MIN_RATE_BYTES)
       .exactOptional()
       .describe('Bytes of content that the node receives from all peers in a second. There is no limit by default.'),
     rate_spares_lan: flag(false, 'The two limits do not hold for direct connections to private addresses.'),

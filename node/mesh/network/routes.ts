@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { rateHours } from '../../base/config/sections-node.ts'
+import { MIN_RATE_BYTES, rateHours } from '../../base/config/sections-node.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, nothing, peer } from '../../base/http/shapes.ts'
 import { peerRow, pingRow } from './schemas.ts'
@@ -72,9 +72,9 @@ export const connectPeer = defineRoute({
 
 const rate = z
   .int()
-  .refine((bytes) => bytes === 0 || bytes >= 131_072)
+  .refine((bytes) => bytes === 0 || bytes >= MIN_RATE_BYTES)
   .exactOptional()
-  .describe('Bytes a second, at least 131072; 0 ends the limit')
+  .describe(`Bytes a second, at least ${MIN_RATE_BYTES}; 0 ends the limit`)
 
 export const changeLimits = defineRoute({
   method: 'POST',

@@ -26,7 +26,7 @@ import { kuboLayout } from '../layout.ts'
 import { localEntries, type FilesOptions } from '../local-files.ts'
 import { watchStdin } from '../steady-read.ts'
 import type { AddEntry } from '../types.ts'
-import { examples, type Register } from '../../../base/cli/program.ts'
+import { examples, type Register, repeatedArgument } from '../../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
@@ -75,11 +75,7 @@ export const register: Register = (program, io) => {
     .option('-Q, --quieter', 'print only the last CID')
     .option('-H, --hidden', 'include names that begin with a dot')
     .option('--dereference', 'follow symbolic links instead of adding the links')
-    .option(
-      '--ignore <pattern>',
-      'leave out the paths that match, as in .gitignore; may be repeated',
-      (one, all: string[] = []) => [...all, one],
-    )
+    .option('--ignore <pattern>', 'leave out the paths that match, as in .gitignore; may be repeated', repeatedArgument)
     .option('--ignore-rules-path <file>', 'leave out the paths that the rules in this file match')
     .option('--preserve-mode', 'store the permissions, with the CIDs that `ipfs add` makes')
     .option('--preserve-mtime', 'store the times of modification, with the CIDs that `ipfs add` makes')
