@@ -163,11 +163,14 @@ export class JournalStore {
     while (this.#kept < end) {
       const [from, length] = [this.#kept, Math.min(end - this.#kept, DROPPED_AT_ONCE)]
       this.isPruning = true
-      await this.#rows.batch(
-        Array.from({ length }, (_, at): Write => ({ type: 'put', key: keyOf(BUNDLE, from + at), value: DROPPED })),
-      )
-      this.#kept = Math.max(this.#kept, from + length)
-      this.isPruning = false
+      try {
+        await this.#rows.batch(
+          Array.from({ length }, (_, at): Write => ({ type: 'put', key: keyOf(BUNDLE, from + at), value: DROPPED })),
+        )
+        this.#kept = Math.max(this.#kept, from + length)
+      } finally {
+        this.isPruning = false
+      }
     }
   }
 

@@ -76,6 +76,19 @@ describe('a node that observes its journal', () => {
     expect((await observer.observe()).problems).to.eql([])
   })
 
+  it('excuses no unreadable bundle after a prune has failed', async () => {
+    const { rows, store, observer, after } = await observed()
+    for (let step = 0; step < 300; step++) after(1000, phase())
+    await observer.observe()
+    rows.batch = () => Promise.reject(new Error('the disk is full'))
+    expect(await store.pruneTo(299).catch(String)).to.include('the disk is full')
+    delete rows.batch
+    await rows.put(keyOf('b', 0), Buffer.of())
+    expect((await observer.observe()).problems).to.eql([
+      { kind: 'damaged', text: 'the entries 0 to 255 cannot all be read' },
+    ])
+  })
+
   it('finds a stalled witness and a gap in its signal, and counts a stop as downtime only', async () => {
     const { clock, signed, observer, after } = await observed()
     signed.push(['eye', clock.time], ['removed', clock.time])
