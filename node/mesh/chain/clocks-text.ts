@@ -11,8 +11,11 @@ export function formatLockCount({ inStep, of, unit }: LockCount): string {
 export function formatClocks({ tGlobal, isLocked, count, weightInStep, outOfStep, named }: SignedClocks): string {
   // With unequal weights, the count alone does not explain the lock.
   const isEven = Math.abs(count.inStep / count.of - weightInStep) < 0.01
-  const weight = isEven ? '' : ` (${Math.round(100 * weightInStep)} % of the weight)`
-  const value = `${tGlobal.toFixed(2)} of the clocks, ${isLocked ? 'locked' : 'not locked'}, with ${formatLockCount(count)} in step${weight}`
+  const weight = `${Math.round(100 * weightInStep)} % of the weight`
+  // An operator counts only with most of its voters, so some weight can be in step while no operator is.
+  const counted = `${count.inStep === 0 && !isEven ? weight : formatLockCount(count)} in step`
+  const share = isEven || count.inStep === 0 ? '' : ` (${weight})`
+  const value = `${tGlobal.toFixed(2)} of the clocks, ${isLocked ? 'locked' : 'not locked'}, with ${counted}${share}`
   const nodes = named.map((clock) => `${printable(clock.name)} is ${formatState(clock)}`)
   const more = outOfStep > named.length ? [`${outOfStep - named.length} more are not in step`] : []
   return outOfStep === 0 ? value : `${value}; ${[...nodes, ...more].join(', ')}`

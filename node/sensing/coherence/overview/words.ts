@@ -136,7 +136,8 @@ export function describeCount(
   { t } = ENGLISH,
 ): string {
   const percent = Math.round(100 * weightInStep)
-  if (count === null) return t(SENTENCES.weight, percent)
+  // An operator counts only with most of its sites, so some weight can be in step while no operator is.
+  if (count === null || (count.inStep === 0 && percent > 0)) return t(SENTENCES.weight, percent)
   const text = t(UNITS[count.unit], count.inStep, count.of)
   return Math.abs(count.inStep / count.of - weightInStep) < 0.01 ? text : t(SENTENCES.withWeight, text, percent)
 }

@@ -98,6 +98,8 @@ describe('the clocks in an epoch', () => {
     }
     const uneven = { ...epoch, clocks: { ...epoch.clocks!, weightInStep: 0.8 } }
     expect(epochText(uneven)).to.include('in step (80 % of the weight)')
+    const partial = { ...epoch.clocks!, count: { inStep: 0, of: 2, unit: 'operators' as const }, weightInStep: 0.17 }
+    expect(epochText({ ...epoch, clocks: partial })).to.include('with 17 % of the weight in step')
   })
 })
 

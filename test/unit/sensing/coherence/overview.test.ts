@@ -43,6 +43,14 @@ describe('the screen of `kairos coherence`', () => {
     ])
   })
 
+  it('gives only the weight while sites are in step, but no whole operator is', () => {
+    const count = { inStep: 0, of: 4, unit: 'operators' } as const
+    expect([0, 0.06].map((weightInStep) => describeCount({ count, weightInStep }))).to.eql([
+      '0 of 4 operators in step',
+      '6 % of the weight in step',
+    ])
+  })
+
   it('gives a lag between sites as a time, and against the oscillator only as an angle', () => {
     const row = { offsetMs: null, lag: { degrees: 30, ms: 7_200_000 } }
     expect(formatOffset(row, { reference: 'sites' })).to.equal('2.0 h (30.0°)')
