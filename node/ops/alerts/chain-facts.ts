@@ -3,7 +3,7 @@ import type { Policy } from '../../../consensus/chain/types.ts'
 import { describeEvent, dissentersText, formatEvent, formatSplit, type ChainSummary } from '../../mesh/chain/index.ts'
 import { rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { SiteClaim } from '../../sensing/coherence/index.ts'
-import { slug } from './tracker.ts'
+import { lookAt, slug } from './tracker.ts'
 import type { Condition } from './types.ts'
 
 export const CHAIN_ALERTS = ['island', 'frequency', 'voltage']
@@ -26,7 +26,7 @@ export function chainFacts(
 ): Condition[] {
   const facts: Condition[] = []
   const add = (id: string, text: string): void => {
-    facts.push({ id, text, action: `kairos epoch show ${height}`, severity: 'warning', scope: 'cell', forMs: 0 })
+    facts.push({ id, text, action: lookAt('epoch show', String(height)), severity: 'warning', scope: 'cell', forMs: 0 })
   }
   if (split !== undefined) add('island', `the sites split into ${formatSplit(split)}`)
   if (dissent !== undefined && dissent.islands > 0) {
@@ -66,7 +66,7 @@ export function listSiteFacts(
     if (nowMs - (event.endMs ?? nowMs) >= ENDED_MS || agreed.some(({ id }) => id === kind)) return []
     const what = kind === 'voltage' ? 'it lost its voltage' : 'its frequency left the band'
     const text = `${site?.name ?? `a site of the cell ${cell}`} says that ${what} (${formatEvent(describeEvent(event))}); this is only that site’s word`
-    const [id, action] = [`${kind}/${slug(site?.name ?? cell)}`, `kairos epoch show ${height}`]
+    const [id, action] = [`${kind}/${slug(site?.name ?? cell)}`, lookAt('epoch show', String(height))]
     const forMs = kind === 'voltage' ? 0 : AGREEING_MS
     return [{ id, text, action, severity: 'warning', scope: 'cell', forMs, causes: [kind] }]
   })

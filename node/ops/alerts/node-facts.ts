@@ -1,8 +1,9 @@
 import { sleeps } from '../../../consensus/cell-state/index.ts'
+import { command, onNodes, phrase, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { slug } from './tracker.ts'
+import { lookAt, slug } from './tracker.ts'
 import type { WatchConfig } from './config.ts'
 import type { Condition } from './types.ts'
 
@@ -75,7 +76,7 @@ const CAUSES: Readonly<Record<string, readonly string[]>> = {
 
 /** The findings of `doctor` that are incidents. */
 export function findingFacts(findings: readonly Finding[], seenMs: number): Condition[] {
-  return findings.flatMap(({ check, ok, message, remedy, isRisk, isAdvice, about }): Condition[] => {
+  return findings.flatMap(({ check, ok, message, remedy, actions = [], isRisk, isAdvice, about }): Condition[] => {
     if (remedy === undefined || (ok && (isRisk === true || isAdvice === true || OF_SETUP.has(check)))) return []
     // Every site finds these. The facts of the signals tell them once for the cell.
     if (about?.isOfCell) return []
@@ -83,7 +84,7 @@ export function findingFacts(findings: readonly Finding[], seenMs: number): Cond
       {
         id: about === undefined ? slug(check) : `${about.kind}/${about.name}`,
         text: `${check}: ${message}`,
-        action: remedy,
+        action: phrase(remedy, ...actions),
         severity: ok ? 'warning' : 'critical',
         scope: OF_CELL.has(check) ? 'cell' : 'node',
         causes: about?.kind === 'signal' ? [`stalled/${about.name}`] : (CAUSES[check] ?? []),
@@ -120,12 +121,14 @@ export function nodeFacts(
   plan?: Finding,
 ): Condition[] {
   // The plan may be half a minute old, or about something else.
-  const findAdvice = (...members: string[]): string | undefined =>
-    plan?.actions?.some(({ names }) => members.some((name) => names?.includes(name))) ? plan.remedy : undefined
+  const advise = (start: string, members: string[]): Advice =>
+    plan?.actions?.some(({ names }) => members.some((name) => names?.includes(name)))
+      ? phrase(plan.remedy!, ...plan.actions)
+      : suggest`${members.length === 0 ? start : phrase(start, command('run', [], onNodes(...members)))}, and see what ${command('doctor')} advises`
   const facts = [...absent.values()].map((name): Condition => ({
     id: `member-down/${slug(name)}`,
     text: `the member ${name} is not connected`,
-    action: findAdvice(name) ?? 'start it, and see what `kairos doctor` advises',
+    action: advise('start it', [name]),
     severity: 'critical',
     scope: 'cell',
     causes: [NO_QUORUM],
@@ -135,7 +138,7 @@ export function nodeFacts(
     facts.push({
       id: NO_QUORUM,
       text: `the cell has no quorum${absent.size === 0 ? '' : `; not connected: ${[...absent.values()].join(', ')}`}`,
-      action: findAdvice(...absent.values()) ?? 'start the other voters, and see what `kairos doctor` advises',
+      action: advise('start the other voters', [...absent.values()]),
       severity: 'critical',
       scope: 'node',
     })
@@ -145,7 +148,7 @@ export function nodeFacts(
     facts.push({
       id: 'clock-bound',
       text: `the mesh clock may be off by ${boundS.toPrecision(2)} s, more than watch.max_clock_error_s`,
-      action: 'kairos time sources',
+      action: lookAt('time sources'),
       severity: 'warning',
       scope: 'node',
       causes: [...ABSENCE, 'record-quorum', 'mesh-clock'],

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { actions } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../base/http/shapes.ts'
 
@@ -11,6 +12,7 @@ export const alert = z
     kind: z.string(),
     text: z.string(),
     action: z.string().describe('What to do'),
+    actions,
     severity: z.enum(['info', 'warning', 'critical']),
     scope: z.enum(['node', 'cell']).describe('Whether this node or the leader of its cell sends it'),
     state: z.enum(['pending', 'firing']),

@@ -1,6 +1,6 @@
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
-import { slug } from './tracker.ts'
+import { lookAt, slug } from './tracker.ts'
 import { EPISODE_GAP } from './detector.ts'
 import type { SeriesRow } from './routes.ts'
 import { createWatch, isLearning, observe, type Watch } from './surprises.ts'
@@ -88,7 +88,7 @@ export class SeriesSet {
       const { episode } = series.watch
       if (episode?.isSent !== true || nowMs > series.untilMs) continue
       const scope = name.startsWith(SIGNAL_PREFIX) ? 'cell' : 'node'
-      const [text, action] = [`${shown(name)}: ${episode.text}`, `kairos forecast ${shown(name)}`]
+      const [text, action] = [`${shown(name)}: ${episode.text}`, lookAt('forecast', shown(name))]
       conditions.push({ id: idOf(name), text, action, severity: 'warning', scope, forMs: 0, causes: causesOf(name) })
     }
     return conditions

@@ -1,5 +1,5 @@
 import type { SignalComparison, Signals } from '../../sensing/signals/index.ts'
-import { slug } from './tracker.ts'
+import { lookAt, slug } from './tracker.ts'
 import { NO_QUORUM } from './node-facts.ts'
 import type { Condition } from './types.ts'
 
@@ -154,7 +154,7 @@ function stateFacts(
 }
 
 function about(kind: string, signal: string, text: string): Condition {
-  const action = `kairos signal ${signal}`
+  const action = lookAt('signal', signal)
   return { id: `${kind}/${signal}`, text: `${signal}: ${text}`, action, severity: 'warning', scope: 'cell' }
 }
 

@@ -1,3 +1,4 @@
+import { command, phrase, toAdvice, type Advice } from '../../../protocols/shared/advice.ts'
 import type { Alert } from './routes.ts'
 import type { Condition } from './types.ts'
 
@@ -56,11 +57,13 @@ export class AlertTracker {
     const { id, severity, scope, seenMs = nowMs, forMs = this.#forMs } = condition
     const before = this.entries.get(id)
     if (before === undefined && this.entries.size >= MAX_ALERTS && severity !== 'critical') return []
+    const { text: action, actions } = toAdvice(condition.action)
     const entry: Entry = {
       id,
       kind: kindOf(id),
       text: clipped(condition.text),
-      action: clipped(condition.action),
+      action: clipped(action),
+      ...(actions.length > 0 && { actions }),
       severity,
       scope,
       state: before?.state ?? 'pending',
@@ -99,6 +102,11 @@ export function covers(pattern: string, id: string): boolean {
 /** Surprises and notices say that something is new, not that it is wrong. */
 export function isFact({ kind, severity }: Pick<Alert, 'kind' | 'severity'>): boolean {
   return kind !== 'unusual' && severity !== 'info'
+}
+
+/** The advice to look at what a command prints. Its text is the bare command. */
+export function lookAt(verb: string, ...args: string[]): Advice {
+  return phrase(['kairos', verb, ...args].join(' '), command(verb, args))
 }
 
 /** Makes a name fit for an id. */

@@ -1,7 +1,9 @@
+import type { Advice } from '../../../protocols/shared/advice.ts'
 import type { Alert } from './routes.ts'
 
 /** Something that is wrong at this moment. It becomes an alert, which fires when the condition has lasted. */
-export interface Condition extends Pick<Alert, 'id' | 'text' | 'action' | 'severity' | 'scope'> {
+export interface Condition extends Pick<Alert, 'id' | 'text' | 'severity' | 'scope'> {
+  action: string | Advice
   /** When it was observed, if that was before the current look. */
   seenMs?: number
   /** Replaces `watch.for_s` as the time that it must last. */

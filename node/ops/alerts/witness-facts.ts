@@ -1,4 +1,5 @@
 import { cidText } from '../../../consensus/light/text.ts'
+import { command, onNodes, phrase, suggest } from '../../../protocols/shared/advice.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -30,7 +31,7 @@ function findRewritten({ clock }: NodeContext, followed: readonly WitnessRow[]):
       ...OF_WITNESS,
       id: `rewritten/${slug(name)}`,
       text: `${name} signed a journal that contradicts what it had signed before, of which this witness has ${size} entries; it was rewritten, damaged, or restored from an older copy`,
-      action: 'ask its operator; `kairos witness ls --json` shows the evidence',
+      action: suggest`ask its operator; ${command('witness ls', ['--json'])} shows the evidence`,
       forMs: 0,
     }))
 }
@@ -50,15 +51,15 @@ async function findConflict({ chain, network, membership }: NodeContext): Promis
   }
   if (others.length === 0) return []
   const text = `these nodes announce another epoch than the one that this witness has verified: ${someOf(others)}`
-  return [{ ...OF_WITNESS, id: 'conflicting-epochs', text, action: 'compare `kairos chain status` here and there' }]
+  const action = suggest`compare ${command('chain status')} here and there`
+  return [{ ...OF_WITNESS, id: 'conflicting-epochs', text, action }]
 }
 
 function findHalt({ chain }: NodeContext): Condition[] {
   if (!chain.contact.isCutOff) return []
   const text = `the chain gives no sign of life after epoch ${chain.state.height}: it has halted, or this witness is cut off`
-  return [
-    { ...OF_WITNESS, id: 'chain-halted', text, action: 'run `kairos doctor` on a validator, and `kairos peers` here' },
-  ]
+  const action = suggest`run ${command('doctor', [], { on: 'cells' })} on a validator, and ${command('peers')} here`
+  return [{ ...OF_WITNESS, id: 'chain-halted', text, action }]
 }
 
 function findUnheard({ chain, network, membership, clock }: NodeContext, followed: readonly WitnessRow[]): Condition[] {
@@ -72,7 +73,7 @@ function findUnheard({ chain, network, membership, clock }: NodeContext, followe
     const isAlwaysOn = voters.has(peerId) || (!network.isLarge && (role === 'relay' || role === 'witness'))
     if (!isAlwaysOn && clock.now() - Date.parse(checked) < AWAY_MS) return []
     const text = `this witness no longer hears ${name}, whose journal it last checked at ${checked}`
-    const action = `start ${name}, or have its cell remove it`
+    const action = phrase(`start ${name}, or have its cell remove it`, command('run', [], onNodes(name)))
     return [{ id: `unheard/${slug(name)}`, text, action, severity: 'warning', scope: 'node', causes: ['chain-halted'] }]
   })
 }

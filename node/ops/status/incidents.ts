@@ -1,3 +1,4 @@
+import { phrase, type Action } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { optionalService } from '../../base/host/feature.ts'
 import { asUnknown, warning, type Finding } from '../../base/host/findings.ts'
@@ -9,6 +10,7 @@ interface Alert {
   id: string
   text: string
   action: string
+  actions?: Action[]
   state: string
   severity: string
   isSilenced: boolean
@@ -53,12 +55,12 @@ export function describeSilence({ self, nodes }: Pick<SyncOverview, 'self' | 'no
 
 /** An alert outlasts its cause for a while, and its text would then contradict the rest of the screen. */
 export function describeAlert(
-  { id, text, action }: Pick<Alert, 'id' | 'text' | 'action'>,
+  { id, text, action, actions = [] }: Pick<Alert, 'id' | 'text' | 'action' | 'actions'>,
   findings: readonly Finding[],
 ): Finding {
   const own = findings.filter(({ check }) => id === check.replaceAll(' ', '-') && text.startsWith(`${check}: `))
   const hasPassed = own.length > 0 && own.every((one) => !isProblem(one) && one.isUnknown !== true)
-  if (!hasPassed) return warning(`alert ${id}`, text, action)
+  if (!hasPassed) return warning(`alert ${id}`, text, phrase(action, ...actions))
   const remedy = 'Wait a few minutes. The alert ends by itself, unless its cause returns.'
   return warning(`alert ${id}`, `its cause has passed, and it ends soon (it was: ${text})`, remedy)
 }

@@ -52,6 +52,10 @@ describe('alerts of one node', function () {
     await until('stalled/heat', 'firing')
     expect(await did('alerts')).to.match(/stalled\/door +silenced +door: no readings arrive from one/)
     expect((await stage.kairos('one', ['forecast', 'heat', '--for', '1h'])).stderr).to.contain('at least 12 readings')
+    expect((await json('alerts')).alerts.find(({ id }) => id === 'stalled/heat')).to.deep.include({
+      action: 'kairos signal heat',
+      actions: [{ verb: 'signal', args: ['heat'], on: 'here' }],
+    })
     expect(statuses('stalled/door')).to.eql([])
     await did('tasks run roll-up')
     expect(await did('rollups --signal heat')).to.include('MEAN')

@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { AlertTracker } from '../../../../node/ops/alerts/tracker.ts'
 import { findingFacts } from '../../../../node/ops/alerts/node-facts.ts'
 import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
@@ -38,6 +39,15 @@ describe('the alert tracker', () => {
     expect(play(both, both, both, both, [effect], [], []).filter((line) => /firing/.test(line))).to.eql([
       '2 firing down/two',
     ])
+  })
+
+  it('keeps the actions of a finding whole, also where it cuts their sentence', () => {
+    const remedy = suggest`${'wait; '.repeat(100)}then run ${RECOVER}`
+    const conditions = findingFacts([bad('cell', '', remedy), bad('store', '', 'mend the disk')], 0)
+    const [cell, store] = new AlertTracker(0).step({ nowMs: 0, conditions, unknown: new Set() })
+    expect(cell.entry.action).to.have.length(400)
+    expect(cell.entry.actions).to.eql([RECOVER])
+    expect(store.entry).not.to.have.property('actions')
   })
 
   it('takes the findings of doctor for facts, but not its advice', () => {
