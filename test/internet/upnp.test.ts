@@ -2,9 +2,10 @@ import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { expect } from 'chai'
+import { findAdvice, toWords } from '../helpers/advice.ts'
 import { eventually } from '../helpers/processes.ts'
 import { installAuthority, startAuthority } from './harness/authority.ts'
-import { join, withInternet, type Host, type Internet, type Router } from './harness/index.ts'
+import { found, join, linkOf, withInternet, type Host, type Internet, type Router } from './harness/index.ts'
 
 const CHAINS = `table inet miniupnpd {
   chain miniupnpd {}
@@ -70,6 +71,22 @@ describe('port mapping by UPnP', () => {
         await Promise.all([desk.stop(), laptop.stop()])
         expect(await rules()).not.to.include('dnat')
       }))
+
+  it('ends a relayed link between two homes, by the action that doctor prints', () =>
+    withInternet(async (internet) => {
+      const server = await internet.publicHost('server', { ipv6: false })
+      const [desk, laptop] = [await internet.home('desk', 'random-port'), await internet.home('laptop', 'random-port')]
+      const findRelayed = () => findAdvice((...args) => desk.kairos(args), 'links')
+      await startMiniupnpd(internet, desk.router, 2)
+      await found(server)
+      for (const home of [desk, laptop]) await join(home, server)
+      const [action] = await eventually('doctor finds the relayed link', async () => (await findRelayed())?.actions)
+      await desk.did(toWords(action))
+      await desk.stop()
+      await desk.start()
+      await eventually('the link is direct', async () => (await linkOf(desk, laptop))?.link === 'direct')
+      expect(await findRelayed()).to.equal(undefined)
+    }))
 
   it('lets `https setup` find the address of a home, open its port and get a certificate from Pebble', async () => {
     await installAuthority()

@@ -4,11 +4,12 @@ import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Page } from 'playwright-core'
 import { buildPage } from '../../bootstrap/build/page.js'
+import { toWords } from '../helpers/advice.ts'
 import { installWebRtc } from '../helpers/network/webrtc.ts'
 import { eventually } from '../helpers/processes.ts'
 import { chromiumOn } from './harness/browser.ts'
 import { household } from './harness/household.ts'
-import { hasQuorum, join, untilVoters, withInternet, type Host, type Internet } from './harness/index.ts'
+import { found, hasQuorum, join, untilVoters, withInternet, type Host, type Internet } from './harness/index.ts'
 
 const FILE = randomBytes(3 * 1_048_576)
 const SERVER = {
@@ -123,6 +124,24 @@ describe('a browser and a hidden node', () => {
       await expectFile()
       expect((await browserAt(home)).link).to.equal('relayed')
       expect((await finding(home)).message).to.match(/npm install --prefix .*engines .*node-datachannel@/)
+    }))
+})
+
+describe('a hidden node without a member that answers STUN', () => {
+  it('gets one by the action that doctor prints', () =>
+    withInternet(async (internet) => {
+      const [server, home] = [await internet.publicHost('server', { ipv6: false }), await internet.home('home')]
+      await found(server)
+      await home.did(['join', await server.did(['invite', '-q']), '--name', 'home'])
+      await installWebRtc(home.path)
+      await home.start()
+      const [action] = await eventually('doctor misses STUN', async () => (await finding(home)).actions)
+      expect(action).to.include({ on: 'fellow', needs: 'restart' })
+      await server.did(toWords(action))
+      await server.stop()
+      await server.start()
+      await eventually('the finding ends', async () => (await finding(home)).remedy === undefined)
+      expect((await home.api('status')).network.reachability).to.equal('hidden')
     }))
 })
 

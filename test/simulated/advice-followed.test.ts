@@ -1,7 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { formatCommand } from '../../protocols/shared/advice.ts'
+import { findAdvice, toWords } from '../helpers/advice.ts'
 import { Household } from '../helpers/cell/household.ts'
+import { Operators } from '../helpers/chain/operators.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
 
@@ -16,10 +19,7 @@ describe('the action that doctor prints ends its finding', function () {
   })
   afterEach(() => mesh.close())
 
-  const findProblem = async (check: string) => {
-    const { findings } = JSON.parse((await mesh.kairos(desk, 'doctor', '--json')).stdout)
-    return findings.find((one) => one.check === check && one.remedy !== undefined)
-  }
+  const findProblem = (check: string) => findAdvice((...args) => mesh.kairos(desk, ...args), check)
 
   async function runWith(settings: Record<string, string>): Promise<void> {
     for (const [key, value] of Object.entries(settings)) await mesh.did(desk, 'config', 'set', key, value)
@@ -30,11 +30,11 @@ describe('the action that doctor prints ends its finding', function () {
   async function follow(check: string, values = {}, byHand?: () => Promise<unknown>): Promise<void> {
     const { remedy, actions } = await eventually(`doctor finds "${check}"`, () => findProblem(check))
     const action = actions.find(({ on }) => on === 'here')
-    const { verb, args, needs } = action
+    const { verb, needs } = action
     await byHand?.()
     if (verb !== 'run') {
       expect(remedy).to.include(formatCommand(action))
-      await mesh.did(desk, ...verb.split(' '), ...args.map((word) => values[word] ?? word))
+      await mesh.did(desk, ...toWords(action, values))
     }
     if (needs !== undefined) await mesh.end(desk).then(() => mesh.run(desk))
     await eventually(`"${check}" ends`, async () => (await findProblem(check)) === undefined)
@@ -78,6 +78,16 @@ describe('the action that doctor prints ends its finding', function () {
       await follow('port mapping')
     })
 
+    it('when the node listens on no address', async () => {
+      await mesh.did(desk, 'config', 'set', 'network.listen', '/p2p-circuit')
+      const node = await mesh.stage.run(desk)
+      const { actions } = await findProblem('listening')
+      await mesh.did(desk, ...toWords(actions[0], { ADDRESS: `/ip4/127.0.0.1/tcp/${await freePort()}` }))
+      await node.stop()
+      await mesh.stage.run(desk)
+      expect(await findProblem('listening')).to.equal(undefined)
+    })
+
     it('when the only peer has another address', async () => {
       await runWith({})
       await mesh.join('nas', desk)
@@ -103,6 +113,55 @@ describe('the action that doctor prints ends its finding', function () {
         'signal.rate_hz': '100',
       })
       await follow('signal', {}, () => writeFile(file, `phase\n${phases}\n`))
+    })
+
+    it('when its clock is ahead', async () => {
+      for (const [key, value] of Object.entries({ source: 'stdin', rate_hz: '100', time_column: 'time' }))
+        await mesh.did(desk, 'config', 'set', `signal.${key}`, value)
+      /** Starts the node, and sends it three seconds of readings whose times are a minute ahead. */
+      async function runBesideSensor() {
+        const node = await mesh.stage.runApart(desk, [], { keepStdin: true })
+        node.stdin.write('time,phase\n')
+        const startS = Date.now() / 1000 + 60
+        for (let k = 0; k < 300; k++) {
+          node.stdin.write(`${(startS + k / 100).toFixed(2)},${k / 50}\n`)
+          await delay(10)
+        }
+        return node
+      }
+      const countSamples = async () => (await mesh.json(desk, 'coherence')).signal.samples
+      const node = await runBesideSensor()
+      const { message, actions } = await findProblem('signal')
+      expect(message).to.include('in the future')
+      expect(await countSamples()).to.equal(0)
+      await mesh.did(desk, ...toWords(actions[0]))
+      await node.stop()
+      await runBesideSensor()
+      expect(await findProblem('signal')).to.equal(undefined)
+      expect(await countSamples()).to.be.above(0)
+    })
+
+    it('when too few operators have one', async () => {
+      const operators = await Operators.open()
+      const findLack = () => findAdvice((...args) => operators.stage.kairos('alpha', args), 'reports')
+      try {
+        await operators.found(['alpha', 'beta'])
+        await operators.run('alpha', { KAIROS_SIGNAL_PERIOD_S: '1' })
+        await operators.run('beta', { KAIROS_SIGNAL_SOURCE: 'none' })
+        const [action] = await eventually('doctor names the operator', async () => (await findLack())?.actions)
+        const values = { NAME: 'mains', SOURCE: '--push', FREQUENCY: '1Hz' }
+        const { url, token } = await operators.stage.json(action.names[0], toWords(action, values))
+        await eventually('"reports" ends', async () => {
+          for (let count = 0; count < 10; count++) {
+            const body = `wave value=${Math.sin((2 * Math.PI * Date.now()) / 1000)}`
+            await fetch(url, { method: 'POST', headers: { authorization: `Token ${token}` }, body })
+            await delay(100)
+          }
+          return (await findLack()) === undefined
+        })
+      } finally {
+        await operators.close()
+      }
     })
 
     it('when it sends too many series', async () => {

@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { command, formatCommand, phrase, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import { humanDuration } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Certificate, ManagedCertificate } from './certificate.ts'
@@ -7,6 +7,7 @@ const LONGEST_NOTICE_MS = 14 * 86_400_000
 /** An authority is often away for some minutes, which is no reason to wake anybody. */
 const TOLERATED_FAILURES = 2
 const REPLACE = 'replace the two files; the node reads them again within seconds'
+const RENEW = command('https renew')
 
 const span = (ms: number): string => humanDuration(Math.max(1, Math.round(ms / 1000)))
 
@@ -15,20 +16,21 @@ function isEnding({ notBefore, notAfter }: Certificate, now: number): boolean {
   return notAfter - now < Math.min(LONGEST_NOTICE_MS, (notAfter - notBefore) / 5)
 }
 
+/** The hint of a failed order is stored as text. */
+function withRenewal(hint: string): Advice {
+  return hint.includes(formatCommand(RENEW)) ? phrase(hint, RENEW) : phrase(hint)
+}
+
 /** The alerts take their facts from these findings. */
 export function checkCertificate(kept: ManagedCertificate, now: number): Finding {
   const { certificate, problem, failures = Infinity, nextOrderAt = 0 } = kept
   const check = `certificate ${kept.name}`
   const retry = nextOrderAt > now ? `; the next attempt is in ${span(nextOrderAt - now)}` : ''
   const cause = problem === undefined ? '' : `; ${problem.message}${retry}`
-  const remedy = problem?.hint ?? (kept.source === 'files' ? REPLACE : suggest`run ${command('https renew')}`)
+  const remedy = problem ? withRenewal(problem.hint) : kept.source === 'files' ? REPLACE : suggest`run ${RENEW}`
   if (certificate === undefined)
     return problem === undefined
-      ? warning(
-          check,
-          'it is being ordered',
-          suggest`wait, or run ${command('https renew', [], { if: 'chosen' })} to see the result`,
-        )
+      ? warning(check, 'it is being ordered', suggest`wait, or run ${{ ...RENEW, if: 'chosen' }} to see the result`)
       : bad(check, `there is none yet${cause}`, remedy)
   if (now >= certificate.notAfter)
     return bad(check, `it expired ${span(now - certificate.notAfter)} ago${cause}`, remedy)

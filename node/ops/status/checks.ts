@@ -158,7 +158,7 @@ export function reporting({ pool, membership, chain, coherence, network }: Parts
     return warning(
       'reports',
       message,
-      suggest`a decision needs at least 67 %: run ${command('signal add', ['NAME', '--chain'], { on: 'cells', names: others, if: 'chosen' })} or set signal.source at ${someOf(others)}`,
+      suggest`a decision needs at least 67 %: run ${command('signal add', ['NAME', 'SOURCE', '--rhythm', 'FREQUENCY', '--chain'], { on: 'cells', names: others, if: 'chosen' })} with a source such as --push and the rhythm of the mesh, or set signal.source at ${someOf(others)}`,
     )
   }
   return bad(

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { LAN } from '../../../node/mesh/network/reach/port-mapping.ts'
+import { findAdvice, toWords } from '../../helpers/advice.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { startAuthority, TERMS } from '../../helpers/servers/authority.ts'
@@ -120,5 +121,45 @@ describe('kairos https setup', () => {
     expect(await openAt('localhost'))
       .to.include('forbids port 443')
       .and.include(`https://localhost:${port} answers.`)
+  })
+
+  describe('the action that doctor prints ends its finding', () => {
+    const findProblem = (name: string, check: string) => findAdvice((...args) => stage.kairos(name, args), check)
+
+    /** Runs a node whose public port has a loopback address. @returns that port */
+    async function runWith(name: string, settings: Record<string, string> = {}): Promise<number> {
+      const own = await freePort()
+      await stage.did(name, ['init', '--name', name, '--profile', 'test'])
+      const acme = { 'acme.directory': authority.directory, 'acme.agree_to_terms': 'true' }
+      const all = { host: '127.0.0.1', port: own, url: `https://127.0.0.1:${own}`, ...acme, ...settings }
+      for (const [key, value] of Object.entries(all))
+        await stage.did(name, ['config', 'set', `https.${key}`, `${value}`])
+      await stage.run(name)
+      return own
+    }
+
+    it('when the authority has not reached the node', async () => {
+      const check = 'certificate 127.0.0.1'
+      authority.isUnreached = true
+      await runWith('closed')
+      const { actions } = await eventually('the order has failed', async () => {
+        const finding = await findProblem('closed', check)
+        return finding?.ok === false && finding
+      })
+      authority.isUnreached = false
+      await stage.did('closed', toWords(actions[0]))
+      expect(await findProblem('closed', check)).to.equal(undefined)
+    })
+
+    it('when the router has another address than the certificate', async () => {
+      const own = await runWith('moved', { upnp: 'true' })
+      const { message, actions } = await eventually('doctor finds it', () => findProblem('moved', 'https router'))
+      expect(message).to.include('no longer has the address')
+      await eventually('the first order has ended', async () => !(await findProblem('moved', 'certificate 127.0.0.1')))
+      await stage.did('moved', [...toWords(actions[0]), `localhost:${own}`, '--agree'])
+      for (const check of ['https router', 'certificate localhost'])
+        expect(await findProblem('moved', check)).to.equal(undefined)
+      expect((await stage.json('moved', ['https', 'status'])).url).to.equal(`https://localhost:${own}`)
+    })
   })
 })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { openDatabase } from '../../../node/base/storage/database.ts'
+import { findAdvice, toWords } from '../../helpers/advice.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { Receiver } from '../../helpers/servers/receiver.ts'
 
@@ -85,5 +86,22 @@ describe('a journal that is changed while its node is off', () => {
     expect(code).to.equal(5)
     await stage.run('eye', ENV)
     await told('rewritten/worn')
+  })
+
+  it('is replaced by the action that doctor prints, where no witness has a copy', async () => {
+    const findFault = () => findAdvice((...args) => stage.kairos('lone', args), 'own journal')
+    await stage.did('lone', ['init', '--name', 'lone', ...PROFILE])
+    const node = await stage.run('lone')
+    await call('lone', 'kairos:chain')
+    await node.stop()
+    await edit('lone', 'kairos:chain', 'kairos:other')
+    await stage.run('lone')
+    const { ok, actions } = await findFault()
+    expect(ok).to.equal(false)
+    await stage.did('lone', toWords(actions[0]))
+    expect(await findFault())
+      .to.include({ ok: true })
+      .and.to.have.property('stays')
+    expect((await status('lone')).problems).to.eql([])
   })
 })

@@ -109,6 +109,6 @@ async function examine({ chain, membership, privateKey, proofs }: Parts, height:
   if (site.omega === rhythm) return good(CHECK, `epoch ${height} counted the report of this node`)
   return uncounted(
     `its rhythm (${omegaText(site.omega ?? 0)}) differs from that of the mesh (${omegaText(rhythm ?? 0)})`,
-    'set signal.period_s to the period of the mesh, and restart the node',
+    'add the signal again with the --rhythm of the mesh; for the signal default, set signal.period_s and restart the node',
   )
 }
