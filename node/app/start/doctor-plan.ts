@@ -3,7 +3,17 @@ import type { Action } from '../../../protocols/shared/advice.ts'
 import type { Diagnosis } from '../../base/host/feature.ts'
 import { lasting, withRemedy, type Finding } from '../../base/host/findings.ts'
 
-const AGREED_VERBS = new Set(['invite', 'pin add', 'pin rm', 'token create'])
+/** The advised verbs that propose a command to the cell. No verb declares that, so this is the only list. */
+const AGREED_VERBS = new Set([
+  'invite',
+  'pin add',
+  'pin rm',
+  'token create',
+  'policy set',
+  'schema add',
+  'host allow',
+  'validator remove-site',
+])
 const changesCell = ({ verb }: Action): boolean => AGREED_VERBS.has(verb) || verb.split(' ')[0] === 'member'
 
 /** A damaged store can make the diagnosis fail, and each finding then keeps its own remedy. */

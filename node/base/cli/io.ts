@@ -121,9 +121,13 @@ export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string): stri
 
 /** Like `forThisNode`, but the commands for other machines stay as they are. */
 export function asTypedHere(io: Pick<Io, 'flags' | 'env'>, { text, actions }: Advice): string {
-  const commands = actions.flatMap((one) => (one.from ? [one, one.from] : one))
-  const others = commands.filter(({ on }) => on !== 'here').map(formatCommand)
-  return text.replace(/`[^`]*`|[^`]+/g, (part) => (others.includes(part) ? part : forThisNode(io, part)))
+  const unseen = actions.flatMap((one) => (one.from ? [one.from, one] : one))
+  return text.replace(/`[^`]*`|[^`]+/g, (part) => {
+    // One command can be meant for several places, and the actions are in the order of the text.
+    const [first, second] = unseen.filter((one) => formatCommand(one) === part)
+    if (second !== undefined) unseen.splice(unseen.indexOf(first!), 1)
+    return first === undefined || first.on === 'here' ? forThisNode(io, part) : part
+  })
 }
 
 export function programOfThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>): string {
