@@ -15,7 +15,7 @@ export const PLACES = ['here', 'nodes', 'fellow', 'members', 'cells', 'validator
 /**
  * What only a person can know, and must hold before the action is taken.
  * - `lost`, `stolen`: the nodes or cells that the arguments name are gone for good, or in the wrong hands.
- * - `damaged`: the other voter cannot start, because its stores are damaged.
+ * - `damaged`: the only other voter cannot start, because its stores are damaged.
  * - `genuine`: the other node belongs to the mesh.
  * - `replaced`: the cell has gone on with other machines.
  * - `last`: no other member has the state of the cell.
@@ -113,6 +113,11 @@ export function adviceOf(error: Hinting, fallback: string | Advice): Advice {
 
 /** The diagnosis is the one home of what to do after an accident, so other code only points to it. */
 export const RECOVER = command('recover')
+/** An error names this, and leaves the steps to the plan, which knows the rest of the cell. */
+export const ASK_RECOVER = suggest`${RECOVER}, which says what may be lost and asks first`
+export const FROM_BACKUP = command('recover', ['--backup', 'FILE'], { if: 'last' })
+export const RESTORE = command('restore', ['FILE'], { if: 'chosen', needs: 'stop' })
+export const RESTORE_KEY = command('restore', ['FILE', '--key-only'], { if: 'chosen' })
 export const RESTART = command('run', [], { needs: 'stop' })
 const INVITE = command('invite', [], { on: 'fellow' })
 export const JOIN_AGAIN = command('join', ['TICKET'], { from: INVITE, needs: 'stop' })

@@ -17,7 +17,7 @@ import { ensureDirectory } from '../../base/storage/files.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { findStoreFaults, markStores, refuseStoreFaults } from '../../base/storage/own-stores.ts'
 import { adjustReserves } from '../../base/storage/reserve.ts'
-import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
+import { RECOVER_HINT } from '../../base/storage/storage-error.ts'
 import { requireOwner } from '../../base/system/owner.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { Runtime } from './runtime.ts'
@@ -65,8 +65,7 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
   )
   const database = await life.hold(
     'database',
-    () =>
-      openDatabase(paths.data, { onFatal: fatal, configKey: 'storage.path', remedy: mainDatabaseRemedy(paths.data) }),
+    () => openDatabase(paths.data, { onFatal: fatal, configKey: 'storage.path', remedy: RECOVER_HINT }),
     (open) => open.close(),
   )
   await noteDrives(paths)

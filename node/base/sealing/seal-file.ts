@@ -1,5 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
+import { RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { SEALED_HEADER } from '../storage/key-file.ts'
@@ -37,7 +38,7 @@ export function parseSeal(text: string, file: string): Seal {
     return seal.parse(JSON.parse(text.slice(SEALED_HEADER.length)))
   } catch (cause) {
     throw new CodedError('E_KEY_INVALID', `the sealed key in ${file} is damaged, or a later release has written it`, {
-      hint: 'copy the file that `kairos key export` wrote to its place, or run `kairos restore FILE --key-only`',
+      hint: suggest`copy the file that \`kairos key export\` wrote to its place, or run ${RESTORE_KEY}`,
       cause,
     })
   }

@@ -3,6 +3,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
+import { RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readSecretFile, writeFileDurable } from './files.ts'
 import { isMissing } from './storage-error.ts'
@@ -14,8 +15,7 @@ import { isMissing } from './storage-error.ts'
 const HEADER = '# Kairos node key. Whoever reads it is this node: keep it secret, mode 0600.\n'
 /** A sealed key has this line instead, and then a line of JSON (docs/features/sealing.md). */
 export const SEALED_HEADER = '# Kairos node key, sealed. `kairos key unseal` stores it unencrypted again.\n'
-const KEY_REMEDY =
-  'copy the file that `kairos key export` wrote to its place, or run `kairos restore FILE --key-only` with a backup that has secrets'
+const KEY_REMEDY = suggest`copy the file that \`kairos key export\` wrote to its place, or run ${RESTORE_KEY} with a backup that has secrets`
 
 /**
  * Makes a new key and keeps it.
@@ -55,7 +55,9 @@ export const isSealed = (text: string): boolean => text.startsWith(SEALED_HEADER
 export function readKeyFile(file: string): Promise<string> {
   return readSecretFile(file).catch((error: unknown) => {
     if (!isMissing((error as { cause?: unknown }).cause)) throw error
-    const hint = existsSync(join(dirname(file), 'genesis')) ? `this node had one, so ${KEY_REMEDY}` : NO_NODE_REMEDY
+    const hint = existsSync(join(dirname(file), 'genesis'))
+      ? suggest`this node had one, so ${KEY_REMEDY}`
+      : NO_NODE_REMEDY
     throw new CodedError('E_KEY_MISSING', `no node key at ${file}`, { hint })
   })
 }
@@ -71,7 +73,7 @@ export function parseNodeKey(text: string, origin: string): Ed25519PrivateKey {
   const key = decode(body.join('').trim())
   if (key?.type !== 'Ed25519') {
     throw new CodedError('E_KEY_INVALID', `${origin} holds no ed25519 node key`, {
-      hint: `a new key is a new node, so ${KEY_REMEDY}`,
+      hint: suggest`a new key is a new node, so ${KEY_REMEDY}`,
     })
   }
   return guard(key)

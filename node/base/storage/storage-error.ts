@@ -1,5 +1,5 @@
 import { lstatSync, statSync } from 'node:fs'
-import { RECOVER, suggest, type Advice } from '../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { findExisting, isMountPoint, nameFileSystem } from '../system/mounts.ts'
 
@@ -27,15 +27,8 @@ const LACKS: Record<string, { what: string; errnos: string[] }> = {
 export const RESTORE_HINT =
   'nothing was changed; restore the directory from a backup, or move it away and let the mesh fill a new one'
 
-/** The remedy for the node's main database, most of which is an index of what the cell and the block store hold. */
-export function mainDatabaseRemedy(directory: string): Advice {
-  return suggest`nothing was changed; run ${RECOVER}, which sets ${directory} aside. The node keeps its key, its content, its epochs and all that its cell agreed on. It forgets bans and the addresses of peers, and a light node or a witness must pin its own content again`
-}
-
-/** The remedy for the database of the journal. */
-export function journalRemedy(directory: string): Advice {
-  return suggest`run ${RECOVER}, which sets ${directory} aside. The node begins a new journal, and its witnesses keep the old one`
-}
+/** The remedy for the node's main database and for that of its journal. */
+export const RECOVER_HINT = suggest`nothing was changed; run ${ASK_RECOVER}`
 
 /**
  * Turns a failure of the file system into what an operator can act on.

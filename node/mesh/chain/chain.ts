@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { CID } from 'multiformats/cid'
 import { cidOf } from '../../../consensus/chain/cid.ts'
-import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, RESTORE, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Batches } from '../../base/storage/deferred.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
@@ -39,7 +39,7 @@ const EMPTY_CHAIN: ChainHead = { sequence: 0, height: 0, value: new Uint8Array()
 
 export function damagedChain(what: string, cause?: unknown): CodedError {
   return new CodedError('E_MESH_STORE_DAMAGED', `the store of epochs is damaged: ${what}`, {
-    hint: suggest`nothing was changed: run ${RECOVER}, which sets mesh/chain aside, and the node takes the epochs from other nodes; leave mesh/wal where it is, which keeps this node from voting twice. If no other node has the epochs, use \`kairos restore\`, or run \`kairos recover\` once more: it then signs a recovery or sets mesh aside, and the chain goes on without them`,
+    hint: suggest`nothing was changed; run ${ASK_RECOVER}. Leave mesh/wal where it is, which keeps this node from voting twice. If no other node has the epochs, ${RESTORE} brings back those of a backup`,
     cause,
   })
 }

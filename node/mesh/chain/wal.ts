@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { hex } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import type { ProposedBlock, Wal } from '../../../consensus/bft/ports.ts'
-import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, RESTORE, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Database } from '../../base/storage/database.ts'
@@ -229,7 +229,7 @@ export class MeshWal implements Wal {
 /** A node with a damaged log must not vote until its old votes no longer matter. */
 export function damagedWal(what: string, cause?: unknown): CodedError {
   return new CodedError('E_MESH_WAL_DAMAGED', `the log of this node’s votes on epochs is damaged: ${what}`, {
-    hint: suggest`nothing was changed and this node does not vote: run ${RECOVER}, which sets mesh/wal aside. Do not restore the directory from a backup, because the node would vote twice`,
+    hint: suggest`nothing was changed and this node does not vote: run ${ASK_RECOVER}. Do not restore the directory from a backup, because the node would vote twice`,
     cause,
   })
 }
@@ -240,7 +240,7 @@ export function aheadOfEpochs(height: number, own: number): CodedError {
     'E_MESH_WAL_AHEAD',
     `this node may have voted at heights before ${own} or at it, and has only the epochs before ${height}`,
     {
-      hint: suggest`its epochs were restored from an older copy, or its write-ahead log was lost: it votes again when it has the epochs up to there from other nodes. If no other node has them, stop it and use \`kairos restore\`, or run ${RECOVER}, which signs a recovery or sets mesh aside`,
+      hint: suggest`its epochs were restored from an older copy, or its write-ahead log was lost: it votes again when it has the epochs up to there from other nodes. If no other node has them, stop it and use ${RESTORE}, or run ${ASK_RECOVER}`,
       details: { kind: 'epochs-missing' },
     },
   )

@@ -1,6 +1,7 @@
 import { access, statfs } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
+import { RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths } from '../../base/config/paths.ts'
@@ -22,7 +23,7 @@ export async function ensureKey({ paths }: Workplace): Promise<string> {
   if (await exists(paths.key)) return peerIdOfKey(paths.key)
   if (hasRun)
     throw new CodedError('E_KEY_MISSING', `the node in ${paths.root} has lost its key, and a new key is a new node`, {
-      hint: `put ${paths.key} back, or run \`kairos restore FILE --key-only\`. For a new node, use an empty directory, or move the directories cell and mesh away`,
+      hint: suggest`put ${paths.key} back, or run ${RESTORE_KEY}. For a new node, use an empty directory, or move the directories cell and mesh away`,
     })
   await createNodeKey(paths.key)
   return peerIdOfKey(paths.key)

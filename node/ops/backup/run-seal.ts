@@ -20,7 +20,7 @@ import { eraseReplaced, settleStores } from '../../base/sealing/stores.ts'
 import { openDatabase } from '../../base/storage/database.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
 import { formatNodeKey, isSealed, parseNodeKey } from '../../base/storage/key-file.ts'
-import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
+import { RECOVER_HINT } from '../../base/storage/storage-error.ts'
 import { textOf } from '../../base/storage/text-file.ts'
 import { finishRestore } from './commit.ts'
 import { verifyBackup } from './verify.ts'
@@ -184,7 +184,7 @@ async function settle({ paths, env }: Workplace, key: Ed25519PrivateKey, toSeal:
   const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
   await requireDrives(paths, env)
   if (!existsSync(data)) return
-  const database = await openDatabase(data, { onFatal: () => undefined, remedy: mainDatabaseRemedy(data) })
+  const database = await openDatabase(data, { onFatal: () => undefined, remedy: RECOVER_HINT })
   try {
     const stores = await settleStores(database, key, toSeal)
     // An earlier attempt may have been interrupted after it had encrypted a store.

@@ -18,7 +18,9 @@ export const listNames = (nodes: readonly { name: string }[]): string[] =>
   nodes.slice(0, MAX_NAMED).map(({ name }) => name)
 
 export const NEW_KEY = recoverWith(['--new-key'], { if: 'last' })
-export const FROM_BACKUP = recoverWith(['--backup', 'FILE'], { if: 'last' })
+
+/** The second of two voters gets a leader only by this command. */
+export const keepOn = (name: string): Action => recoverWith(['--keep', name], { ...onNodes(name), if: 'damaged' })
 
 export function startThem(nodes: readonly { name: string }[], verb = 'Start'): Advice {
   const text = `${verb} ${someOf(nodes.map(({ name }) => name))}`

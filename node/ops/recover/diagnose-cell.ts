@@ -1,6 +1,7 @@
 import {
   command,
   connectTo,
+  FROM_BACKUP,
   JOIN_AGAIN,
   JOIN_ANEW,
   onNodes,
@@ -9,7 +10,7 @@ import {
   suggest,
 } from '../../../protocols/shared/advice.ts'
 import { counted } from '../../base/cli/text.ts'
-import { fetchLine, FROM_BACKUP, giveUp, listNames, NEW_KEY, recoverWith, startThem } from './advice.ts'
+import { fetchLine, giveUp, listNames, NEW_KEY, recoverWith, startThem } from './advice.ts'
 import { isHalted } from './diagnose-chain.ts'
 import { choicePlan, leaderlessPlan, rivalPlan } from './diagnose-history.ts'
 import { isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, stuck, VOID } from './plan.ts'

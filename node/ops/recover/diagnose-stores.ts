@@ -1,5 +1,5 @@
 // Decides what to do about stores that are not in their place.
-import { command, hintOf, suggest } from '../../../protocols/shared/advice.ts'
+import { hintOf, RESTORE, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { planOf, sentence, type Plan, type Request, type StoppedFacts } from './plan.ts'
 
@@ -8,7 +8,7 @@ const CONTENT =
 const CELL =
   'This node’s copy of the cell’s state, which it fetches from the other members. If it is the only full node, it begins an empty cell and may delete the content of its former pins, so run `kairos restore FILE` before you start it.'
 
-const RESTORE_FIRST = suggest`If this is the only full node of its cell and you have a backup, first run ${command('restore', ['FILE'], { if: 'last', needs: 'stop' })}.`
+const RESTORE_FIRST = suggest`If this is the only full node of its cell and you have a backup, first run ${{ ...RESTORE, if: 'last' }}.`
 
 /** By the first part of a store's name. */
 export const LOSSES = {

@@ -3,6 +3,7 @@ import {
   adviceOf,
   command,
   FOLLOW_CHAIN,
+  FROM_BACKUP,
   JOIN_AGAIN,
   JOIN_ANEW,
   onNodes,
@@ -11,7 +12,7 @@ import {
   suggest,
   toAdvice,
 } from '../../../protocols/shared/advice.ts'
-import { fetchLine, FROM_BACKUP, giveUp, listNames, recoverWith } from './advice.ts'
+import { fetchLine, giveUp, keepOn, listNames, recoverWith } from './advice.ts'
 import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
 import { diagnoseChain } from './diagnose-chain.ts'
 import { describeExport, adviseOnExport, exportPlan, YIELDED } from './diagnose-history.ts'
@@ -203,9 +204,21 @@ function diagnoseCellFault({ fault, cell, supersededBy }: StoppedFacts, request:
   const isAlone = cell !== null && others.length === 0 && !isSuperseded
   if (fallback !== undefined && (isAlone || request.stolen.some(({ name }) => name === supersededBy))) return fallback
   const text = `Set this node’s copy of the cell’s state aside, and join the cell again if its leader answers.${fallback ? ' The other steps follow only if no leader answers.' : ''}`
+  const voters = others.filter(({ seat }) => seat === 'voter')
+  const isOneOfTwo = voters.length === 1 && cell!.members.some(({ isSelf, seat }) => isSelf && seat === 'voter')
+  const fellow = isOneOfTwo && !isSuperseded && fallback === undefined ? voters[0]!.name : undefined
+  const first = fellow && suggest`${fellow} has no quorum without this node, until ${keepOn(fellow)} has run there.`
+  const rejoin = {
+    kind: 'rejoin',
+    text,
+    ...(cell === null && { isUnreadable: true }),
+    ...(fellow && { fellow }),
+  } as const
   return planOf({
-    problems: [problem],
-    steps: [{ kind: 'rejoin', text, ...(cell === null && { isUnreadable: true }) }, ...(fallback?.steps ?? [])],
+    // A person reads only the problems, the steps and the losses before the question.
+    problems: first ? [problem, first.text] : [problem],
+    steps: [rejoin, ...(fallback?.steps ?? [])],
+    advice: first ? [phrase(`Recover the cell on ${fellow} first, unless you have done so.`, ...first.actions)] : [],
     losses: [YIELDED, ...(fallback?.losses ?? [])],
   })
 }

@@ -85,7 +85,13 @@ type Action =
   | { kind: 'remove'; peerId: string; isStolen: boolean }
   | { kind: 'grant' | 'promote' | 'cancel-replacement'; peerId: string }
   /** If a leader answers, the rest of the plan is dropped. Otherwise the node gets its stores back. */
-  | { kind: 'rejoin'; isUnreadable?: true; target?: { generation: string; members: string[]; withEpochs: boolean } }
+  | {
+      kind: 'rejoin'
+      isUnreadable?: true
+      /** The name of the only other voter. */
+      fellow?: string
+      target?: { generation: string; members: string[]; withEpochs: boolean }
+    }
   | { kind: 'generation'; revoke: string[] }
   | { kind: 'restore'; file: string }
   | { kind: 'set-aside'; store: Store }

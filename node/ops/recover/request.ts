@@ -1,3 +1,4 @@
+import { hintOf, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
 import { readLine } from './line.ts'
@@ -47,12 +48,12 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
   if (flags.displace !== undefined && flags.accept === undefined)
     throw new CodedError('E_USAGE', '--displace applies to a line', { hint: 'add --accept LINE' })
   if ('fault' in facts && facts.missing !== undefined && [...lost, ...stolen, ...(flags.accept ?? [])].length > 0)
-    throw refusal(`this node does not start: ${facts.fault.message}`, facts.fault.hint!)
+    throw refusal(`this node does not start: ${facts.fault.message}`, hintOf(facts.fault)!)
   const hasNoNames = facts.cell === null && lost.length + stolen.length > 0
   if ('fault' in facts && (flags.accept !== undefined || hasNoNames))
     throw refusal(
       `this node cannot look up names or accept a line: ${facts.fault.message}`,
-      'run `kairos recover` without --lost, --stolen and --accept first',
+      suggest`run ${RECOVER} without --lost, --stolen and --accept first`,
     )
   const accept = (flags.accept ?? []).map((line) => readLine(running!.meshId, line))
   const wish = WISHES.find((one) => flags[one]) ?? (isSelfStolen && running ? 'newKey' : undefined)

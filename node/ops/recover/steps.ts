@@ -1,6 +1,6 @@
 // Carries out the steps of a plan with the operations that the single commands use.
 import { dirname, join } from 'node:path'
-import { hintOf, phrase, suggest, type ActionTerms } from '../../../protocols/shared/advice.ts'
+import { FROM_BACKUP, hintOf, phrase, suggest, type ActionTerms } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -31,7 +31,7 @@ import {
 import { resetClock, trustClock } from '../../mesh/clock/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
 import { cancelReplacement } from '../replace/index.ts'
-import { FROM_BACKUP, recoverWith } from './advice.ts'
+import { keepOn, recoverWith } from './advice.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
 import { beginNewStores } from './new-stores.ts'
@@ -177,7 +177,7 @@ async function trustAll(io: Io, members: readonly string[]): Promise<void> {
 
 async function rejoin(
   work: Work,
-  { target, isUnreadable }: Step & { kind: 'rejoin' },
+  { target, isUnreadable, fellow }: Step & { kind: 'rejoin' },
   isLast: boolean,
 ): Promise<Outcome> {
   const { io, node } = work
@@ -207,7 +207,9 @@ async function rejoin(
   if (!isLast) return { notes: ['No leader has answered, so this node has its stores back.'] }
   const backup = phrase('give a backup with --backup FILE', FROM_BACKUP)
   const keep = (terms: ActionTerms) => recoverWith(['--keep', 'NAME'], terms)
-  const others = suggest`the other members. If they have no quorum, run ${keep({ on: 'fellow', if: 'chosen' })} on one of them with its own name, and then this command again`
+  const others = fellow
+    ? suggest`${fellow}, run ${keepOn(fellow)} there, start it again, and then repeat this command`
+    : suggest`the other members. If they have no quorum, run ${keep({ on: 'fellow', if: 'chosen' })} on one of them with its own name, and then this command again`
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
     hint: isUnreadable
       ? suggest`the state of the cell is unreadable here. Start ${others}. If no member has the state, ${backup}`

@@ -11,7 +11,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { directorySize } from '../../base/storage/directory-size.ts'
-import { journalRemedy } from '../../base/storage/storage-error.ts'
+import { RECOVER_HINT } from '../../base/storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
 import { JournalCopies, MAX_JOURNALS } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
@@ -137,7 +137,7 @@ export class RunningJournal {
     this.#database = await openDatabase(paths.memory, {
       onFatal: fatal,
       configKey: 'memory.storage.path',
-      remedy: journalRemedy(paths.memory),
+      remedy: RECOVER_HINT,
       level: LEVEL,
     })
     this.#isStarted = true

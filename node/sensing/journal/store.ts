@@ -8,7 +8,7 @@ import {
   TreeTail,
   type FullTile,
 } from '../../../consensus/tlog/index.ts'
-import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { entryCodec, type Entry } from './entries.ts'
@@ -338,6 +338,6 @@ function raise(what: string): never {
 
 function damaged(what: string): CodedError {
   return new CodedError('E_JOURNAL_DAMAGED', `the journal on this disk is damaged: ${what}`, {
-    hint: suggest`nothing was changed; ${RECOVER} sets it aside and begins another journal`,
+    hint: suggest`nothing was changed; run ${ASK_RECOVER}`,
   })
 }

@@ -35,6 +35,18 @@ export const HARMS = {
 }
 export type Harm = keyof typeof HARMS
 
+/** The store that `kairos recover` sets aside, by the code of the error. */
+const SET_ASIDE = {
+  E_CELL_LOG_CORRUPT: 'cell',
+  E_CELL_STATE_CORRUPT: 'cell',
+  E_CELL_BLOCK_CORRUPT: 'cell',
+  E_CELL_BLOCK_MISSING: 'cell',
+  E_MESH_STORE_DAMAGED: 'mesh/chain',
+  E_MESH_WAL_DAMAGED: 'mesh/wal',
+  E_MESH_WAL_AHEAD: 'mesh',
+  E_JOURNAL_DAMAGED: 'memory',
+}
+
 const ENV = { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_API_PORT: '0' }
 const MAX_REMEDIES = 3
 
@@ -178,6 +190,10 @@ export class DamagedCell {
   async #follow(error: CodedError, harm: Harm): Promise<unknown> {
     const { hint = '' } = error
     const moved = [...hint.matchAll(/(?:move|sets) (\S+) (?:away|aside)/g)].map(([, name]) => name!)
+    if (hint.includes('`kairos recover`')) {
+      const isLost = this.#isAlone && error.code === 'E_MESH_STORE_DAMAGED'
+      moved.push(isLost ? 'mesh' : (SET_ASIDE[error.code] ?? error.details?.subject))
+    }
     const setting = /kairos config set (\S+) ([\w-]+)/.exec(hint)
     if (setting !== null) {
       // The last line of a cut file can be wrong too, and then no key can be set.
@@ -185,8 +201,8 @@ export class DamagedCell {
       return stderr.includes('E_CONFIG_INVALID') && this.#moveAway('config.yaml')
     }
     if (hint.includes('--key-only')) return this.#did('restore', this.#backup, '--key-only')
-    if (this.#isAlone && hint.includes('`kairos cell recover`')) return this.#did('cell', 'recover', '--yes')
-    if (this.#isAlone && hint.includes('`kairos restore`') && harm !== 'deleted')
+    if (this.#isAlone && error.code === 'E_CELL_LOG_CORRUPT') return this.#did('cell', 'recover', '--yes')
+    if (this.#isAlone && /`kairos (restore|recover --backup) FILE`/.test(hint) && harm !== 'deleted')
       return this.#did('restore', this.#backup, '--yes')
     // A file that is cut within a key is refused like a typing mistake, and the manual gives this remedy for both.
     const name = error.code === 'E_CONFIG_INVALID' ? 'config.yaml' : moved.at(this.#isAlone ? -1 : 0)

@@ -1,3 +1,4 @@
+import { RECOVER } from '../../../protocols/shared/advice.ts'
 import { SEED } from '../../helpers/seeds.ts'
 import { expect } from 'chai'
 import { execFileSync } from 'node:child_process'
@@ -109,7 +110,7 @@ describe('the cell’s stores on a real disk', () => {
       const directory = await flippedCopy(name, at)
       const error = await refused(cell.open({ directory }))
       expect(error.code, `byte ${at}`).to.equal('E_CELL_LOG_CORRUPT')
-      expect(error.hint).to.contain('joins its cell under a new id')
+      expect(error.actions).to.deep.include(RECOVER)
       await rm(directory, { recursive: true })
     }
     expect(to - from).to.be.greaterThan(100)

@@ -49,12 +49,12 @@ describe('a real node whose store of the cell is not as it left it', () => {
       if (bytes.length > 0) bytes[Math.floor(bytes.length / 2)]! ^= 0xff
       await writeFile(join(log(), file), bytes)
     }
-    await refused('E_CELL_LOG_CORRUPT', /joins its cell under a new id/)
+    await refused('E_CELL_LOG_CORRUPT', /On this node, run `kairos .*recover`/)
   })
 
   it('half-written: is refused', async () => {
     await edit((level) => level.sublevel<string, Buffer>('cell-log', {}).del('snapshot'))
-    await refused('E_CELL_LOG_CORRUPT', /joins its cell under a new id/)
+    await refused('E_CELL_LOG_CORRUPT', /On this node, run `kairos .*recover`/)
   })
 
   it('newer: is refused, with the release to install', async () => {
@@ -75,7 +75,7 @@ describe('a real node whose store of the cell is not as it left it', () => {
 
   it('found to differ from its cell’s: is refused, with the way to rejoin and the one past a wrong leader', async () => {
     await writeFile(join(store('c'), 'diverged'), 'this node cannot apply entry 4101\n')
-    await refused('E_STATE_DIVERGED', /joins its cell under a new id(.|\n)*leader was wrong: stop it, remove/)
+    await refused('E_STATE_DIVERGED', /kairos .*recover`, which says(.|\n)*leader was wrong: stop it, remove/)
   })
 
   it('lost: rejoins under a new raft id and learns all again', async () => {

@@ -1,7 +1,7 @@
 /** What an operator makes of a printed action. They know only that action, and which of their machines are lost. */
 import type { Action, Command } from '../../../protocols/shared/advice.ts'
 import type { Answer, Complaint, Node, Order, Remedy } from './types.ts'
-import { isFull, type World } from './world.ts'
+import { isFull, isRunning, type World } from './world.ts'
 
 /** The last words of the verbs that change nothing. */
 const READING = ['doctor', 'status', 'ls', 'plan', 'sources', 'stable']
@@ -49,6 +49,13 @@ export function isLast(world: World, node: Node): boolean {
   return !node.mayBeOut && world.fullNodes(node.cell).every((one) => one === node || one.lacksState)
 }
 
+/** Whether a voter runs, and the only other voter of its cell does not start because of its stores. */
+function isBesideDamage(world: World, node: Node): boolean {
+  const others = world.fullNodes(node.cell).filter((one) => one !== node && one.kind === 'voter')
+  const isDown = (one: Node): boolean => one.isDamaged === true && !isRunning(one)
+  return node.kind === 'voter' && isRunning(node) && others.length === 1 && others.every(isDown)
+}
+
 /** Whether what the action takes for granted is true, as far as the machines tell. */
 function holds(world: World, { action, places, sources }: Order): boolean {
   switch (action.if) {
@@ -62,8 +69,9 @@ function holds(world: World, { action, places, sources }: Order): boolean {
       )
     case 'last':
       return places.every((one) => isLast(world, one))
-    case 'chosen':
     case 'damaged':
+      return places.every((one) => isBesideDamage(world, one))
+    case 'chosen':
     case 'content-lost':
       return false
     default:

@@ -24,9 +24,9 @@ describe('doctor on the stores of a stopped node', () => {
   }
 
   for (const [name, ok, remedy] of [
-    ['db', false, /`kairos recover`, which sets .*db aside/],
-    ['cell/log', false, /cell recover/],
-    ['mesh/wal', false, /`kairos recover`, which sets mesh\/wal aside/],
+    ['db', false, /nothing was changed; run `kairos recover`/],
+    ['cell/log', false, /`kairos recover --keep NAME` there.*run `kairos recover`/],
+    ['mesh/wal', false, /run `kairos recover`.*would vote twice/],
     ['cell/state', true, /rebuilds/],
   ])
     it(`names a log of ${name} that is cut short, and the remedy`, async () => {
@@ -47,7 +47,7 @@ describe('doctor on the stores of a stopped node', () => {
     }
     const findings = await checkStores(paths)
     expect(findings.map(({ ok }) => ok)).to.deep.equal([false])
-    expect(findings[0].remedy).to.include('kairos restore')
+    expect(findings[0].remedy).to.include('kairos recover --backup FILE')
   })
 
   it('changes nothing, not even what a start would mend', async () => {

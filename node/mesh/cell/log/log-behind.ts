@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { configurationOf, type Tree } from '../../../../consensus/cell-state/index.ts'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { openDatabase, type Database } from '../../../base/storage/database.ts'
 import type { DurableLog } from './log.ts'
@@ -27,7 +27,7 @@ export async function openStateBeside(log: DurableLog, init: StateStoreInit, pee
     : `the stored state of the cell is at entry ${state.applied}, but its log ends at ${log.lastIndex}`
   if (state.tree === undefined || !isOnlyVoter(state.tree, peerId)) throw new CodedError('E_CELL_STATE_CORRUPT', what)
   throw new CodedError('E_CELL_LOG_CORRUPT', `the Raft log has lost entries: ${what}`, {
-    hint: suggest`this node is the only voter of its cell: ${RECOVER} or \`kairos cell recover\` continues from the stored state`,
+    hint: suggest`this node is the only voter of its cell, and still has its state; run ${ASK_RECOVER}`,
   })
 }
 

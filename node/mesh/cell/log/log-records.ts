@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, command, suggest } from '../../../../protocols/shared/advice.ts'
 import { defineCodec, type Codec } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { marked, unmarked } from '../../../base/storage/mark.ts'
@@ -93,8 +93,11 @@ export function indexOfKey(key: Uint8Array): number {
   return Number(Buffer.from(key.buffer, key.byteOffset, 8).readBigUInt64BE())
 }
 
-/** The only remedy for a damaged log. A node that has forgotten a vote or an entry must not vote under its old id. */
-export const REJOIN_HINT = suggest`nothing was changed, and this node does not vote. Run ${RECOVER}. If the cell has a quorum without this node, that sets cell/ aside, and the node joins its cell under a new id. An only voter continues from its stored state, as with \`kairos cell recover\`. Do not put an older log back, because the node could vote twice`
+const KEEP_FELLOW = command('recover', ['--keep', 'NAME'], { on: 'fellow', if: 'damaged' })
+/** A node can rejoin only a cell that has a leader, and the second of two voters has none without it. */
+export const REJOIN = suggest`If the cell has only one other voter, first run ${KEEP_FELLOW} there, with that node’s name. On this node, run ${ASK_RECOVER}`
+/** A node that has forgotten a vote or an entry must not vote under its old id. */
+const REJOIN_HINT = suggest`nothing was changed, and this node does not vote. ${REJOIN}. Do not put an older log back, because the node could vote twice`
 
 export function corruptLog(what: string, cause?: unknown): CodedError {
   return new CodedError('E_CELL_LOG_CORRUPT', `the Raft log is damaged: ${what}`, { hint: REJOIN_HINT, cause })

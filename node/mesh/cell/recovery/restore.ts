@@ -1,8 +1,9 @@
 import { CID } from 'multiformats/cid'
 import { load, stateOf, type State, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { SnapshotMeta } from '../../../../consensus/raft/index.ts'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { FROM_BACKUP, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { REJOIN } from '../log/log-records.ts'
 import { isBroken, type KeptSnapshot, type SnapshotBlocks } from '../state/block-store.ts'
 import type { StateStore } from '../state/state-store.ts'
 
@@ -12,7 +13,7 @@ interface Stores {
 }
 
 /** The log depends on a snapshot that is lost, so the node cannot continue under its Raft id. */
-export const LOST_HINT = suggest`this node does not vote. Run ${RECOVER}. If the cell has a quorum without this node, that sets cell/ aside, and the node joins its cell under a new id and fetches the state. If no member has the state, run \`kairos restore\` with the latest backup`
+export const LOST_HINT = suggest`this node does not vote. ${REJOIN}. If no member has the state, run ${FROM_BACKUP} with the latest backup`
 
 /**
  * Whether the log's snapshot is missing from one of the stores although the state has reached it. That follows a

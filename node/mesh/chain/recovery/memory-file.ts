@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { MAX_STATE_BYTES } from '../../../../consensus/chain/limits.ts'
 import { NO_RECOVERY, type RecoveryMemory } from '../../../../consensus/chain/recovery/types.ts'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { requestSchema, stoppedSchema } from '../../../../protocols/recovery/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -40,7 +40,7 @@ export async function readMemory(directory: string): Promise<RecoveryMemory> {
   const body = unmarked(MARK_KEY, record)
   if (body !== undefined) return memoryCodec.decode(body)
   throw new CodedError('E_MESH_STORE_DAMAGED', `${file} is damaged`, {
-    hint: suggest`run ${RECOVER}, which sets that file aside; if a recovery of the chain was under way, repeat it`,
+    hint: suggest`run ${ASK_RECOVER}; if a recovery of the chain was under way, repeat it`,
   })
 }
 

@@ -8,7 +8,7 @@ import type { Paths } from '../../../base/config/paths.ts'
 import { INDEX_DIRECTORY } from '../../../files/content/index.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import { checkFiles } from '../../../base/storage/check-files.ts'
-import { journalRemedy, mainDatabaseRemedy, storageError } from '../../../base/storage/storage-error.ts'
+import { RECOVER_HINT, storageError } from '../../../base/storage/storage-error.ts'
 
 /** Of each database, the newest tables up to this size are compared with their checksums. */
 const CHECKED_BYTES = 64 * 1_048_576
@@ -23,8 +23,8 @@ type Refusal = (what: string) => CodedError
 export async function checkStores({ data, blocks, memory }: Paths): Promise<Finding[]> {
   const [cell, mesh] = [resolve(data, '../cell'), resolve(data, '../mesh')]
   const databases: [directory: string, refusal?: Refusal][] = [
-    [data, corrupt(mainDatabaseRemedy(data))],
-    [memory, corrupt(journalRemedy(memory))],
+    [data, corrupt(RECOVER_HINT)],
+    [memory, corrupt(RECOVER_HINT)],
     [join(cell, 'log'), corruptLog],
     [join(mesh, 'chain'), damagedChain],
     [join(mesh, 'wal'), damagedWal],

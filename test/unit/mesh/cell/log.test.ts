@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { RECOVER } from '../../../../protocols/shared/advice.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { headFormat, identityFormat, entryFormat, entryKey } from '../../../../node/mesh/cell/log/log-records.ts'
@@ -210,7 +211,7 @@ describe('raft log', () => {
         })
         const error = await refused(cell.open())
         expect(error.code, key.toString('latin1')).to.equal('E_CELL_LOG_CORRUPT')
-        expect(error.hint).to.contain('joins its cell under a new id')
+        expect(error.actions).to.deep.include(RECOVER)
         await cell.raw('log', (raw) => raw.put(key, value))
       }
       expect(keys).to.have.lengthOf(14)

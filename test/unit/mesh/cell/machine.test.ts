@@ -16,6 +16,7 @@ import {
   size,
   type Command,
 } from '../../../../consensus/cell-state/index.ts'
+import { RECOVER } from '../../../../protocols/shared/advice.ts'
 import { openDatabase } from '../../../../node/base/storage/database.ts'
 import { noteDivergence } from '../../../../node/mesh/cell/state/divergence.ts'
 import { CellMachine } from '../../../../node/mesh/cell/state/machine.ts'
@@ -182,7 +183,7 @@ describe('cell: the state machine on its disk', () => {
     it('stops the node, with both roots and the way to rejoin', () => {
       expect(stopped.code).to.equal('E_STATE_DIVERGED')
       expect(stopped.message).to.match(/entry 4101 .* index 4096 .* is bafy\w+, and the leader's bafy\w+$/)
-      expect(stopped.hint).to.contain('joins its cell under a new id')
+      expect(stopped.actions).to.deep.include(RECOVER)
     })
 
     it('is not served again after a restart, until the store is replaced', async () => {

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
 import { commandCodec, type Command } from '../../../../consensus/cell-state/index.ts'
+import { RECOVER } from '../../../../protocols/shared/advice.ts'
 import { CellMachine } from '../../../../node/mesh/cell/state/machine.ts'
 import type { CellStores } from '../../../../node/mesh/cell/open.ts'
 import { rootOf } from '../../../../node/mesh/cell/members/membership-queries.ts'
@@ -112,7 +113,7 @@ describe('cell: snapshots of the state machine, and their blocks', () => {
       const machine = await machineOf(stores)
       const error = await refused(machine.install(meta(snapshot.index, snapshot.root)))
       expect(error.code).to.equal('E_CELL_BLOCK_CORRUPT')
-      expect(error.hint).to.contain('joins its cell under a new id')
+      expect(error.actions).to.deep.include(RECOVER)
     })
   })
 

@@ -245,7 +245,7 @@ describe('the state store', () => {
       await meet('flipped')
       const error = await refused(cell.open())
       expect(error.message).to.contain('has no other copy')
-      expect(error.hint).to.match(/`kairos recover`.*`kairos restore`/)
+      expect(error.hint).to.match(/`kairos recover`.*`kairos recover --backup FILE`/)
       expect(await readdir(cell.path)).not.to.include('state.damaged')
     })
   })
