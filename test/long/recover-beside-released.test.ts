@@ -36,7 +36,9 @@ describe('kairos recover beside nodes of 0.6.0', function () {
         'E_INVALID_INPUT',
       )
 
-      await mesh.did('tablet', 'recover', '--yes')
+      // After it has rejoined, 0.6.0 may take its old epochs for a halt, and its node then refuses the needless step.
+      const { code, stderr } = await mesh.kairos('tablet', 'recover', '--yes')
+      if (code !== 0) expect(stderr).to.match(/join that generation[^]*E_RECOVERY_REFUSED: the chain is not halted/)
       await mesh.run('tablet')
       await mesh.succeeds('tablet', 'kv', 'put', 'back', '1')
       expect(await mesh.did('tablet', 'kv', 'get', 'kept')).to.include('precious')

@@ -204,7 +204,9 @@ function haltedPlan(facts: RunningFacts, request: Request, problem: string, loss
   const isUnsure = chain.operators.length === 1 && chain.problem?.code === 'E_MESH_HALTED'
   // A single operator gets here after its own accident only if a person must decide.
   const isEnding = chain.operators.length === 1 && chain.problem === null && !isOwnAccident
-  if ((isUnsure || isEnding) && request.isFollowUp)
+  // A node that has just rejoined has the epochs from before the accident, and its leader may have recovered the chain.
+  const isUninformed = chain.problem?.code === 'E_SYNC_NOBODY' && facts.cell?.leader?.peerId !== facts.self.peerId
+  if ((isUnsure || isEnding || isUninformed) && request.isFollowUp)
     return stuck(problem, suggest`If this lasts, run ${RECOVER} again.`, 'wait')
   return { ...plan, problems, losses: [...plan.losses, ...(isUnsure ? [unknown] : [])], line }
 }

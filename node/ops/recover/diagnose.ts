@@ -30,7 +30,7 @@ import {
 } from './diagnose-trust.ts'
 import { checkPlan } from './invariants.ts'
 import { asSentence, isAmong, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
-import type { Facts, Fault, Plan, Request, StoppedFacts, Store } from './plan.ts'
+import type { Facts, Fault, Plan, Request, Step, StoppedFacts, Store } from './plan.ts'
 import type { RunningFacts } from './routes.ts'
 import { withUnfinished } from './unfinished.ts'
 
@@ -208,12 +208,12 @@ function diagnoseCellFault({ fault, cell, supersededBy }: StoppedFacts, request:
   const isOneOfTwo = voters.length === 1 && cell!.members.some(({ isSelf, seat }) => isSelf && seat === 'voter')
   const fellow = isOneOfTwo && !isSuperseded && fallback === undefined ? voters[0]!.name : undefined
   const first = fellow && suggest`${fellow} has no quorum without this node, until ${keepOn(fellow)} has run there.`
-  const rejoin = {
+  const rejoin: Step = {
     kind: 'rejoin',
     text,
     ...(cell === null && { isUnreadable: true }),
     ...(fellow && { fellow }),
-  } as const
+  }
   return planOf({
     // A person reads only the problems, the steps and the losses before the question.
     problems: first ? [problem, first.text] : [problem],

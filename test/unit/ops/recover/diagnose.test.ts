@@ -458,6 +458,36 @@ describe('the diagnosis of kairos recover', () => {
   })
 })
 
+describe('a member that has just rejoined a later generation', () => {
+  const rejoined = (leader) =>
+    household({
+      away: ['one'],
+      members: { one: { seat: 'none', status: 'revoked', rights: [] } },
+      cell: { leader: named(leader) },
+      others: { friend: 1 },
+      chain: { problem: { code: 'E_SYNC_NOBODY', message: 'no connected node tells its epochs' } },
+    })
+
+  it('waits for the epochs of its leader before it signs a recovery of the chain', () => {
+    expect(planFor(rejoined('three'), { yes: true }, true)).to.deep.include({ steps: [], outlook: 'wait' })
+    expect(kinds(planFor(rejoined('three'), { yes: true }))).to.deep.equal(['recover-chain'])
+    expect(kinds(planFor(rejoined('two'), { yes: true }, true))).to.deep.equal(['recover-chain'])
+  })
+})
+
+describe('a voter of two with a damaged log', () => {
+  const fault = { code: 'E_CELL_LOG_CORRUPT', message: 'the Raft log is damaged' }
+  const findFirst = (members, flags?) =>
+    planFor({ fault, cell: household({ members }).cell }, flags).advice.flatMap(({ actions = [] }) => actions)[0]
+
+  it('is told to recover the cell on the other voter first, unless that one is lost or has a quorum', () => {
+    const ofTwo = { three: { seat: 'none' } }
+    expect(findFirst(ofTwo)).to.deep.include({ args: ['--keep', 'one'], names: ['one'], if: 'damaged' })
+    expect(findFirst(ofTwo, { lost: ['one'] })).to.equal(undefined)
+    expect(findFirst({})).to.equal(undefined)
+  })
+})
+
 describe('the plan that doctor shows', () => {
   const commands = (facts) => adviseByPlan(facts).actions.map(({ verb, args }) => [verb, ...args].join(' '))
 
