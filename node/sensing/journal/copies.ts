@@ -274,7 +274,8 @@ export class JournalCopies {
 
   async #check(peer: PeerId): Promise<void> {
     const known = [...this.#followed.values()].findLast((one) => one.peerId === peer.toString())
-    const { head: newest, entries } = await this.#headOf(peer, { from: known?.store.size ?? 0 })
+    const from = known?.store.size ?? 0
+    const { head: newest, entries } = await this.#headOf(peer, { from })
     const followed = await this.#follow(peer, newest.origin)
     // The peer has missed the news, or was restored from the same copy again.
     if (followed.conflict !== undefined) return this.#tellKnown(peer, followed)
@@ -285,8 +286,9 @@ export class JournalCopies {
       const head = isLong ? (await this.#headOf(peer, { size: next })).head : newest
       const added = head.size - store.size
       if (added > 0 && !this.#growth.take(followed.peerId, GROWTH, performance.now(), added)) return
-      // If the node has started another journal, the entries in its answer belong to the previous one.
-      const come = step === 1 && (known === undefined || known === followed) ? entries : []
+      // The copy can have another size than was asked for: the node has begun another journal, or this node crashed
+      // after it had stored the first entries, and before it had stored their head.
+      const come = step === 1 && from === store.size ? entries : []
       if (added < 0 || !(await this.#extend(peer, store, head, come))) return this.#contradict(peer, followed, head)
       // Other journals are waiting, so the rest is fetched in the next round.
       if (!isLong || step === MAX_STEPS) return this.#take(peer, followed, head)

@@ -44,6 +44,7 @@ describe('a witness of journals', () => {
   let said: UntimedEntry[]
   let judged: Verdict[]
   let watching: JournalCopies
+  let init: ConstructorParameters<typeof JournalCopies>[0]
   const revoked = new Set<string>()
 
   const shownBy = (entries: typeof HONEST, privateKey = key): Promise<Journal> =>
@@ -64,7 +65,7 @@ describe('a witness of journals', () => {
     directory = await mkdtemp(join(tmpdir(), 'kairos-witness-'))
     database = await openDatabase(directory, { onFatal: (error) => expect.fail(error.message) })
     const own = await generateKeyPair('Ed25519')
-    watching = new JournalCopies({
+    init = {
       libp2p: witness,
       meshId: MESH,
       origin: originOf(MESH, witness.peerId.toString()),
@@ -84,7 +85,8 @@ describe('a witness of journals', () => {
         member: () => ({ cell: 'beta' }),
         isRevoked: (peerId, cell) => cell === 'beta' && revoked.has(peerId),
       },
-    })
+    }
+    watching = new JournalCopies(init)
     await watching.start()
     await until(() => told.some((one) => one.type === 'cosigned' && one.size === HONEST.length))
   })
@@ -103,6 +105,16 @@ describe('a witness of journals', () => {
     expect(await stored()).to.deep.equal(first)
     await watching.stop()
     expect((await stored()).checkedAt).to.be.above(first.checkedAt)
+  })
+
+  it('accuses nobody after a crash between storing the first entries of a journal and its head', async () => {
+    await watching.stop()
+    await database.sublevel('witnessed').del(shown.origin)
+    shown = await shownBy([...HONEST, ...AFTER])
+    watching = new JournalCopies(init)
+    await watching.start()
+    await watching.visit(node!.peerId)
+    expect(watching.rows().map(({ size, state }) => [size, state])).to.deep.equal([[420, 'whole']])
   })
 
   it('appends the entries of a visitor once, although a polling round checks it at the same time', async () => {
