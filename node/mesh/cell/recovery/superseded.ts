@@ -46,7 +46,7 @@ function superseded({ number, source }: Successor): CodedError {
     'E_CELL_SUPERSEDED',
     `the cell was recovered without this node: ${source} reports generation ${number}, so this node has stopped`,
     {
-      hint: suggest`run ${RECOVER} to join that generation. If a stolen node started it, run ${command('recover', ['--stolen', source], { if: 'stolen' })}`,
+      hint: suggest`run ${RECOVER} to join that generation. If a stolen node started it, run ${command('recover', ['--stolen', 'NAME'], { if: 'stolen' })}`,
     },
   )
 }
