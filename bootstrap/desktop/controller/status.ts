@@ -7,9 +7,12 @@ import { diskSentence, sentenceFor, type Failure } from './sentences.ts'
 
 export type State = 'in sync' | 'syncing' | 'paused' | 'offline' | 'needs attention'
 
-export interface Folder extends Pick<FolderRow, 'id' | 'name' | 'state' | 'reason' | 'causes'> {
+export interface Folder extends Pick<
+  FolderRow,
+  'id' | 'name' | 'state' | 'reason' | 'causes' | 'levelWith' | 'waitingChanges' | 'waitingFor'
+> {
   conflicts: string[]
-  skipped: { reason: string }[]
+  skipped: { reason: string; awaits?: string[] | undefined }[]
 }
 
 /** What the application knows at one moment. */
@@ -49,6 +52,8 @@ export const isPausedByHand = (folder: Pick<Folder, 'state' | 'reason' | 'causes
 const isCutOff = (folder: Folder): boolean =>
   folder.state === 'failed' && readFolderCauses(folder).includes('home-unreachable')
 
+const awaitsDevice = (folder: Folder): boolean => readFolderCauses(folder).includes('awaits-device')
+
 /** A node needs a full node of its cell, unless it is the only one. */
 export function isOnline(role: string, cell: Pick<PeerRow, 'role' | 'connected'>[]): boolean {
   const full = cell.filter((peer) => peer.role === 'full')
@@ -84,6 +89,8 @@ function stoppageOf(folder: Folder, isConnected: boolean): Trouble[] {
   if (ofDisk !== undefined) return [{ key: `disk/${id}`, title, text: ofDisk }]
   if (state === 'failed' && isConnected && !isCutOff(folder))
     return [{ key: `failed/${id}`, title, text: `Kairos keeps trying. The reason: ${reason}.`, mayPass: true }]
+  // The tray's menu tells of files that wait for another device, and nobody has to deal with them.
+  if (awaitsDevice(folder) && skipped.every(({ awaits }) => awaits)) return []
   const text = causes.includes('reader-only')
     ? 'You may only read this folder, so your changes stay on this computer. Open Kairos to see which files differ.'
     : 'Some files were left out. Open Kairos to see which, and why.'
@@ -107,7 +114,7 @@ export function stateOf(view: View): State {
   if (troublesOf(view).length > 0) return 'needs attention'
   if (folders.length > 0 && folders.every(isPausedByHand)) return 'paused'
   if (node !== 'running' || !view.isOnline || folders.some(isCutOff)) return 'offline'
-  if (view.awaited > 0 || folders.some(({ state }) => state === 'syncing')) return 'syncing'
+  if (view.awaited > 0 || folders.some((folder) => folder.state === 'syncing' || awaitsDevice(folder))) return 'syncing'
   return folders.some(isPausedByHand) ? 'paused' : 'in sync'
 }
 
@@ -118,9 +125,21 @@ function headlineOf(view: View): string {
   return state[0]!.toUpperCase() + state.slice(1)
 }
 
+/** Says with whom a folder is level while its home cell is away, and what waits. */
+function directLinesOf(folder: Folder): string[] {
+  const { name, levelWith = [], waitingChanges = 0, waitingFor = ['its home cell'] } = folder
+  if (awaitsDevice(folder)) return [`“${name}” has files that wait for another computer`]
+  const changes = waitingChanges === 1 ? '1 change in' : `${waitingChanges} changes in`
+  return [
+    ...(levelWith.length === 0 ? [] : [`“${name}” is level with ${levelWith.join(', ')}`]),
+    ...(waitingChanges === 0 ? [] : [`${changes} “${name}” must wait for ${waitingFor.join(', ')}`]),
+  ]
+}
+
 /** @returns the items of the tray's menu, with null for a separator */
 export function menuOf(view: View, settings: { startsAtLogin: boolean; isLowPower: boolean }): (Item | null)[] {
-  const titles = [...new Set(troublesOf(view).map(({ title }) => title))].slice(0, MAX_LINES)
+  const lines = [...troublesOf(view).map(({ title }) => title), ...view.folders.flatMap(directLinesOf)]
+  const titles = [...new Set(lines)].slice(0, MAX_LINES)
   const switches: Item[] = []
   if (view.folders.some(({ state }) => state !== 'paused')) switches.push({ id: 'pause', text: 'Pause syncing' })
   if (view.folders.some(isPausedByHand)) switches.push({ id: 'resume', text: 'Resume syncing' })

@@ -41,7 +41,10 @@ export const network = z
       ),
     announce: addresses.default([]).describe('Addresses announced to peers instead of the listen addresses.'),
     bootstrap: addresses.default([]).describe('Members to dial at start.'),
-    mdns: flag(false, 'Look for members on the local network.'),
+    mdns: flag(
+      false,
+      'Look for members on the local network. If the key is not set, only a shared folder looks, while its home cell is away.',
+    ),
     upnp: flag(false, 'Ask the home router by UPnP to forward a port to this node.'),
     upload_rate_bytes: z
       .number()

@@ -1,4 +1,6 @@
+import { DIRECT_SYNC_PROTOCOL } from '../../../protocols/direct-sync/id.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { both } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import type { FolderSharing } from './device/service.ts'
 import { ERRORS } from './errors.ts'
@@ -17,5 +19,6 @@ export const folders = defineFeature<FolderSharing>({
     paths: ['/api/v1/folders', '/api/v1/folder-'],
     isNeeded: (node) => hasStoredState(node, 'folder-devices'),
   },
+  limits: { streams: { [DIRECT_SYNC_PROTOCOL]: both(['folder.sync']) } },
   service: () => import('./device/service.ts'),
 })

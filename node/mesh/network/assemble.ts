@@ -19,6 +19,7 @@ import { LineLimits } from './transport/line-limits.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
 import { gateDht, gateGossip } from './patches/limit-gates.ts'
 import { reusePeerIds } from './patches/libp2p.ts'
+import { mdnsDiscovery } from './peers/mdns.ts'
 import { PeerTraffic } from './peers/peer-traffic.ts'
 import type { OwnAddresses } from './reach/own-addresses.ts'
 import { relayServer, relayTransport } from './patches/relay.ts'
@@ -102,10 +103,4 @@ export async function assembleLibp2p(
   libp2p.services.traffic.attach(libp2p)
   reusePeerIds(libp2p)
   return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }
-}
-
-/** Uses the mesh's own service name, so that nodes of other meshes on the same network do not even dial. */
-async function mdnsDiscovery(meshId: string) {
-  const { mdns } = await import('@libp2p/mdns')
-  return mdns({ serviceTag: `_kairos-${meshId.slice(-16)}._udp.local` })
 }

@@ -32,3 +32,4 @@ export { addOnlyConnectedPeers, lookUpServers, publishingToClosest } from './pat
 export { nodeMuxer } from './transport/muxer.ts'
 export { meshNoise } from './transport/noise.ts'
 export { createLanes } from './lanes/lanes.ts'
+export { mdnsDiscovery } from './peers/mdns.ts'

@@ -1,7 +1,14 @@
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
 import { Merger } from '../../../node/files/folders/sync/merger.ts'
 import type { plan } from '../../../node/files/folders/sync/plan.ts'
-import type { Change, StoredEntry, Version, VersionStore } from '../../../node/files/folders/sync/ports.ts'
+import type {
+  Change,
+  Neighbours,
+  Sharing,
+  StoredEntry,
+  Version,
+  VersionStore,
+} from '../../../node/files/folders/sync/ports.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 
 /** Stored versions in memory, without encryption. */
@@ -12,6 +19,7 @@ export class MemoryVersions {
   /** What the home cell says about its room. */
   freeBytes = Infinity
   syncsLinks = false
+  sharing: Sharing | undefined
   restoredAt: number | undefined
   /** The device that is a full node of the restored cell. */
   restoredOn: string | undefined
@@ -46,6 +54,7 @@ export class MemoryVersions {
           restoredAt: this.restoredAt,
           isRestoredHere: this.restoredOn === writer,
           syncsLinks: this.syncsLinks,
+          sharing: this.sharing,
         }
       ),
       async *history() {
@@ -132,6 +141,9 @@ export class Device {
   readOnly = false
   only: string[] = []
   merger: Merger | undefined
+  neighbours: Neighbours | undefined
+  /** Runs ahead of each call to the home cell. */
+  beforeHome = (): void => {}
   readonly #versions: MemoryVersions
   readonly #planner: typeof plan | undefined
 
@@ -165,10 +177,16 @@ export class Device {
   async round(signal = new AbortController().signal) {
     if (this.merger === undefined) {
       const { name, disk } = this
-      const store = this.#versions.storeFor(name, (call) => disk.before(call, ''))
+      const store = this.#versions.storeFor(name, (call) => (this.beforeHome(), disk.before(call, '')))
       const options = { directory: '/f', stateDirectory: '/state', marker: name, device: name, store, only: this.only }
       const merger = new Merger(
-        { ...options, readOnly: () => this.readOnly, now: () => disk.now, clock: steadyClock(() => disk.now) },
+        {
+          ...options,
+          neighbours: this.neighbours,
+          readOnly: () => this.readOnly,
+          now: () => disk.now,
+          clock: steadyClock(() => disk.now),
+        },
         disk,
         () => {},
         this.#planner,

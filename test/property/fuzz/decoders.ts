@@ -4,6 +4,7 @@ import { auditCodecs } from '../../../protocols/audit/index.ts'
 import { bftCodecs } from '../../../protocols/bft/index.ts'
 import { blocksCodecs } from '../../../protocols/blocks/index.ts'
 import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
+import { directSyncCodecs } from '../../../protocols/direct-sync/index.ts'
 import { foldersCodecs } from '../../../protocols/folders/index.ts'
 import { hostCodecs } from '../../../protocols/host/index.ts'
 import { journalCodecs } from '../../../protocols/journal/index.ts'
@@ -53,6 +54,7 @@ export const DECODERS: readonly Decoder[] = [
   copiesAnswerCodec,
   drainedAnswerCodec,
   ...foldersCodecs,
+  ...directSyncCodecs,
   ...hostCodecs,
   ...journalCodecs,
   STRETCHES.requests,

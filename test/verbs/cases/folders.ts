@@ -57,6 +57,11 @@ export const CASES: Cases = {
   'folder join': { args: left, says: /now syncs/, has: 'directory' },
   'folder only': { args: async (s) => [...(await added(s)), 'note'], says: /holds only/, has: 'only' },
   'folder symlinks': { args: async (s) => [...(await added(s)), 'on'], says: /syncs symbolic links/, has: 'symlinks' },
+  'folder direct': {
+    args: async (s) => [...(await added(s)), 'off'],
+    says: /only through its home cell/,
+    has: 'direct',
+  },
   'folder ls': { args: async (s) => (await added(s), []), says: /1 file/, has: 'folders' },
   'folder status': { args: added, says: /Copies/, has: 'skipped' },
   'folder history': { args: added, says: /baf/, has: 'versions' },

@@ -21,6 +21,7 @@ import { markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
 import { hostBlocks } from './host-search.ts'
 import { Joined, readRecords, type FolderRecord } from './joined.ts'
+import { Neighbourhood } from './neighbourhood.ts'
 import { overlaps, usableDirectory } from './paths.ts'
 import type { joinFolder } from './routes.ts'
 import { selectionOf } from './selection.ts'
@@ -69,18 +70,22 @@ function nameFor(directory: string, given: string | undefined): string {
 export class Folders {
   readonly device: Device
   readonly joined = new Set<Joined>()
+  readonly #neighbourhood: Neighbourhood
   readonly #changing = new Semaphore(1)
 
   constructor(device: Device) {
     this.device = device
+    this.#neighbourhood = new Neighbourhood(device.node, this.joined)
   }
 
   async start(): Promise<void> {
+    await this.#neighbourhood.start()
     for (const record of await readRecords(this.device.node)) await this.#run(new Joined(this.device, record))
   }
 
   async stop(): Promise<void> {
     await Promise.all(Array.from(this.joined, (folder) => folder.stop()))
+    await this.#neighbourhood.stop()
   }
 
   local(name: string): Joined | undefined {
@@ -227,7 +232,7 @@ export class Folders {
   }
 
   async #run(folder: Joined): Promise<Joined> {
-    await folder.start()
+    await folder.start(this.#neighbourhood)
     this.joined.add(folder)
     return folder
   }

@@ -1,8 +1,8 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { roleOf, type Access } from '../format/index.ts'
+import { UNANSWERED } from '../sync/causes.ts'
 import type { Folders } from './folders.ts'
 import { changeAccess, setRole } from './sharing.ts'
-import { UNANSWERED } from './waiting.ts'
 
 /**
  * Prepares for the end of this device: the successor becomes an owner of each folder that this device owns, and the

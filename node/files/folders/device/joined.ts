@@ -13,13 +13,14 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { roleOf, type Version } from '../format/index.ts'
 import { startSync, type RunningSync } from '../sync/loop.ts'
 import { unmarkFolder } from '../sync/marker.ts'
-import type { FolderSync, SyncStatus } from '../sync/ports.ts'
+import type { DirectStatus, FolderSync, SyncStatus } from '../sync/ports.ts'
 import { catchUpWithHosts } from './catch-up.ts'
 import { FolderContents } from './contents.ts'
+import type { Neighbourhood } from './neighbourhood.ts'
 import { Reporter } from './other-devices.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
-import { waitingOf } from './waiting.ts'
+import { summariseDirect, waitingOf } from './waiting.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
 
 const record = z.strictObject({
@@ -78,13 +79,17 @@ export class Joined {
     return new Joined(device, given)
   }
 
+  get isRunning(): boolean {
+    return this.#sync !== undefined
+  }
+
   get sync(): RunningSync {
     if (this.#sync !== undefined) return this.#sync
     throw new CodedError('E_FOLDER_PATH', this.#failure, { hint: 'check the disk, and restart the node' })
   }
 
   /** A folder that cannot start is reported as failed, and does not keep the others from starting. */
-  async start(): Promise<void> {
+  async start(neighbourhood: Neighbourhood): Promise<void> {
     const { node } = this.#device
     const { id, directory, marker } = this.record
     const { peerId, name } = node.membership.self
@@ -97,6 +102,7 @@ export class Joined {
         only: this.record.only,
         ignoresLitter: existsSync(join(stateOf(node, id), IGNORES_LITTER)),
         store: this.vault,
+        neighbours: neighbourhood.of(this.record),
         readOnly: () =>
           this.vault.opened !== undefined && roleOf(this.vault.opened.version.access, peerId) === 'reader',
         now: () => node.clock.system(),
@@ -183,7 +189,12 @@ export class Joined {
     const cause = waiting !== undefined || status.code === 'E_PEER_UNREACHABLE' ? 'home-unreachable' : status.cause
     const causes = [...new Set([cause ?? [], status.skipCauses ?? []].flat())]
     const why = { reason: reason ?? null, ...((reason !== undefined || status.skipped.length > 0) && { causes }) }
-    return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting }
+    const direct = cause === 'home-unreachable' && summariseDirect(this.directStatus())
+    return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting, ...direct }
+  }
+
+  directStatus(): DirectStatus | undefined {
+    return this.#sync?.directStatus()
   }
 
   #report(): void {

@@ -5,11 +5,13 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
+import { directStatus } from './direct-routes.ts'
 import { retention } from './history-routes.ts'
 import { force } from './key-routes.ts'
 import { only } from './selection-routes.ts'
 
 export { listFolderChanges } from './change-routes.ts'
+export { setFolderDirectSync } from './direct-routes.ts'
 export { keepFolder, pruneFolder } from './history-routes.ts'
 export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
 export { addFolderLink, listFolderLinks, revokeFolderLink } from './link-routes.ts'
@@ -34,12 +36,20 @@ const folder = named
       .array(z.string())
       .optional()
       .describe(
-        'Why it has stopped or skips files: paused-by-hand, mass-change, home-unreachable, marker-missing, disk-full, disk-denied or reader-only',
+        'Why it has stopped or skips files: paused-by-hand, mass-change, home-unreachable, marker-missing, disk-full, disk-denied, reader-only or awaits-device',
       ),
     waitingFor: z
       .array(z.string())
       .optional()
       .describe('The nodes of the home cell that are away, if that is why it has failed'),
+    levelWith: z
+      .array(z.string())
+      .optional()
+      .describe('While the home cell is away, the writers that have the same files, except for the changes that wait'),
+    waitingChanges: z
+      .number()
+      .optional()
+      .describe('The changes of this device and of those writers that can pass only through the home cell'),
     version: z.string().nullable(),
     files: z.number(),
     bytes: z.number(),
@@ -75,10 +85,15 @@ const device = z.object({
 const status = folder
   .extend({
     conflicts: z.array(z.string()),
-    skipped,
+    skipped: z.array(
+      skipped.element.extend({
+        awaits: z.array(z.string()).optional().describe('The devices for which a handed file waits'),
+      }),
+    ),
     delayed: z.array(z.string()).optional().describe('The files that keep changing, and are therefore sent later'),
     symlinks: z.boolean().optional().describe('Present if symbolic links are synced'),
     devices: z.array(device).optional().describe('The other devices; absent if the home cell did not report them'),
+    direct: directStatus.optional().describe('The exchange with the other writers; absent if there are none'),
     trash: z.object({
       files: z.number(),
       bytes: z.number(),
@@ -223,6 +238,7 @@ const trashed = z
     at: z.string().describe('When it was replaced or deleted'),
     stored: z.boolean().describe('Whether its content was found in a stored version, and could be read there'),
     reason: z.string().optional().describe('Why it does not count as stored'),
+    superseded: z.boolean().optional().describe('An edit on another device replaced it before any version had it'),
     litter: z.boolean().optional().describe('It is a file such as .DS_Store, which is never stored'),
   })
   .meta({ id: 'TrashedFile' })

@@ -21,7 +21,7 @@ import { inSeconds, pruningHandlers } from './pruning.ts'
 import { recover, restore, timeOf } from './recovery.ts'
 import { orFromStore, type StoredFolder } from './without-quorum.ts'
 import * as routes from './routes.ts'
-import { membersOf, peerIdFor, requireOwner, setRole, setSymlinks } from './sharing.ts'
+import { membersOf, peerIdFor, requireOwner, setDirectSync, setRole, setSymlinks } from './sharing.ts'
 import { trashHandlers } from './trash.ts'
 
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
@@ -61,6 +61,7 @@ function reading(folders: Folders): Handler[] {
         folder.reporter.settled(),
       ])
       const { conflicts, skipped, delayed } = status
+      const direct = folder.directStatus()
       const access = await accessStatus(folders.device, folder.vault, signal)
       return {
         ...folder.row(status),
@@ -68,6 +69,7 @@ function reading(folders: Folders): Handler[] {
         skipped,
         ...(delayed && { delayed }),
         ...(devices && { devices }),
+        ...(direct && { direct }),
         ...(folder.vault.opened?.keyring.syncsLinks && { symlinks: true }),
         trash: folder.trashed(),
         ...access,
@@ -116,7 +118,6 @@ function browsing(folders: Folders): Handler[] {
 }
 
 function changing(folders: Folders): Handler[] {
-  const { node, home } = folders.device
   const switching = (route: typeof routes.pauseFolder, verb: 'pause' | 'resume'): Handler =>
     serve(route, async ({ params, caller }) => {
       const folder = folders.require(params.name)
@@ -140,6 +141,12 @@ function changing(folders: Folders): Handler[] {
       ...(await folders.remove(name, everywhere, signal)),
       everywhere,
     })),
+  ]
+}
+
+function sharing(folders: Folders): Handler[] {
+  const { node, home } = folders.device
+  return [
     serve(routes.shareFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
       const { dryRun = false, as: role, force } = params
@@ -158,6 +165,11 @@ function changing(folders: Folders): Handler[] {
       const { name, id, vault } = await folders.find(params.name, signal)
       await setSymlinks(folders.device, vault, params.state === 'on', signal)
       return { name, id, symlinks: params.state === 'on' }
+    }),
+    serve(routes.setFolderDirectSync, async ({ params, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      await setDirectSync(folders.device, vault, params.state === 'on', signal)
+      return { name, id, direct: params.state === 'on' }
     }),
     serve(routes.hostFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
@@ -195,6 +207,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       browsing,
       trashHandlers,
       changing,
+      sharing,
       keyHandlers,
       linkHandlers,
       pruningHandlers,

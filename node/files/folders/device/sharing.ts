@@ -65,7 +65,7 @@ export function requireOwner({ membership }: NodeContext, access: Access, deed =
     })
 }
 
-interface Plan extends NextList, Pick<Keyring, 'syncsLinks'> {
+interface Plan extends NextList, Pick<Keyring, 'syncsLinks' | 'isDirect'> {
   /** The keys that a removed node issued stay valid, with this node as their issuer. */
   adoptsKeys?: true
 }
@@ -105,9 +105,10 @@ export async function changeAccess(
     const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
     const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
     const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
+    const isDirect = next.isDirect ?? keyring.isDirect
     const draft = async (blocks: Blocks) => {
       const write = (before: Access, listed: readonly Member[]) =>
-        writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks })
+        writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks, isDirect })
       const written = await write(access, members)
       return {
         // A key's issuer is the signer of the list that adds it, so an adoption takes a second list.
@@ -147,6 +148,15 @@ export async function setRole(
   const isNewcomer = role !== undefined && roleOf(version.access, peerId) === undefined
   const warnings = isNewcomer && keyring.syncsLinks ? await checkNewcomer(device, vault, peerId, signal) : []
   return [...warnings, ...(await changeAccess(device, vault, plan, signal))]
+}
+
+export async function setDirectSync(device: Device, vault: Vault, isDirect: boolean, signal: AbortSignal) {
+  requireOwner(device.node, (await vault.open(signal)).version.access, 'turn direct sync on or off')
+  const plan = ({ members }: Access) =>
+    vault.opened!.keyring.isDirect === isDirect
+      ? undefined
+      : { members: members.map(({ peerId, role }) => ({ peerId, role })), isDirect }
+  await changeAccess(device, vault, plan, signal)
 }
 
 /** Turning links off takes them out of the newest version, so that older releases can read it. They stay on the disks. */

@@ -1,6 +1,10 @@
 import { counted, humanDuration, humanSize, list, printable, table } from '../../../base/cli/text.ts'
 import type { Extracted, FolderRow, FolderStatus, Recovered } from './routes.ts'
 
+type DirectDevice = NonNullable<FolderStatus['direct']>['devices'][number]
+
+const MAX_WAITING = 20
+
 export const amount = ({ files, bytes }: { files: number; bytes: number }): string =>
   `${counted(files, 'file')}, ${humanSize(bytes)}`
 
@@ -13,8 +17,10 @@ export const skippedLines = (skipped: Extracted['skipped']): string[] =>
     skipped.map(({ path, reason }) => `${path}: ${reason}`),
   )
 
-const stateOf = ({ state, waitingFor }: FolderRow): string =>
-  waitingFor === undefined ? state : `waiting for ${waitingFor.join(', ')}`
+function stateOf({ state, waitingFor, levelWith = [] }: FolderRow): string {
+  if (waitingFor === undefined) return state
+  return `waiting for ${waitingFor.join(', ')}${levelWith.length === 0 ? '' : `; level with ${levelWith.join(', ')}`}`
+}
 
 export function foldersText(folders: FolderRow[]): string {
   if (folders.length === 0)
@@ -92,13 +98,45 @@ function progressText({ isOlder, progress }: NonNullable<FolderStatus['devices']
   return `${facts.filter(Boolean).join(', ')} (${age})`
 }
 
-function nodeLines({ members, devices }: FolderStatus): string[] {
+function neighbourText({ state, reason, differences = 0, waiting = 0 }: DirectDevice): string {
+  if (state === 'absent') return reason === undefined ? 'not connected' : `takes no part now, because ${reason}`
+  const facts = [
+    state === 'level' ? 'level with this device' : 'not level with this device',
+    differences > 0 && `differs in ${counted(differences, 'file')}`,
+    reason,
+    waiting > 0 && `has ${counted(waiting, 'change')} that only the home cell can pass on`,
+  ]
+  return facts.filter(Boolean).join(', ')
+}
+
+function nodeLines({ members, devices, direct }: FolderStatus): string[] {
+  const neighbours = direct?.devices ?? []
   const lines = members.map(({ name, peerId, role }) => {
-    const device = devices?.find((one) => one.peerId === peerId)
-    return `${name ?? peerId}: ${role}${device === undefined ? '' : `, ${progressText(device)}`}`
+    const [device, neighbour] = [
+      devices?.find((one) => one.peerId === peerId),
+      neighbours.find((one) => one.peerId === peerId),
+    ]
+    const progress = neighbour ? neighbourText(neighbour) : device && progressText(device)
+    return `${name ?? neighbour?.name ?? peerId}: ${role}${progress === undefined ? '' : `, ${progress}`}`
   })
+  // A device that has started without its home cell knows only the writers.
+  if (members.length === 0) return neighbours.map((one) => `${one.name}: ${neighbourText(one)}`)
   const unknown = 'their progress is unknown, because no node of the home cell with release 0.6.0 has answered'
-  return devices === undefined && members.length > 1 ? [...lines, unknown] : lines
+  return devices === undefined && members.length > 1 && neighbours.length === 0 ? [...lines, unknown] : lines
+}
+
+function directText({ direct, levelWith }: FolderStatus): string | undefined {
+  if (direct?.obstacle !== undefined) return `off, because ${direct.obstacle}`
+  if (direct === undefined || levelWith === undefined) return undefined
+  const level = levelWith.length === 0 ? 'level with no other device' : `level with ${levelWith.join(', ')}`
+  return direct.uncommitted === 0
+    ? level
+    : `${level}; no stored version has ${counted(direct.uncommitted, 'change')} yet`
+}
+
+function waitingLines({ direct }: FolderStatus): string[] {
+  const lines = (direct?.waiting ?? []).map(({ path, reason }) => `${path}: ${reason}`).sort()
+  return lines.length > MAX_WAITING ? [...lines.slice(0, MAX_WAITING), `and ${lines.length - MAX_WAITING} more`] : lines
 }
 
 export function statusText(status: FolderStatus): string {
@@ -109,6 +147,8 @@ export function statusText(status: FolderStatus): string {
     ['state', reason === null ? state : waitingFor === undefined ? `${state}: ${reason}` : reason],
     ['size', amount(status)],
   ]
+  const direct = directText(status)
+  if (direct !== undefined) pairs.push(['direct sync', direct])
   if (status.only !== undefined) pairs.push(['holds only', status.only.join(', ')])
   if (status.symlinks === true) pairs.push(['symbolic links', 'synced'])
   if (pending.files > 0) pairs.push(['pending', pendingText(pending)])
@@ -120,6 +160,7 @@ export function statusText(status: FolderStatus): string {
     list(pairs.map(([label, value]) => [label, printable(value)])).trimEnd(),
     ...section('Copies', copyLines(status)),
     ...section('Nodes', nodeLines(status)),
+    ...section('Changes that wait', waitingLines(status)),
     ...section('Sent later, because they keep changing', status.delayed ?? []),
     ...section('Warnings', status.warnings ?? []),
     ...section('Conflict copies', status.conflicts),

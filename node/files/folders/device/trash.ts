@@ -25,8 +25,10 @@ const FAULTS = {
 
 const briefly = (signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
 
-const whyUnstored = ({ fault }: Trashed): string =>
-  fault === undefined ? 'the home cell has not confirmed a copy of it yet; try again later' : FAULTS[fault]
+function whyUnstored({ fault, supersededAs }: Trashed): string {
+  if (supersededAs !== undefined) return 'an edit on another device replaced it before any version had it'
+  return fault === undefined ? 'the home cell has not confirmed a copy of it yet; try again later' : FAULTS[fault]
+}
 
 /** Returns the files that have the given id, or lay at or below the given path. The newest comes first. */
 async function select(
@@ -87,7 +89,7 @@ async function restore(
   if (given === undefined) await folder.sync.trash.noteChanges(signal, 'all')
   for (const { file, path } of await select(folder, given, signal)) {
     if (file.isLitter && given === undefined) continue
-    if (file.storedAs !== undefined && (given === undefined || seen.has(path))) continue
+    if ((file.storedAs ?? file.supersededAs) !== undefined && (given === undefined || seen.has(path))) continue
     seen.add(path)
     await folder.sync.trash
       .remove(file, async (place) => void restored.push(await putBack(folder.record.directory, place, path)))
@@ -135,6 +137,7 @@ export function trashHandlers(folders: Folders): Handler[] {
         size: file.size,
         at: new Date(file.atMs).toISOString(),
         stored: file.storedAs !== undefined,
+        ...(file.supersededAs !== undefined && { superseded: true }),
         ...(file.isLitter ? { litter: true } : file.storedAs === undefined && { reason: whyUnstored(file) }),
       }))
       return { files }

@@ -175,7 +175,9 @@ export class Vault implements VersionStore {
     const [{ cellState, membership }, restoredAt] = [this.#device.node, this.#head?.restoredAt]
     const isRestoredHere =
       restoredAt !== undefined && cellState !== undefined && membership.self.cell === this.address.cell
-    return { ...this.#syncVersionOf(version), restoredAt, isRestoredHere, syncsLinks }
+    const writers = version.access.members.flatMap(({ peerId, role }) => (role === 'reader' ? [] : peerId))
+    const sharing = { list: version.access.hashes.at(-1)!, writers, isDirect: keyring.isDirect }
+    return { ...this.#syncVersionOf(version), restoredAt, isRestoredHere, syncsLinks, sharing }
   }
 
   async *history(signal: AbortSignal): AsyncGenerator<string> {

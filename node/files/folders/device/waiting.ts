@@ -1,10 +1,16 @@
 /** A home cell that is merely off is no fault. The device names the nodes that it waits for, and suggests no remedy. */
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
-import type { SyncStatus } from '../sync/ports.ts'
+import { UNANSWERED } from '../sync/causes.ts'
+import type { DirectStatus, SyncStatus } from '../sync/ports.ts'
 import type { FolderRow } from './routes.ts'
 
-export const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE|STOPPING)$/
+export function summariseDirect(direct: DirectStatus | undefined): Pick<FolderRow, 'levelWith' | 'waitingChanges'> {
+  if (direct === undefined || direct.devices.length === 0) return {}
+  const level = direct.devices.filter(({ state }) => state === 'level')
+  const waitingChanges = level.reduce((sum, { waiting = 0 }) => sum + waiting, direct.waiting.length)
+  return { levelWith: level.map(({ name }) => name).sort(), waitingChanges }
+}
 
 /** Programs that were written before `causes` know this situation by the state `failed` and the words "can be reached". */
 export function waitingOf(

@@ -18,6 +18,7 @@ import { getFile, invalid, putFile, type Get, type Put } from './unixfs.ts'
 const DOMAIN = 'kairos/folder-access/1'
 const NAME_COMMENT = '# folder: '
 const LINKS_COMMENT = '# symbolic links: on'
+const DIRECT_COMMENT = '# direct sync: '
 const MAX_NODES = 64
 /** A host takes the hashes of this many lists. */
 export const MAX_LISTS = 4096
@@ -48,6 +49,8 @@ export interface Keyring {
   identities: readonly Identity[]
   /** Symbolic links are synced. Only an owner can change this, because an access list names the keyring. */
   syncsLinks?: boolean
+  /** Whether writers may hand files to each other. It is absent until an owner has chosen. */
+  isDirect?: boolean | undefined
 }
 
 /** The newest list of a chain that has been verified. */
@@ -127,7 +130,7 @@ export async function writeAccess(
   signer: Ed25519PrivateKey,
   before: Pick<Access, 'lists' | 'hashes' | 'recovery'> & Partial<Pick<Access, 'keys'>>,
   members: readonly Member[],
-  { name, identities, syncsLinks }: Keyring,
+  { name, identities, syncsLinks, isDirect }: Keyring,
 ): Promise<Access> {
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
     throw new CodedError(
@@ -136,6 +139,7 @@ export async function writeAccess(
     )
   const { secret, recipient } = identities[0]!
   const comments = [`${NAME_COMMENT}${name}`, ...(syncsLinks ? [LINKS_COMMENT] : [])]
+  if (isDirect !== undefined) comments.push(`${DIRECT_COMMENT}${isDirect ? 'on' : 'off'}`)
   const text = Buffer.from([...comments, ...identities.map(formatIdentity), ''].join('\n'))
   const further = members
     .filter(({ peerId, mark }) => mark !== undefined || before.keys?.some((key) => key.peerId === peerId))
@@ -159,7 +163,9 @@ async function openKeyring(get: Get, access: Access, key: Identity): Promise<Key
   const text = decrypt(await getFile(get, access.keyring), [key]).toString()
   const name = text.slice(NAME_COMMENT.length, text.indexOf('\n'))
   const syncsLinks = text.includes(`\n${LINKS_COMMENT}\n`)
-  return { name, identities: parseIdentities(text), ...(syncsLinks && { syncsLinks }) }
+  const direct = ['off', 'on'].find((state) => text.includes(`\n${DIRECT_COMMENT}${state}\n`))
+  const settings = { ...(syncsLinks && { syncsLinks }), ...(direct && { isDirect: direct === 'on' }) }
+  return { name, identities: parseIdentities(text), ...settings }
 }
 
 /** Opens the keyring with any recovery key. An older owner encrypts only the sealed identity to a further key. */

@@ -2,8 +2,8 @@
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { IGNORE_FILE } from './names.ts'
 import { stemOf } from './open-files.ts'
-import type { RemoteStep, Trees } from './plan.ts'
-import { same } from './tree.ts'
+import type { RemoteStep } from './plan.ts'
+import { same, type AnyEntry } from './tree.ts'
 
 /** The first changes of a file go out at once: as many as fit into these bytes, within the two limits. */
 const PROMPT = { bytes: 1_048_576, least: 2, most: 10 }
@@ -15,6 +15,10 @@ const QUIET_SHARE = 1 / 6
 /** A file that has been left alone for so long is no longer busy. */
 const CALM_MS = 180_000
 const MAX_FILES = 10_000
+
+interface Lookup {
+  get(path: string): AnyEntry
+}
 
 interface Streak {
   sent: number
@@ -50,7 +54,7 @@ export class BusyFiles {
   }
 
   /** Returns the steps that are to be carried out now. */
-  withoutDelayed(steps: RemoteStep[], { remote }: Pick<Trees, 'remote'>): RemoteStep[] {
+  withoutDelayed(steps: RemoteStep[], { remote }: { remote: Lookup }): RemoteStep[] {
     const now = this.#now()
     const hashAt = (path: string): string | undefined => {
       const stored = remote.get(path)
@@ -75,7 +79,7 @@ export class BusyFiles {
   }
 
   /** Counts those changes of the round that were committed. */
-  noteSent({ base }: Pick<Trees, 'base'>): void {
+  noteSent({ base }: { base: Lookup }): void {
     const now = this.#now()
     for (const { path, file } of this.#changes.splice(0)) {
       if (!same(base.get(path), file)) continue

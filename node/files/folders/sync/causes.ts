@@ -9,6 +9,10 @@ export type Cause =
   | 'disk-full'
   | 'disk-denied'
   | 'reader-only'
+  | 'awaits-device'
+
+/** The codes with which a request to the home cell fails while that is off or has no quorum. */
+export const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE|STOPPING)$/
 
 const BY_CODE: Readonly<Record<string, Cause>> = {
   ENOSPC: 'disk-full',

@@ -49,7 +49,7 @@ export function readUnchanged(disk: Disk, path: string, facts: Facts, signal?: A
 
 /** Returns what `disk.create` takes to write a stored file. It throws unless the content has its size and hash. */
 export function contentOf(
-  { disk, reader }: { disk: Disk; reader: VersionReader },
+  { disk, reader }: { disk: Disk; reader: Omit<VersionReader, 'list'> },
   file: StoredFile,
   signal: AbortSignal,
   onBytes: (bytes: number) => void = () => undefined,

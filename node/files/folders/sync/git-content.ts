@@ -10,7 +10,10 @@ export interface Repository {
   hashName: 'sha1' | 'sha256'
 }
 
-/** @param path - the file's path in the repository */
+/**
+ * @param path - the file's path in the repository
+ * @param file - has an empty reference if its content cannot be read
+ */
 export async function holdsContent(
   { objects, head, hashName }: Repository,
   path: string,
@@ -22,6 +25,7 @@ export async function holdsContent(
   const read = (id: string | undefined) => (id === undefined ? undefined : objects.read(id).catch(() => undefined))
   const committed = await read(head && (await objects.findFile(head, path).catch(() => undefined)))
   if (committed !== undefined && digest('sha256', committed) === file.hash) return true
+  if (file.ref === '') return false
   // Only the content gives the id of an object that is in a stash, on another branch or in no commit.
   objects.spend(file.size)
   const content = await readStored(store, file, signal)

@@ -1,14 +1,17 @@
 import { mkdir } from 'node:fs/promises'
+import type { DirectRequest } from '../../../../protocols/direct-sync/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { BusyFiles } from './busy-files.ts'
-import { findCause, type Cause } from './causes.ts'
+import { findCause, UNANSWERED, type Cause } from './causes.ts'
 import { Chores } from './chores.ts'
 import { codeOf, realDisk, reasonOf } from './disk.ts'
+import { HomeProbe } from './direct/home-probe.ts'
 import { Healer } from './healer.ts'
 import { Merger, type Outcome } from './merger.ts'
 import {
   StaleContent,
+  type DirectStatus,
   type FolderSync,
   type KnownFile,
   type KnownFiles,
@@ -52,6 +55,7 @@ class Loop implements RunningSync {
   readonly #options: SyncOptions
   readonly #merger: Merger
   readonly #busy: BusyFiles
+  readonly #home: HomeProbe
   readonly #queue = new Semaphore(1)
   #abort = new AbortController()
   #timer: NodeJS.Timeout | undefined
@@ -75,6 +79,7 @@ class Loop implements RunningSync {
       this.#onHint()
     }
     this.trash = folder.trash
+    this.#home = new HomeProbe(options.store, () => this.wake())
     this.#healer = new Healer(folder)
     this.#chores = new Chores(folder, onChanged, () => this.#queue.settled())
     scanner.onFile = (path, facts, wasRead) => this.#chores.rereader.note(path, facts, wasRead)
@@ -87,7 +92,8 @@ class Loop implements RunningSync {
   }
 
   status(): SyncStatus {
-    const { folder, skipped, causes, transfer, version } = this.#merger
+    const { folder, skipped, causes, version, direct } = this.#merger
+    const transfer = this.#merger.transfer ?? direct?.taker.transfer
     const { paused } = folder.index.notes
     const { delayed } = this.#busy
     const delayedBytes = delayed.values().reduce((sum, size) => sum + size, 0)
@@ -108,6 +114,19 @@ class Loop implements RunningSync {
       skipped: this.#healer.including(skipped),
       ...(delayed.size > 0 && { delayed: [...delayed.keys()].sort() }),
     }
+  }
+
+  directStatus(): DirectStatus | undefined {
+    return this.#isIdle() ? undefined : this.#merger.direct?.status()
+  }
+
+  answer(request: DirectRequest, peerId: string): Promise<Uint8Array> {
+    return this.#merger.direct!.meetings.answer(request, peerId)
+  }
+
+  meet(peerId: string): void {
+    const { direct } = this.#merger
+    if (direct?.wantsCompany && direct.meetings.others.includes(peerId)) this.wake()
   }
 
   known(): KnownFiles {
@@ -151,6 +170,7 @@ class Loop implements RunningSync {
   async syncNow({ mayDelay = false } = {}): Promise<SyncStatus> {
     this.#merger.scanner.hint()
     this.#healer.deepen('all nodes')
+    if (this.#home.isAway && !this.#isIdle()) await this.#home.probe()
     for (let round = 0; round < MAX_ROUNDS; round++) if ((await this.#run(mayDelay)) !== 'again') break
     return this.status()
   }
@@ -189,6 +209,7 @@ class Loop implements RunningSync {
 
   async stop(): Promise<void> {
     this.#isStopped = true
+    this.#home.stop()
     await this.#halt()
   }
 
@@ -196,6 +217,8 @@ class Loop implements RunningSync {
     clearTimeout(this.#timer)
     this.#abort.abort()
     await this.#queue.run(async () => {
+      this.#options.neighbours?.seek([], false)
+      if (this.#merger.direct) this.#merger.direct.meetings.isReady = false
       this.#merger.scanner.close()
       this.#merger.scanner.hint()
     })
@@ -257,7 +280,7 @@ class Loop implements RunningSync {
       if (!this.#isIdle()) this.#chores.plan()
       this.#isDue ||= outcome === 'again'
       if (outcome === 'settled') this.#retries = 0
-      if (this.#isDue) this.#schedule(this.#failure === undefined ? QUIET_MS : BUSY_MS)
+      if (this.#isDue) this.#schedule(this.#failure === undefined || this.#home.isAway ? QUIET_MS : BUSY_MS)
       else if (outcome === 'later') this.#schedule(backoffMs(this.#retries++, BUSY_MS, LAST_RETRY_MS))
       else this.#schedule(this.#untilRescanMs())
       this.#report()
@@ -268,14 +291,34 @@ class Loop implements RunningSync {
 
   async #round(signal: AbortSignal): Promise<Outcome> {
     try {
-      const outcome = await this.#healer.after(this.#merger.round(signal, this.#busy), this.#merger, signal)
+      const outcome = await (this.#home.isAway ? this.#roundAway(signal) : this.#roundAtHome(signal))
       if (outcome === 'mass change') await this.#merger.folder.index.save({ paused: outcome })
-      this.#failure = undefined
       return outcome
     } catch (error) {
       if (signal.aborted || error instanceof StaleContent) return 'again'
       this.#failure = { reason: reasonOf(error), code: codeOf(error), cause: findCause(error) }
+      this.#home.isAway = false
       return 'later'
     }
+  }
+
+  async #roundAtHome(signal: AbortSignal): Promise<Outcome> {
+    const merger = this.#merger
+    try {
+      const outcome = await this.#healer.after(merger.round(signal, this.#busy), merger, signal)
+      this.#failure = undefined
+      return outcome
+    } catch (error) {
+      if (signal.aborted || !UNANSWERED.test(codeOf(error)) || merger.direct?.isPossible !== true) throw error
+      this.#failure = { reason: reasonOf(error), code: codeOf(error), cause: findCause(error) }
+      this.#home.isAway = true
+      return merger.roundAway(signal, this.#busy)
+    }
+  }
+
+  /** A request to a home cell that is off takes seconds to fail, so no round waits for it. */
+  #roundAway(signal: AbortSignal): Promise<Outcome> {
+    void this.#home.probe()
+    return this.#merger.roundAway(signal, this.#busy)
   }
 }

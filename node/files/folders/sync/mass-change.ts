@@ -2,6 +2,7 @@ import type { Folder } from './folder.ts'
 import { findCheckouts } from './git-checkouts.ts'
 import type { Step, Trees } from './plan.ts'
 import type { StoredFile } from './ports.ts'
+import type { BaseEntry } from './tree.ts'
 
 const MIN_FILES = 100
 const WINDOW_MS = 10 * 60_000
@@ -21,6 +22,14 @@ interface Loss {
   keeper?: string | undefined
 }
 
+/** Describes changes that go to another device, and not into a version. */
+export interface Replacement {
+  /** Returns what the other devices have at the path. */
+  before(path: string): BaseEntry | undefined
+  /** Whether the stored content is out of reach. */
+  isAway: boolean
+}
+
 /** Notices when much of a folder vanishes or changes, also when that is spread over many small rounds. */
 export class MassChange {
   /** The synced content that local changes have replaced lately, by path. */
@@ -30,11 +39,19 @@ export class MassChange {
   #filesBefore = 0
   #hasLookedAgain = false
 
-  /** `unsure` asks for another scan, because a scan can see what Git has removed before it sees the pack or the reflog. */
-  async judge(steps: Step[], folder: Folder, signal: AbortSignal): Promise<'ordinary' | 'unsure' | 'mass change'> {
+  /**
+   * `unsure` asks for another scan, because a scan can see what Git has removed before it sees the pack or the reflog.
+   * `undecided` says that only the stored content could show whether a repository holds what was lost.
+   */
+  async judge(
+    steps: Step[],
+    folder: Folder,
+    signal: AbortSignal,
+    replaced?: Replacement,
+  ): Promise<'ordinary' | 'unsure' | 'undecided' | 'mass change'> {
     const hasLookedAgain = this.#hasLookedAgain
     this.#hasLookedAgain = false
-    this.#note(steps, folder)
+    this.#note(steps, folder, replaced)
     if (!this.#isOverLimit(this.#lost.size)) return 'ordinary'
     // A file that was only moved has not vanished.
     const kept = new Set(folder.local.entries().map(([, entry]) => (entry.kind === 'file' ? entry.hash : '')))
@@ -43,27 +60,30 @@ export class MassChange {
       keeper !== undefined || GENERATED.test(path) ? [] : { path, stored },
     )
     if (!this.#isOverLimit(open.length)) return 'ordinary'
+    if (replaced?.isAway) for (const loss of open) loss.stored &&= { ...loss.stored, ref: '' }
     const maxMisses = Math.max(MIN_FILES, this.#filesBefore / 4)
     const { explained, isRunning, hasRepository } = await findCheckouts(folder, open, maxMisses, signal)
     for (const [path, git] of explained) this.#lost.get(path)!.keeper = git
     if (!this.#isOverLimit(open.length - explained.size)) return 'ordinary'
     if (isRunning) return 'unsure'
+    if (replaced?.isAway && hasRepository) return 'undecided'
     this.#hasLookedAgain = !hasLookedAgain && (hasRepository || open.some(({ path }) => GIT_OBJECT.test(path)))
     return this.#hasLookedAgain ? 'unsure' : 'mass change'
   }
 
-  #note(steps: Step[], { index: { base }, local, remote, options }: Folder): void {
+  #note(steps: Step[], { index: { base }, local, remote, options }: Folder, replaced?: Replacement): void {
     const now = options.now()
     for (const [path, { atMs }] of this.#lost) if (Math.abs(now - atMs) > WINDOW_MS) this.#lost.delete(path)
     for (const [path, atMs] of this.#packs) if (Math.abs(now - atMs) > WINDOW_MS) this.#packs.delete(path)
     this.#filesBefore = Math.max(this.#lost.size === 0 ? 0 : this.#filesBefore, base.files)
     for (const step of steps) {
       if (step.do === 'upload' && GIT_PACK.test(step.path)) this.#packs.set(step.path, now)
-      const old =
-        step.do === 'erase' || step.do === 'upload' || step.do === 'add directory' ? base.get(step.path) : undefined
+      if (step.do !== 'erase' && step.do !== 'upload' && step.do !== 'add directory') continue
+      const old = replaced === undefined ? base.get(step.path) : replaced.before(step.path)
       if (old?.kind !== 'file' || (step.do === 'upload' && step.file.hash === old.hash)) continue
       const entry = remote.get(step.path)
-      const stored = entry?.kind === 'file' ? entry : undefined
+      const unstored = replaced && { ...old, ref: '', mtimeMs: 0 }
+      const stored = entry?.kind === 'file' && (!unstored || entry.hash === old.hash) ? entry : unstored
       this.#lost.set(step.path, { hash: old.hash, atMs: now, stored, isErased: step.do === 'erase' })
     }
     // These files stay noted, because they count after all if their keeper goes too.

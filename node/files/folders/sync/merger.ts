@@ -1,14 +1,15 @@
 import { IS_WINDOWS } from '../../../base/system/system.ts'
 import type { BusyFiles } from './busy-files.ts'
 import { Stoppage, type Cause } from './causes.ts'
+import { DirectSync } from './direct/direct-sync.ts'
 import type { Disk } from './disk.ts'
 import { Folder } from './folder.ts'
 import { meetHead } from './lineage.ts'
-import { MassChange } from './mass-change.ts'
+import { MassChange, type Replacement } from './mass-change.ts'
 import { IGNORE_FILE } from './names.ts'
 import { Oversized } from './oversized.ts'
 import { plan, type LocalStep, type RemoteStep, type Step } from './plan.ts'
-import type { Skipped, StoredFile, SyncOptions, Version } from './ports.ts'
+import type { Skipped, SyncOptions, Version } from './ports.ts'
 import { Pull } from './pull.ts'
 import { Push } from './push.ts'
 import { Mirror } from './remote.ts'
@@ -16,7 +17,7 @@ import { preferNewer } from './rewind.ts'
 import { Scanner } from './scanner.ts'
 import { forgetAdded, holdsOf, type Holds } from './selection.ts'
 import type { Ancestors, Entries } from './sync-index.ts'
-import { Transfer } from './transfer.ts'
+import { Transfer, type Parts } from './transfer.ts'
 import { same } from './tree.ts'
 import { Writer } from './writer.ts'
 
@@ -35,6 +36,8 @@ const isRemote = (step: Step): step is RemoteStep => REMOTE.has(step.do)
 export class Merger {
   readonly folder: Folder
   readonly scanner: Scanner
+  /** It is absent on a device that cannot reach others. */
+  readonly direct: DirectSync | undefined
   version: string | undefined
   skipped: Skipped[] = []
   /** The causes that are known of the skipped files. */
@@ -45,8 +48,7 @@ export class Merger {
   readonly #writer: Writer
   readonly #mirror: Mirror
   readonly #massChange = new MassChange()
-  readonly #uploaded = new Map<string, StoredFile>()
-  readonly #memory = { isStoreDamaged: false, unsent: new Set<string>() }
+  readonly #parts: Parts
   readonly #oversized = new Oversized()
   readonly #plan: typeof plan
   #waiting: ReadonlySet<string> = new Set()
@@ -63,6 +65,23 @@ export class Merger {
     this.#mirror = new Mirror(this.folder.remote, options.store)
     this.#plan = planner
     this.#holds = holdsOf(options.only ?? [])
+    this.#parts = {
+      folder: this.folder,
+      scanner: this.scanner,
+      writer: this.#writer,
+      uploaded: new Map(),
+      memory: { isStoreDamaged: false, unsent: new Set() },
+      oversized: this.#oversized,
+    }
+    this.direct =
+      options.neighbours &&
+      new DirectSync({
+        parts: this.#parts,
+        neighbours: options.neighbours,
+        holds: (path) => this.#holds(path),
+        wake: onHint,
+        judge: (...call) => this.#judge(...call),
+      })
   }
 
   async load(): Promise<void> {
@@ -70,10 +89,11 @@ export class Merger {
     this.folder.unsettleAll()
   }
 
-  /** Lets the deletions through that wait because they may be halves of moves, and tries the files that had no room. */
+  /** Lets the deletions through that wait because they may be halves of moves, and tries the files that had no room or wait for a device. */
   acceptDeletions(): void {
     this.#accepted = this.#waiting
     this.#oversized.forget()
+    this.direct?.release()
   }
 
   /** Call this between rounds. @param save - stores the selection for the next start */
@@ -87,8 +107,10 @@ export class Merger {
 
   /** @param busy - delays the files that keep changing */
   async round(signal: AbortSignal, busy?: BusyFiles): Promise<Outcome> {
-    const { folder } = this
+    const { folder, direct } = this
     await this.#scan(signal)
+    const early = await direct?.beforeHead(signal)
+    if (early !== undefined) return early
     const head = await folder.options.store.head(signal)
     if (await this.#switchLinks(head)) return 'again'
     const isListed = await this.#mirror.follow(head.root, signal)
@@ -96,6 +118,8 @@ export class Merger {
     if (version !== null && version !== head.id)
       folder.trash.likely = [...new Set([version, ...folder.trash.likely])].slice(0, 4)
     await meetHead(folder, head, signal)
+    if (await direct?.beforePlan(head, signal)) return 'again'
+    const held = direct?.held
     const { base, ancestors } = folder.index
     const trees = { base, ancestors, local: folder.local, remote: folder.remote }
     const planned = this.#plan(trees, {
@@ -104,17 +128,18 @@ export class Merger {
       holds: this.#holds,
       readOnly: folder.options.readOnly(),
       syncsLinks: folder.index.notes.syncsLinks,
+      held,
     })
     const steps = await preferNewer(folder, head, planned, signal)
     folder.unsettled = new Set(steps.map((step) => step.path))
     if (this.#mustLookAgain(steps)) return 'again'
-    if (this.acceptsMassChange) this.#massChange.forget()
-    const verdict = this.acceptsMassChange ? 'ordinary' : await this.#massChange.judge(steps, folder, signal)
-    if (verdict === 'mass change') return verdict
-    if (verdict === 'unsure') {
-      this.scanner.hint()
-      return 'again'
-    }
+    const verdict = await this.#judge(
+      direct ? steps.filter((step) => !direct.wasJudged(step)) : steps,
+      undefined,
+      signal,
+    )
+    if (verdict !== undefined) return verdict === 'again' ? verdict : 'mass change'
+    await direct?.notePlan(steps)
     await this.#record(steps)
     const pushes = steps.filter(isRemote)
     const { hasMore, failures, causes } = await this.#carryOut(
@@ -124,15 +149,43 @@ export class Merger {
       signal,
     )
     busy?.noteSent(trees)
-    const skips = steps.filter((step) => step.do === 'skip').map(({ path, reason }) => ({ path, reason }))
+    const skips = steps
+      .filter((step) => step.do === 'skip')
+      .map(({ path, reason, cause }) => (cause === 'awaits-device' ? held!.get(path)! : { path, reason }))
     this.skipped = [...skips, ...Array.from(failures, ([path, reason]) => ({ path, reason }))]
     this.causes = [...new Set([...steps.flatMap((step) => (step.do === 'skip' && step.cause) || []), ...causes])]
     this.version = head.id
+    await direct?.afterMerge(!hasMore, signal)
     if (hasMore) return 'again'
     this.acceptsMassChange = false
     this.#accepted = this.#accepted.intersection(this.#waiting)
     if (this.scanner.hasHints) return 'again'
-    return isListed && failures.size === 0 && this.scanner.unreadable.size === 0 ? 'settled' : 'later'
+    const open = failures.size + this.scanner.unreadable.size + (held?.size ?? 0)
+    return isListed && open === 0 ? 'settled' : 'later'
+  }
+
+  /** Scans, and exchanges files with the other writers, without asking the home cell. */
+  async roundAway(signal: AbortSignal, busy?: BusyFiles): Promise<Outcome> {
+    await this.#scan(signal)
+    return this.direct!.roundAway(signal, busy)
+  }
+
+  /** @returns undefined if the steps are no mass change, or a person has accepted it */
+  async #judge(
+    steps: Step[],
+    replaced: Replacement | undefined,
+    signal: AbortSignal,
+  ): Promise<Outcome | 'undecided' | undefined> {
+    if (this.acceptsMassChange) {
+      this.#massChange.forget()
+      // The home cell may stay away for long, and the next mass change must pause the folder again.
+      this.acceptsMassChange = replaced?.isAway !== true
+      return undefined
+    }
+    const verdict = await this.#massChange.judge(steps, this.folder, signal, replaced)
+    if (verdict !== 'unsure') return verdict === 'ordinary' ? undefined : verdict
+    this.scanner.hint()
+    return 'again'
   }
 
   /** @returns whether an owner has turned symbolic links on or off, so that the disk must be scanned again */
@@ -161,6 +214,7 @@ export class Merger {
     const { folder, scanner } = this
     const { index, local } = folder
     const isRemounted = await folder.locate().catch((error: unknown) => {
+      if (this.direct) this.direct.meetings.isReady = false
       // The watches end with the disk.
       scanner.hint()
       throw error
@@ -198,19 +252,11 @@ export class Merger {
     head: Version,
     signal: AbortSignal,
   ): Promise<{ hasMore: boolean; failures: Map<string, string>; causes: Set<Cause> }> {
-    const parts = {
-      folder: this.folder,
-      scanner: this.scanner,
-      writer: this.#writer,
-      uploaded: this.#uploaded,
-      memory: this.#memory,
-      oversized: this.#oversized,
-    }
     const pulls = steps.filter(isLocal)
     // New rules come first, so that a device that joins does not send what they exclude.
     const rules = pulls.filter((step) => step.path === IGNORE_FILE)
     const hasRules = rules.some((step) => step.do === 'download')
-    const transfer = new Transfer(parts, hasRules ? rules : [...pulls, ...pushes], signal)
+    const transfer = new Transfer(this.#parts, hasRules ? rules : [...pulls, ...pushes], signal)
     this.transfer = transfer
     try {
       await new Pull(transfer).run(hasRules ? rules : pulls)

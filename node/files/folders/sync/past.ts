@@ -22,11 +22,15 @@ export function precedes(earlier: Version | undefined, later: Pick<Version, 'cou
   return Object.entries(earlier.counters).every(([writer, count]) => count <= (later.counters[writer] ?? 0))
 }
 
-/** `isWhole` says that the walk has reached the folder's first version. */
+/**
+ * `isWhole` says that the walk has reached the folder's first version.
+ * @param from - the walk ends at the version whose counters have this sum
+ */
 export async function tracesOf(
   store: VersionStore,
   paths: string[],
   signal: AbortSignal,
+  from = 0,
 ): Promise<{ traces: Map<string, Trace>; isWhole: boolean }> {
   const traces = new Map<string, Trace>(
     paths.map((path) => [path, { hashes: new Set(), since: undefined, isChange: false }]),
@@ -49,7 +53,7 @@ export async function tracesOf(
     const from = directory === '' ? 0 : directory.length + 1
     for (const [name, group] of Map.groupBy(below, (path) => path.slice(from).split('/')[0]!)) {
       const [path, entry] = [childOf(directory, name), entries.get(name)]
-      if (traces.has(path)) note(path, entry?.kind === 'file' ? entry.hash : undefined)
+      if (traces.has(path)) note(path, entry?.kind === 'file' ? entry.hash : entry?.kind)
       const deeper = group.filter((one) => one !== path)
       if (deeper.length > 0) await visit(path, entry?.kind === 'directory' ? entry.ref : undefined, deeper)
     }
@@ -60,7 +64,7 @@ export async function tracesOf(
       const version = await store.version(id, signal)
       await visit('', version.root, paths)
       later = version
-      if (++count === MAX_VERSIONS) break
+      if (++count === MAX_VERSIONS || countOf(version.counters) <= from) break
     }
   } catch (error) {
     // A backup without content has cost the earlier versions.

@@ -24,6 +24,8 @@ interface PlanOptions {
   holds?: Holds
   readOnly: boolean
   syncsLinks?: boolean
+  /** The paths that wait for another device, each with the reason. */
+  held?: ReadonlyMap<string, { reason: string }> | undefined
 }
 
 /** These steps change the disk. `set aside` renames a file to a conflict copy. */
@@ -102,6 +104,8 @@ class Planner {
     if (local?.kind === 'blocked' && local.isForeign) this.#dropBase(path)
     if (local?.kind === 'blocked') return this.#skip(path, local.reason, local.cause)
     if (this.#options.holds?.(path) === false) return this.#leaveOut(path, base, local) || remote !== undefined
+    const held = this.#options.held?.get(path)
+    if (held !== undefined) return this.#skip(path, held.reason, 'awaits-device')
     if (isLink(local) && remote !== undefined && remote.kind !== 'file' && !same(local, base)) {
       this.#dropBase(path)
       return this.#skip(path, HIDES_DIRECTORY)

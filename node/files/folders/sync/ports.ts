@@ -1,5 +1,6 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
+import type { DirectRequest } from '../../../../protocols/direct-sync/index.ts'
 import type { WallClock } from '../../../base/host/wall-clock.ts'
 import type { CutContent, FileTarget, SimilarFile } from '../format/index.ts'
 import type { Cause } from './causes.ts'
@@ -40,6 +41,49 @@ export interface Version {
   isRestoredHere?: boolean
   /** An owner has turned on the sync of symbolic links. */
   syncsLinks?: boolean
+  /** Only the head tells it. */
+  sharing?: Sharing
+}
+
+export interface Sharing {
+  /** The hash of the newest access list. */
+  list: string
+  /** The peer ids of the owners and writers. */
+  writers: string[]
+  /** Whether they may hand files to each other. It is undefined if the list does not say. */
+  isDirect: boolean | undefined
+}
+
+/** Reaches the other devices of a folder without its home cell. */
+export interface Neighbours {
+  self: string
+  folderId: string
+  /** The hash of the newest access list that any command on this device has seen. */
+  newestList(): string | undefined
+  nameOf(peerId: string): string
+  isConnected(peerId: string): boolean
+  /** Replaces the devices that are dialled in the background. @param onLan - also look for them by multicast */
+  seek(peerIds: readonly string[], onLan: boolean): void
+  call(peerId: string, request: DirectRequest, maxBytes: number, signal: AbortSignal): Promise<Uint8Array>
+}
+
+export interface DirectStatus {
+  /** Why this device takes no part now. */
+  obstacle?: string
+  /** The other writers, while the home cell cannot be reached. */
+  devices: Array<{
+    peerId: string
+    name: string
+    state: 'level' | 'different' | 'absent'
+    reason?: string
+    differences?: number
+    /** How many of its own changes wait for the home cell. */
+    waiting?: number
+  }>
+  /** How many paths have a change that no version has. */
+  uncommitted: number
+  /** The changes that cannot pass between the devices. */
+  waiting: Skipped[]
 }
 
 /**
@@ -136,6 +180,8 @@ export interface SyncOptions {
   /** This device's name, for conflict copies. */
   device: string
   store: VersionStore
+  /** Without it, the device syncs only through its home cell. */
+  neighbours?: Neighbours
   /** The paths that this device holds at the start. The default is everything. */
   only?: readonly string[] | undefined
   /** Whether new files such as `Thumbs.db` stay on this device. */
@@ -155,6 +201,8 @@ export interface SyncOptions {
 export interface Skipped {
   path: string
   reason: string
+  /** The names of the devices for which a handed path waits. */
+  awaits?: string[]
 }
 
 export interface Pending {
@@ -203,6 +251,12 @@ export interface FolderSync {
   paths(): Map<string, KnownFile | null>
   /** Resolves when the changes that the disk has reported are scanned and merged. */
   settle(): Promise<void>
+  /** Describes the exchange with the other writers. It is undefined if there are none. */
+  directStatus(): DirectStatus | undefined
+  /** Answers another device. @throws {CodedError} E_FOLDER_DENIED */
+  answer(request: DirectRequest, peerId: string): Promise<Uint8Array>
+  /** Tells the loop that a node has connected. */
+  meet(peerId: string): void
   /** What the last scan found in the directory. */
   known(): KnownFiles
   /** The version that this device saw last, even if that was before its start. */
@@ -215,7 +269,7 @@ export interface FolderSync {
   verify(signal: AbortSignal): Promise<void>
   /** A pause lasts across restarts. */
   pause(): Promise<void>
-  /** Also accepts the mass change that paused the folder, or the deletions that wait in a folder that is not paused. */
+  /** Also accepts the mass change that paused the folder, or the deletions and handed files that wait in a folder that is not paused. */
   resume(): Promise<void>
   /** Replaces the paths that this device holds. @param save - stores them for the next start */
   select(only: readonly string[], save: () => Promise<void>): Promise<void>

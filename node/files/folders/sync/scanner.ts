@@ -228,7 +228,7 @@ export class Scanner {
       const facts = await this.#folder.disk.stat(this.#folder.at(path))
       if (facts === undefined) return undefined
       if (this.ignores(path, facts.kind === 'directory')) return { kind: 'ignored' }
-      if (facts.kind === 'file' && this.#isNewLitter(path)) return { kind: 'ignored', isLitter: true }
+      if (facts.kind === 'file' && this.isNewLitter(path)) return { kind: 'ignored', isLitter: true }
       if (isTooDeep(path)) return blocked(TOO_DEEP)
       if (facts.kind === 'link' && !this.#folder.index.notes.syncsLinks) return foreign(UNSYNCED_LINK)
       if (facts.kind === 'special') return foreign('it is not a regular file')
@@ -241,7 +241,7 @@ export class Scanner {
   }
 
   /** Litter that is synced already stays so, like any other file. */
-  #isNewLitter(path: string): boolean {
+  isNewLitter(path: string): boolean {
     const { options, index } = this.#folder
     return options.ignoresLitter === true && index.base.get(path) === undefined && this.#isLitter(path, false)
   }

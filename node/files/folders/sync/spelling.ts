@@ -9,12 +9,13 @@ const isAscii = (name: string): boolean => /^[ -~]*$/.test(name)
  */
 export class Spelling {
   readonly #folder: Folder
-  /** The names that an interrupted round may have written, by directory. */
+  /** The names that an interrupted round may have written, and those that another device has handed over, by directory. */
   readonly #incoming: Map<string, string[]>
 
   constructor(folder: Folder) {
     this.#folder = folder
-    const paths = folder.index.notes.incoming.map(([path]) => path).filter((path) => !isAscii(path))
+    const { notes, handed } = folder.index
+    const paths = [...notes.incoming.map(([path]) => path), ...handed.keys()].filter((path) => !isAscii(path))
     this.#incoming = Map.groupBy(paths, parentOf)
   }
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { HandedPaths, type HandedUpdates } from './direct/handed.ts'
 import { readText, type Disk } from './disk.ts'
 import { Tree, type BaseEntry, type LocalFile } from './tree.ts'
 
@@ -41,9 +42,19 @@ interface Notes {
   markerFile: { ino: number; ctimeMs: number } | null
   /** How far the slow rereading of all files has come, from 0 to 1. */
   swept: number
+  /** What the home cell last said about who writes, and when. It is null for a folder that has only had one writer. */
+  sharing: { list: string; writers: string[]; isDirect: boolean; heardMs: number } | null
+  /** The devices that may have revisions of the handed paths. */
+  partners: string[]
 }
 
-type Update = Partial<Notes> & { entries?: Entries; ancestors?: Ancestors; reset?: true }
+type Update = Partial<Notes> & {
+  entries?: Entries
+  ancestors?: Ancestors
+  handed?: HandedUpdates
+  newPartners?: string[]
+  reset?: true
+}
 
 const FORMAT = 1
 const LINE_ENTRIES = 2000
@@ -66,6 +77,7 @@ export class SyncIndex {
    * when they return, and never justifies a deletion.
    */
   readonly ancestors = new Map<string, LocalFile>()
+  readonly handed = new HandedPaths()
   readonly notes: Notes = {
     counters: {},
     version: null,
@@ -77,6 +89,8 @@ export class SyncIndex {
     syncsLinks: false,
     markerFile: null,
     swept: 0,
+    sharing: null,
+    partners: [],
   }
   readonly #disk: Disk
   readonly #directory: string
@@ -104,7 +118,7 @@ export class SyncIndex {
   /** Makes an update durable, and only then applies it. */
   save(update: Update): Promise<void> {
     return this.#queue.run(async () => {
-      if (this.#logged > 3 * (this.base.size + this.ancestors.size) + LINE_ENTRIES) await this.#rewrite()
+      if (this.#logged > 3 * this.#size + LINE_ENTRIES) await this.#rewrite()
       const logged = this.#logged
       this.#logged = Infinity
       await this.#disk.append(join(this.#directory, 'index'), lineOf(update))
@@ -113,18 +127,31 @@ export class SyncIndex {
     })
   }
 
-  #apply({ entries = [], ancestors = [], reset, outgoing, ...notes }: Update & { outgoing?: Offer | null }): void {
-    if (reset === true) for (const known of [this.base, this.ancestors]) known.clear()
+  get #size(): number {
+    return this.base.size + this.ancestors.size + this.handed.size
+  }
+
+  #apply(update: Update & { outgoing?: Offer | null }): void {
+    const { entries = [], ancestors = [], handed = [], newPartners, reset, outgoing, ...notes } = update
+    if (reset === true) {
+      for (const known of [this.base, this.ancestors]) known.clear()
+      // Without a base, nothing can be handed over before the next merge with a version.
+      this.handed.apply(Array.from(this.handed.keys(), (path) => [path, null]))
+      this.notes.sharing &&= { ...this.notes.sharing, list: '' }
+    }
+    this.handed.apply(handed)
+    if (newPartners !== undefined) this.notes.partners = [...new Set([...this.notes.partners, ...newPartners])]
     for (const [path, entry] of entries) {
       this.base.set(path, entry ?? undefined)
       if (entry !== null) this.ancestors.delete(path)
+      if (this.handed.has(path)) this.handed.touch(path)
     }
     for (const [path, file] of ancestors) {
       if (file === null) this.ancestors.delete(path)
       else this.ancestors.set(path, { ...file, stamp: '' })
     }
     Object.assign(this.notes, notes)
-    this.#logged += 1 + entries.length + ancestors.length + (notes.incoming?.length ?? 0)
+    this.#logged += 1 + entries.length + ancestors.length + handed.length + (notes.incoming?.length ?? 0)
     for (const offer of notes.offers ?? []) this.#logged += offer.entries.length
     if (outgoing === undefined) return
     // Release 1d45bbe wrote this line. The log is written anew, so that a downgrade does not find the commit again.
@@ -138,7 +165,7 @@ export class SyncIndex {
     await this.#disk.create(temporary, this.#lines(), { mode: 0o600 })
     await this.#disk.rename(temporary, join(this.#directory, 'index'))
     await this.#disk.flushDirectory(this.#directory)
-    this.#logged = this.base.size + this.ancestors.size
+    this.#logged = this.#size
   }
 
   *#lines(): Generator<Uint8Array> {
@@ -150,5 +177,6 @@ export class SyncIndex {
     yield Buffer.from(lineOf({ entries }))
     for (const all = [...this.ancestors]; all.length > 0;)
       yield Buffer.from(lineOf({ ancestors: all.splice(-LINE_ENTRIES) }))
+    for (const all = [...this.handed]; all.length > 0;) yield Buffer.from(lineOf({ handed: all.splice(-LINE_ENTRIES) }))
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The only code that deletes what was a person's file. It believes neither the planner nor the index: it hashes each file
- * itself, and lets it go only after the home cell has hashed its copy of that content too.
+ * itself, and lets it go only after the home cell has hashed its copy of that content too. The one exception is a
+ * file that was handed between devices, and that a person has replaced before any version had it.
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -24,7 +25,7 @@ const LOW_WATER = 0.9
 const RECENT_MS = 60_000
 
 /** A file is called `TIME-ID`, and gets its hash as a suffix once it was found. `TIME-ID.path` says where it was. */
-const NAME = /^(\d+)-([0-9a-f]{12})(?:\.([0-9a-f]{64})|(\.litter))?$/
+const NAME = /^(\d+)-([0-9a-f]{12})(?:\.([0-9a-f]{64})|(\.litter)|\.superseded-([0-9a-f]{64}))?$/
 
 export interface Trashed {
   id: string
@@ -32,6 +33,8 @@ export interface Trashed {
   size: number
   /** The hash that was found in a stored version. */
   storedAs?: string | undefined
+  /** The hash of the content that a later edit on another device has replaced. */
+  supersededAs?: string | undefined
   /** The hash that the file had when it was last read. */
   hash?: string | undefined
   /** The size and time that the file had then. */
@@ -48,7 +51,10 @@ type OnFailure = (file: Trashed, error: unknown) => void
 const isFull = (error: unknown): boolean => ['ENOSPC', 'EDQUOT'].includes(codeOf(error))
 /** The other facts change with each rename. */
 const stampOf = ({ size, mtimeMs }: Facts): string => `${size}:${mtimeMs}`
-const isUnsought = ({ storedAs, fault, isLitter }: Trashed): boolean => !storedAs && !fault && !isLitter
+/** The file may expire for as long as it has this hash. */
+const spareHashOf = ({ storedAs, supersededAs }: Trashed): string | undefined => storedAs ?? supersededAs
+const isDeletable = (file: Trashed): boolean => spareHashOf(file) !== undefined || file.isLitter === true
+const isUnsought = (file: Trashed): boolean => !isDeletable(file) && !file.fault
 
 export class Trash {
   readonly #disk: Disk
@@ -62,6 +68,8 @@ export class Trash {
   readonly #searching = new Semaphore(1)
   /** The versions to look into first. */
   likely: string[] = []
+  /** When the home cell was last found to be away. No search can end meanwhile. */
+  awayMs = 0
 
   /** @param newest - follows the newest version, and is empty until the home cell has answered */
   constructor(disk: Disk, options: SyncOptions, newest: Tree<RemoteEntry>) {
@@ -79,7 +87,8 @@ export class Trash {
   /** Counts the files that were not found, or whose search has not ended in time. */
   get unstored(): number {
     const overdue = this.#options.clock.now() - SEARCH_MS
-    return this.files.filter((file) => file.fault !== undefined || (isUnsought(file) && file.atMs < overdue)).length
+    const isLate = ({ atMs }: Trashed): boolean => Math.max(atMs, this.awayMs) < overdue
+    return this.files.filter((file) => file.fault !== undefined || (isUnsought(file) && isLate(file))).length
   }
 
   get hasUnsought(): boolean {
@@ -91,19 +100,24 @@ export class Trash {
     return this.#changing.run(async () => {
       const known = new Map(this.files.map((file) => [this.placeOf(file), file]))
       for (const name of (await this.#disk.list(this.#directory).catch(unlessAbsent))?.keys() ?? []) {
-        const [, at, id, storedAs, litter] = NAME.exec(name) ?? []
+        const [, at, id, storedAs, litter, supersededAs] = NAME.exec(name) ?? []
         if (id === undefined || known.delete(join(this.#directory, name))) continue
         const facts = await this.#disk.stat(join(this.#directory, name))
         if (facts === undefined) continue
         const stamp = facts.mtimeMs < Number(at) - RECENT_MS ? stampOf(facts) : undefined
-        this.#files.add({ id, atMs: Number(at), size: facts.size, storedAs, stamp, isLitter: litter !== undefined })
+        const marks = { storedAs, supersededAs, isLitter: litter !== undefined }
+        this.#files.add({ id, atMs: Number(at), size: facts.size, stamp, ...marks })
       }
       for (const file of known.values()) this.#files.delete(file)
     })
   }
 
   /** Takes the file at `place`, which had the given path in the folder. */
-  async put(place: string, path: string, known: Pick<Trashed, 'hash' | 'isLitter'> = {}): Promise<void> {
+  async put(
+    place: string,
+    path: string,
+    known: Pick<Trashed, 'hash' | 'isLitter' | 'supersededAs'> = {},
+  ): Promise<void> {
     const size = (await this.#disk.stat(place))?.size ?? 0
     const file = { id: randomBytes(6).toString('hex'), atMs: Math.floor(this.#options.clock.now()), size, ...known }
     await ensureDirectory(this.#disk, this.#directory, 0o700)
@@ -123,8 +137,8 @@ export class Trash {
     return path.split('/').some((name) => faultOfListing([name]) !== undefined) ? `unnamed-${file.id}` : path
   }
 
-  placeOf({ atMs, id, storedAs, isLitter }: Trashed): string {
-    const suffix = isLitter ? 'litter' : storedAs
+  placeOf({ atMs, id, storedAs, supersededAs, isLitter }: Trashed): string {
+    const suffix = isLitter ? 'litter' : (storedAs ?? (supersededAs && `superseded-${supersededAs}`))
     return join(this.#directory, `${atMs}-${id}${suffix === undefined ? '' : `.${suffix}`}`)
   }
 
@@ -141,9 +155,10 @@ export class Trash {
       const facts = await this.#disk.stat(this.placeOf(file))
       const isUntouched = facts === undefined || (reading === 'changed' && stampOf(facts) === file.stamp)
       file.size = facts?.size ?? file.size
-      if (file.storedAs === undefined) continue
+      const hash = spareHashOf(file)
+      if (hash === undefined) continue
       if (open.has(file)) await this.#unmark(file, 'open')
-      else if (!isUntouched && (await this.#hashOf(file, signal)) !== file.storedAs) await this.#unmark(file, undefined)
+      else if (!isUntouched && (await this.#hashOf(file, signal)) !== hash) await this.#unmark(file, undefined)
     }
   }
 
@@ -184,8 +199,8 @@ export class Trash {
     // The versions of an old file have expired with it, unless the device has only left the file out.
     const isUnknown = this.#newest.size === 0 && (this.#options.only?.length ?? 0) > 0
     const current = this.#currentPaths(old.map(({ storedAs }) => storedAs))
-    const expired = old.filter(({ storedAs }) => !isUnknown && !current.has(storedAs))
-    await remove([...new Set([...expired, ...excess.filter(({ isLitter }) => isLitter)])])
+    const expired = old.filter(({ storedAs }) => storedAs === undefined || (!isUnknown && !current.has(storedAs)))
+    await remove([...new Set([...expired, ...excess.filter(({ storedAs }) => storedAs === undefined)])])
     const rest = [...new Set([...old, ...excess])].filter((file) => this.#files.has(file))
     const { readable, unlisted } = await this.#recheck(rest, signal)
     const keptSince = unlisted.length === 0 ? 0 : clock.cutoff(await store.copies.keptMs(signal))
@@ -203,7 +218,7 @@ export class Trash {
   }
 
   #deletable(): Trashed[] {
-    return this.files.filter(({ storedAs, isLitter }) => storedAs !== undefined || isLitter)
+    return this.files.filter(isDeletable)
   }
 
   /** Returns the oldest files that must leave to bring the trash within its limits. */
@@ -262,10 +277,10 @@ export class Trash {
   /** A program that had a file open may have written to it since it was found. @returns the files that are gone */
   async #removeUnchanged(files: Trashed[], signal: AbortSignal, onFailure: OnFailure): Promise<Trashed[]> {
     const [open, gone] = [await this.#openAmong(files), [] as Trashed[]]
-    for (const file of files.filter(({ storedAs, isLitter }) => storedAs !== undefined || isLitter)) {
+    for (const file of files.filter(isDeletable)) {
       try {
         if (!file.isLitter && open.has(file)) await this.#unmark(file, 'open')
-        else if (file.isLitter || (await this.#hashOf(file, signal)) === file.storedAs)
+        else if (file.isLitter || (await this.#hashOf(file, signal)) === spareHashOf(file))
           await this.remove(file).then(() => gone.push(file))
         else await this.#unmark(file, undefined)
       } catch (error) {
@@ -287,16 +302,17 @@ export class Trash {
   }
 
   #mark(file: Trashed, storedAs: string | undefined): Promise<void> {
+    const marks = { storedAs, supersededAs: undefined }
     return this.#change(file, async () => {
       if ((await this.#disk.stat(this.placeOf(file))) === undefined) this.#files.delete(file)
-      else await this.#disk.rename(this.placeOf(file), this.placeOf({ ...file, storedAs }))
-      file.storedAs = storedAs
+      else await this.#disk.rename(this.placeOf(file), this.placeOf({ ...file, ...marks }))
+      Object.assign(file, marks)
     })
   }
 
   /** Without a fault, the next search looks for the file again. */
   async #unmark(file: Trashed, fault: Trashed['fault']): Promise<void> {
-    file.hash ??= file.storedAs
+    file.hash ??= spareHashOf(file)
     await this.#mark(file, undefined)
     file.fault = fault
   }

@@ -6,7 +6,7 @@ import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
 import { OpenFiles } from './open-files.ts'
 import { isPrivate, permissionsFor, privacy } from './permissions.ts'
-import type { StoredFile } from './ports.ts'
+import type { StoredFile, VersionReader } from './ports.ts'
 import { createLink, kindOnDisk, linkageOf } from './symlinks.ts'
 import { childOf, directoryOf, nameOf, parentOf, same } from './tree.ts'
 import type { LocalDirectory, LocalFile } from './tree.ts'
@@ -20,6 +20,8 @@ interface Filling {
   /** A path whose file may have some or all of the content. */
   model?: string
   onBytes?: (bytes: number) => void
+  /** Where the content comes from. The default is the stored versions. */
+  reader?: Omit<VersionReader, 'list'>
 }
 
 /**
@@ -143,14 +145,11 @@ export class Writer {
     }
   }
 
-  async makeDirectory(path: string): Promise<LocalDirectory> {
-    const { disk, remote } = this.#folder
+  async makeDirectory(path: string, isClosed = isPrivate(this.#folder.remote.get(path))): Promise<LocalDirectory> {
+    const { disk } = this.#folder
     await this.#checkFree(path)
     await this.#folder.checkDirectories(parentOf(path))
-    await disk.mkdir(
-      this.#folder.at(path),
-      permissionsFor(privacy(isPrivate(remote.get(path))), this.origins.get(path)),
-    )
+    await disk.mkdir(this.#folder.at(path), permissionsFor(privacy(isClosed), this.origins.get(path)))
     return directoryOf(this.#folder.privacyOf(await disk.stat(this.#folder.at(path))))
   }
 
@@ -172,18 +171,18 @@ export class Writer {
   /** Writes the content to a new file. The model may have changed since the scan, so only the hash vouches for the result. */
   async #fill(
     file: StoredFile,
-    { model, onBytes = () => undefined }: Filling,
+    { model, onBytes = () => undefined, reader = this.#folder.options.store }: Filling,
     { temporary, permissions }: { temporary: string; permissions: Permissions },
     signal: AbortSignal,
   ): Promise<void> {
-    const { disk, local, options } = this.#folder
-    if (file.isLink) return createLink(disk, temporary, file, options.store.read(file, signal))
+    const { disk, local } = this.#folder
+    if (file.isLink) return createLink(disk, temporary, file, reader.read(file, signal))
     const how = { ...permissions, mtimeMs: file.mtimeMs }
     const create = (content: AsyncIterable<Uint8Array>): Promise<void> =>
       disk.create(temporary, counted(verified(content, file), onBytes), how)
     const own = model === undefined ? undefined : local.get(model)
     if (own?.kind !== 'file' || own.isLink)
-      return disk.create(temporary, contentOf({ disk, reader: options.store }, file, signal, onBytes), how)
+      return disk.create(temporary, contentOf({ disk, reader }, file, signal, onBytes), how)
     const place = this.#folder.at(model!)
     async function* content(): AsyncGenerator<Uint8Array> {
       for await (const chunk of disk.read(place, file.size)) yield (signal.throwIfAborted(), chunk)
@@ -196,7 +195,7 @@ export class Writer {
         await disk.unlink(temporary).catch(unlessAbsent)
       }
     const slice = (offset: number, length: number): Promise<Uint8Array> => disk.slice(place, offset, length)
-    return create(options.store.read(file, signal, { size: own.size, content, slice }))
+    return create(reader.read(file, signal, { size: own.size, content, slice }))
   }
 
   /** Tells whether a move had already linked this very file to its new name. */
@@ -279,9 +278,10 @@ export class Writer {
         () => true,
         () => false,
       ))
-    if (path !== undefined && hash !== undefined && hash === synced) {
+    const isSuperseded = hash !== undefined && hash === this.#folder.index.handed.get(path ?? '')?.superseded
+    if (path !== undefined && hash !== undefined && (hash === synced || isSuperseded)) {
       if (isDone || !isReachable || (await disk.stat(this.#folder.at(path))) !== undefined) {
-        await this.#folder.trash.put(aside, path, { hash })
+        await this.#folder.trash.put(aside, path, { hash, ...(isSuperseded && { supersededAs: hash }) })
         return true
       }
     }

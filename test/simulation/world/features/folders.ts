@@ -1,6 +1,7 @@
 /** People edit and share one folder at a time. No content that nobody gave up may be missing from their disks. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { checkVersions, converge, isBeyondRepair, listFolders, mendDevice } from '../folders/checks.ts'
+import { editInTurn } from '../folders/in-turn.ts'
 import { Folder } from '../folders/model.ts'
 import { NEW_OPERATOR, NEW_VOTER, typeOnAny } from '../joining.ts'
 import { DAY_MS, Period } from '../period.ts'
@@ -9,6 +10,7 @@ import { canWrite, explain, isFull, isRunning, type World } from '../world.ts'
 
 const ADD = '{node} adds a folder'
 const SHARE = '{node} shares the folder with {node} as writer'
+const NEW_LAPTOP = '{new} joins {node} as a sleeper'
 const CONFLICTING = ['all devices save notes', '10 s pass']
 /** All devices use these paths, so that edits collide. `plans` is a file at some times and a directory at others. */
 const PATHS = '{notes|notes|work/report|plans|plans/trip}'
@@ -175,6 +177,15 @@ export function createFeature(world: World): Feature {
           return delay(SCAN_MS)
         },
       },
+      '{node} and {node} edit {notes|work/report|plans/trip} in turn {1..4} times while the home cell is off': {
+        kind: 'folders',
+        needs: [ADD, NEW_LAPTOP, NEW_LAPTOP, SHARE, SHARE, SHARE],
+        weight: 12,
+        lastsMs: 20_000,
+        allows: (one, other) => one !== other && [one, other].every((node) => isDevice(node) && node.kind !== 'voter'),
+        run: (one, other, path, turns) => editInTurn(world, folder!, [one, other], path, turns),
+      },
+      '{node} turns direct sync {on|on|off}': onDevice(0.3, (node, state) => folder!.type(node, 'direct', state)),
       '{node} saves an album of {2..8} files': {
         kind: 'folders',
         needs: [ADD],

@@ -6,6 +6,10 @@ export const deFolders = {
   offline: 'offline',
   'Syncing continues when this device reaches the folder’s home cell again.':
     'Der Abgleich geht weiter, sobald dieses Gerät die Heimatzelle des Ordners wieder erreicht.',
+  'This device is level with {0}. They sync directly until the home cell is back.':
+    'Dieses Gerät hat denselben Stand wie {0}. Sie gleichen sich direkt ab, bis die Heimatzelle zurück ist.',
+  'Changes that wait for the home cell: {0}': 'Änderungen, die auf die Heimatzelle warten: {0}',
+  'Changes that wait': 'Wartende Änderungen',
   'waiting for {0}': 'wartet auf {0}',
   '{0} (versions behind: {1})': '{0} (fehlende Versionen: {1})',
   incomplete: 'unvollständig',

@@ -10,16 +10,18 @@ import { amount, skippedLines } from '../text.ts'
 const KEPT =
   'A kept file may be the only copy. "kairos folder trash restore" brings it back, and "empty" without --stored deletes it.'
 
-const rowOf = ({ id, at, size, stored, litter, path }: routes.TrashedFile): string[] => [
+const rowOf = ({ id, at, size, stored, litter, superseded, path }: routes.TrashedFile): string[] => [
   id,
   at,
   humanSize(size),
-  stored ? 'yes' : litter ? 'litter' : 'NO',
+  stored ? 'yes' : litter ? 'litter' : superseded ? 'superseded' : 'NO',
   printable(path),
 ]
 
 function listText(files: routes.TrashedFile[]): string {
-  const reasons = files.flatMap(({ id, reason }) => (reason === undefined ? [] : `${id} is not stored: ${reason}`))
+  const reasons = files.flatMap(({ id, reason, superseded }) =>
+    reason === undefined || superseded ? [] : `${id} is not stored: ${reason}`,
+  )
   const rows = table(['ID', 'TIME', 'SIZE', 'STORED', 'PATH'], files.map(rowOf))
   return reasons.length === 0 ? rows : [rows.trimEnd(), '', ...reasons].join('\n')
 }
@@ -40,7 +42,7 @@ export function trashVerbs(folder: Command, io: Io): void {
     examples: ['kairos folder trash restore photos 2025/beach.jpg', 'kairos folder trash restore photos'],
     text: ({ restored, skipped }) =>
       [...restored.map((path) => printable(`restored ${path}`)), ...skippedLines(skipped)].join('\n') ||
-      'Nothing was restored, because every file in the trash is also in a stored version. Name a file, a directory, or "." for everything.',
+      'Nothing was restored, because every file in the trash is also in a stored version, or has a later edit. Name a file, a directory, or "." for everything.',
     exitCode: ({ skipped }) => (skipped.length > 0 ? EXIT.error : EXIT.ok),
   })
   routeVerb(trash, io, routes.emptyFolderTrash, {

@@ -44,7 +44,7 @@ function syncVerbs(folder: Command, io: Io): void {
   })
   routeVerb(folder, io, routes.resumeFolder, {
     name: 'resume',
-    description: 'sync a paused folder again, and accept the changes that paused it or the deletions that wait',
+    description: 'sync a paused folder again, and accept the changes that paused it or that wait',
     examples: ['kairos folder resume photos'],
     text: ({ name }) => printable(`${name} is resumed`),
   })
@@ -78,6 +78,21 @@ function symlinksVerb(folder: Command, io: Io): void {
     text: ({ name, symlinks }) =>
       printable(
         symlinks ? `${name} syncs symbolic links` : `${name} skips symbolic links; those on the disks stay there`,
+      ),
+  })
+}
+
+function directVerb(folder: Command, io: Io): void {
+  routeVerb(folder, io, routes.setFolderDirectSync, {
+    name: 'direct',
+    arguments: ['name', 'state'],
+    description: 'allow or forbid that writers hand files to each other while the home cell is away',
+    examples: ['kairos folder direct photos off', 'kairos folder direct photos on'],
+    text: ({ name, direct }) =>
+      printable(
+        direct
+          ? `the writers of ${name} hand files to each other while the home cell is away`
+          : `${name} syncs only through its home cell; a device that is away learns this when it returns`,
       ),
   })
 }
@@ -173,6 +188,7 @@ export const register: Register = (program, io) => {
   statusVerb(folder, io)
   settleVerb(folder, io)
   symlinksVerb(folder, io)
+  directVerb(folder, io)
   trashVerbs(folder, io)
   readVerbs(folder, io)
   pruningVerbs(folder, io)

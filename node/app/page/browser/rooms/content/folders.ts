@@ -45,8 +45,16 @@ const isCutOff = ({ state, causes = [] }: FolderRow): boolean =>
 
 function reasonOf(folder: FolderRow): TemplateResult | typeof nothing {
   if (folder.reason === null || isPausedByHand(folder)) return nothing
-  const later = t('Syncing continues when this device reaches the folder’s home cell again.')
-  return html`<p>${isCutOff(folder) ? later : withCommands(sentence(folder.reason))}</p>`
+  if (!isCutOff(folder)) return html`<p>${withCommands(sentence(folder.reason))}</p>`
+  const { levelWith = [], waitingChanges = 0 } = folder
+  return html`<p>
+    ${
+      levelWith.length === 0
+        ? t('Syncing continues when this device reaches the folder’s home cell again.')
+        : t('This device is level with {0}. They sync directly until the home cell is back.', list(levelWith))
+    }
+    ${waitingChanges === 0 ? nothing : t('Changes that wait for the home cell: {0}', count(waitingChanges))}
+  </p>`
 }
 
 function listOf(title: string, items: readonly unknown[]): TemplateResult | typeof nothing {
@@ -88,7 +96,7 @@ class FolderDetails extends Room {
   readonly #trash = new Live(this, (signal) => get<typeof listFolderTrash>(this.#path('/trash'), {} as never, signal))
   readonly #action = new Action(this)
 
-  #trashed({ id, path, at, stored, litter }: TrashedFile): TemplateResult {
+  #trashed({ id, path, at, stored, litter, superseded }: TrashedFile): TemplateResult {
     const restore = async (): Promise<void> => {
       const { skipped } = await post<typeof restoreFolderTrash>(this.#path('/trash/restore'), { file: id } as never)
       if (skipped[0] !== undefined) throw new Error(skipped[0].reason)
@@ -96,7 +104,7 @@ class FolderDetails extends Room {
     }
     return html`<bdi>${path}</bdi>
       <span class="quiet">${date(at)}</span>
-      ${stored || litter ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
+      ${stored || litter || superseded ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
       ${this.canChange ? html`<button class="link" aria-label=${t('Put back {0}', path)} @click=${() => this.#action.run(restore)}>${t('Put back')}</button>` : nothing}`
   }
 
@@ -123,7 +131,7 @@ class FolderDetails extends Room {
   }
 }
 
-/** The conflicts and the skipped files of one folder. It is on the page only while there are some. */
+/** The conflicts, the skipped files and the changes that wait of one folder. It is on the page only while there are some. */
 class FolderConflicts extends Room {
   name!: string
   readonly #status = new Live(
@@ -141,10 +149,11 @@ class FolderConflicts extends Room {
         <span class="quiet">${t('was also changed on {0}.', device)}</span>
         ${this.canChange ? html`<button class="link" aria-label=${t('Settle the conflict of {0}', original)} @click=${settle}>${t('Settle…')}</button>` : nothing}`
     }
-    const { conflicts = [], skipped = [] } = this.#status.value ?? {}
-    const reasons = skipped.map(({ path, reason }) => html`<code>${path}</code>: ${reason}`)
+    const { conflicts = [], skipped = [], direct } = this.#status.value ?? {}
+    const explain = ({ path, reason }: (typeof skipped)[number]) => html`<code>${path}</code>: ${reason}`
     return html`${problem(this.#status.error)} ${listOf(t('Conflicts'), conflicts.map(item))}
-    ${listOf(t('Skipped files'), reasons)}`
+    ${listOf(t('Skipped files'), skipped.map(explain))}
+    ${listOf(t('Changes that wait'), (direct?.waiting ?? []).map(explain))}`
   }
 }
 
@@ -210,7 +219,7 @@ class SyncedFolders extends Room {
   }
 
   #item(folder: FolderRow): TemplateResult {
-    const { id, name, directory, state, version, pending, conflictCopies } = folder
+    const { id, name, directory, state, version, pending, conflictCopies, waitingChanges = 0 } = folder
     if (state === 'incomplete') this.#incomplete.add(id)
     if (state === 'in sync') this.#incomplete.delete(id)
     const away = folder.waitingFor === undefined ? t('offline') : t('waiting for {0}', list(folder.waitingFor))
@@ -259,7 +268,7 @@ class SyncedFolders extends Room {
       }
       ${folder.only === undefined ? nothing : html`<p class="quiet">${t('This device holds only {0}.', list(folder.only))}</p>`}
       ${reasonOf(folder)}
-      ${conflictCopies === 0 && !this.#incomplete.has(id) ? nothing : keyed(conflictCopies, conflicts)}
+      ${conflictCopies + waitingChanges === 0 && !this.#incomplete.has(id) ? nothing : keyed(`${conflictCopies} ${waitingChanges}`, conflicts)}
       <details @toggle=${(event: ToggleEvent) => this.#toggled(id, event.newState === 'open')}>
         <summary>${t('Copies and history')}</summary>
         ${this.#opened.has(id) ? details : nothing}

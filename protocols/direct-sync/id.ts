@@ -1,0 +1,1 @@
+export const DIRECT_SYNC_PROTOCOL = '/kairos/direct-sync/1.0.0'

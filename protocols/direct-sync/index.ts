@@ -1,0 +1,2 @@
+export * from './exchange.ts'
+export { DIRECT_SYNC_PROTOCOL } from './id.ts'

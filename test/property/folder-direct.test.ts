@@ -1,0 +1,57 @@
+import { expect } from 'chai'
+import { DirectSync } from '../../node/files/folders/sync/direct/direct-sync.ts'
+import { Edits } from '../../node/files/folders/sync/direct/edits.ts'
+import { Return } from '../../node/files/folders/sync/direct/return.ts'
+import { AtOnce, InTurn, play } from '../helpers/content/folder-stories.ts'
+import { inFull } from '../helpers/in-full.ts'
+import { rounds, SEED } from '../helpers/seeds.ts'
+
+/** Each defect replaces one method, and names the story that must notice it. */
+const DEFECTS: Record<string, [typeof InTurn | typeof AtOnce, object, string, (original: any) => unknown]> = {
+  'the return ignores the commits of other devices': [InTurn, Return.prototype, 'rebase', () => async () => {}],
+  'no path waits for another device': [InTurn, Return.prototype, 'findWaiting', () => async () => {}],
+  'the merge leaves revisions in place': [AtOnce, DirectSync.prototype, 'notePlan', () => async () => {}],
+  'a change claims to follow every other': [
+    AtOnce,
+    Edits.prototype,
+    'current',
+    (current) =>
+      function (this: Edits, path: string) {
+        const revision = current.call(this, path)
+        return {
+          ...revision,
+          vector:
+            revision.author === ''
+              ? {}
+              : { ['0'.repeat(16)]: Object.values(revision.vector).reduce((a: any, b: any) => a + b) },
+        }
+      },
+  ],
+}
+
+describe('direct sync in a simulation', function () {
+  this.timeout(rounds(120_000, 120_000))
+
+  it('leaves no conflict copy and brings nothing back if the edits follow each other', async () => {
+    for (let seed = SEED; seed < SEED + rounds(40, 1); seed++) await play(InTurn, seed)
+  })
+
+  it('loses no edit and ends equal under edits at once, kills, removals and rollbacks', async () => {
+    for (let seed = SEED; seed < SEED + rounds(40, 1); seed++) await play(AtOnce, seed)
+  })
+
+  for (const [defect, [Kind, owner, method, plant]] of Object.entries(DEFECTS)) {
+    inFull.it(`notices when ${defect}`, async () => {
+      const original = owner[method]
+      let failure: Error | undefined
+      owner[method] = plant(original)
+      try {
+        for (let seed = 1; seed <= 200 && failure === undefined; seed++)
+          await play(Kind, seed).catch((error: Error) => (failure = error))
+      } finally {
+        owner[method] = original
+      }
+      expect(failure?.message).to.match(/lost edits|the last edits/)
+    })
+  }
+})

@@ -1,0 +1,254 @@
+import { expect } from 'chai'
+import { MAX_ACTORS } from '../../../../protocols/direct-sync/index.ts'
+import { MAX_HANDED } from '../../../../node/files/folders/sync/direct/handed.ts'
+import { DAY_MS, Household, type Laptop } from '../../../helpers/content/folder-household.ts'
+import { inFull } from '../../../helpers/in-full.ts'
+import { diskError } from '../../../helpers/storage/memory-disk.ts'
+
+const { signal } = new AbortController()
+const numbered = (count: number, text: string) =>
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [`n${at}`, `${text} ${at}`]))
+
+describe('direct sync', () => {
+  let home: Household
+  let [ash, bay, cob]: Laptop[] = []
+
+  async function begin(files: Record<string, string> = { doc: 'first' }): Promise<void> {
+    home = new Household(['ash', 'bay', 'cob'])
+    ;[ash, bay, cob] = home.devices
+    ash.write(files)
+    await home.settle()
+    home.setHome(false)
+    cob.place = undefined
+  }
+  async function edit(device: Laptop, files: Record<string, string>): Promise<void> {
+    device.write(files)
+    await home.settle()
+  }
+  /** Only these devices are awake, and they reach the home cell. */
+  async function returnOnly(...awake: Laptop[]): Promise<void> {
+    home.setHome(true)
+    for (const device of home.devices) device.place = awake.includes(device) ? 'table' : undefined
+    await home.settle()
+  }
+  beforeEach(() => begin())
+
+  describe('on the return', () => {
+    it('lets a receiver wait for the author, who has deleted the file since', async () => {
+      await edit(ash, { draft: 'mistake' })
+      ash.remove('draft')
+      await returnOnly(bay)
+      expect(home.versions.contents()).to.deep.equal({ doc: 'first' })
+      expect(bay.merger!.skipped.map(({ path, awaits }) => [path, awaits])).to.deep.equal([['draft', ['ash']]])
+      await returnOnly(ash, bay)
+      expect([bay.files, home.versions.contents()]).to.deep.equal([{ doc: 'first' }, { doc: 'first' }])
+    })
+
+    it('never commits a file that its author has ignored since', async () => {
+      await edit(ash, { secret: 'key' })
+      ash.write({ '.kairosignore': 'secret' })
+      await returnOnly(bay, ash)
+      expect([...home.versions.blobs.values()].map(String)).not.to.include('key')
+      expect([ash.files['secret'], bay.files['secret']]).to.deep.equal(['key', 'key'])
+    })
+
+    for (const [when, end] of Object.entries({
+      'after seven days': () => home.pass(7 * DAY_MS),
+      'when a person resumes the folder': () => bay.merger!.acceptDeletions(),
+    }))
+      it(`commits the file of an author that stays away ${when}`, async () => {
+        await edit(ash, { draft: 'only here' })
+        await returnOnly(bay)
+        home.pass(DAY_MS)
+        await home.settle()
+        expect(home.versions.contents()).not.to.have.property('draft')
+        end()
+        await home.settle()
+        expect(home.versions.contents()).to.have.property('draft', 'only here')
+      })
+
+    it('passes a commit from one laptop to the other through a device that stays on', async () => {
+      await edit(ash, { doc: 'second' })
+      ash.place = undefined
+      await edit(bay, { doc: 'third' })
+      await returnOnly(bay, cob)
+      await returnOnly(ash, cob)
+      expect(ash.files).to.deep.equal({ doc: 'third' })
+    })
+
+    it('keeps both of two edits at once, with one conflict copy', async () => {
+      cob.place = 'table'
+      ash.write({ doc: 'by ash' })
+      await edit(bay, { doc: 'by bay' })
+      expect(ash.direct.waiting).to.have.length(1)
+      expect(ash.direct.waiting[0]!.reason).to.match(/changed both here and on/)
+      await returnOnly(bay)
+      await returnOnly(cob, ash, bay)
+      expect(Object.values(cob.files).sort()).to.deep.equal(['by ash', 'by bay'])
+    })
+
+    it('leaves no conflict copy if the home cell went away in the middle of a commit', async () => {
+      ash.reachesHome = true
+      ash.disk.before = (call) => {
+        if (call === 'commit') queueMicrotask(() => (ash.reachesHome = false))
+        if (call === 'committed') throw Object.assign(new Error('gone'), { code: 'E_PEER_UNREACHABLE' })
+      }
+      await edit(ash, { doc: 'second' })
+      ash.disk.before = () => {}
+      await edit(ash, { doc: 'third' })
+      await edit(bay, { doc: 'fourth' })
+      expect(home.versions.contents()).to.deep.equal({ doc: 'second' })
+      await returnOnly(bay, ash)
+      expect(home.versions.contents()).to.deep.equal({ doc: 'fourth' })
+    })
+
+    it('forgets the handed paths after 30 days, and lets superseded files leave the trash', async () => {
+      await edit(ash, { doc: 'second' })
+      await edit(ash, { doc: 'third' })
+      home.pass(DAY_MS)
+      await home.settle()
+      expect([bay.trash.files.length, bay.trash.unstored]).to.deep.equal([2, 0])
+      await returnOnly(ash, bay)
+      await bay.trash.search(signal)
+      home.pass(31 * DAY_MS)
+      await home.settle()
+      await bay.trash.trim(signal)
+      const { handed, notes } = bay.merger!.folder.index
+      expect([bay.trash.files, handed.size, notes.partners]).to.deep.equal([[], 0, []])
+    })
+
+    it('keeps a superseded file to which a program has written in the trash', async () => {
+      await edit(ash, { doc: 'second' })
+      await edit(ash, { doc: 'third' })
+      const superseded = bay.trash.files.find(({ supersededAs }) => supersededAs)!
+      bay.disk.write(bay.trash.placeOf(superseded), 'written later')
+      await returnOnly(ash, bay)
+      home.pass(31 * DAY_MS)
+      await bay.trash.trim(signal)
+      expect(bay.disk.find(bay.trash.placeOf(superseded))!.data.toString()).to.equal('written later')
+    })
+  })
+
+  describe('hands nothing', () => {
+    async function changeAccess(writers: string[], isDirect: boolean | undefined, ...told: Laptop[]): Promise<void> {
+      home.share(writers, isDirect)
+      await returnOnly(...told)
+      home.setHome(false)
+      for (const device of home.devices) device.place = 'table'
+    }
+    async function expectNothingPasses(): Promise<void> {
+      ash.write({ 'of ash': 'new' })
+      await edit(bay, { 'of bay': 'new' })
+      expect([Object.keys(ash.files), Object.keys(bay.files)]).to.deep.equal([
+        ['doc', 'of ash'],
+        ['doc', 'of bay'],
+      ])
+    }
+
+    it('between a writer and a device that it knows as removed, also by way of a third', async () => {
+      await changeAccess(['ash', 'cob'], undefined, ash)
+      await expectNothingPasses()
+    })
+
+    it('once an owner has turned it off, even if a later list leaves the setting out', async () => {
+      await changeAccess(['ash', 'bay'], false, ash, bay)
+      await changeAccess(['ash', 'bay'], undefined, ash, bay)
+      await expectNothingPasses()
+      expect(ash.direct.obstacle).to.equal('an owner has turned it off')
+    })
+
+    it('after 30 days without the home cell', async () => {
+      home.pass(31 * DAY_MS)
+      await expectNothingPasses()
+      expect(ash.direct.obstacle).to.match(/30 days/)
+    })
+
+    it('that is not on offer, or lies outside the folder', async () => {
+      await edit(ash, { draft: 'new' })
+      const { list } = ash.merger!.folder.index.notes.sharing!
+      for (const path of ['doc', '../state/index', '.kairos-folder/id']) {
+        const { hash = '' } = (ash.merger!.folder.local.get(path) ?? {}) as any
+        const asked = ash.merger!.direct!.meetings.answer({ op: 'read', id: '', list, path, hash, offset: 0 }, 'bay')
+        expect(await asked.catch(({ code }) => code)).to.equal('E_FOLDER_DENIED')
+      }
+    })
+  })
+
+  describe('applies the rules of a version', () => {
+    it('to ignored files and selections', async () => {
+      bay.only = ['work']
+      bay.kill()
+      await edit(ash, { '.kairosignore': '*.tmp', 'work/a': 'a', 'work/a.tmp': 'b', 'play/b': 'c' })
+      expect(Object.keys(bay.files).sort()).to.deep.equal(['.kairosignore', 'doc', 'work', 'work/a'])
+    })
+
+    it('to private files and directories', async () => {
+      ash.write({ 'keys/id': 'key' })
+      ash.disk.find('/f/keys')!.mode = 0o700
+      ash.disk.find('/f/keys/id')!.mode = 0o600
+      const modes = new Map<string, number | undefined>()
+      const mkdir = bay.disk.mkdir.bind(bay.disk)
+      bay.disk.mkdir = (path, permissions?) => (modes.set(path, permissions?.mode), mkdir(path))
+      await home.settle()
+      expect([modes.get('/f/keys'), bay.disk.find('/f/keys/id')!.mode]).to.deep.equal([0o700, 0o600])
+    })
+
+    it('to a file that a program has open, and to a full disk', async () => {
+      Object.assign(bay.disk, { writers: async () => new Map([['/f/doc', 'editor']]) })
+      bay.disk.before = (call, path) => {
+        if (call === 'write' && path.includes('/new-')) throw diskError('ENOSPC')
+      }
+      await edit(ash, { doc: 'second', film: 'large' })
+      expect(bay.files).to.deep.equal({ doc: 'first' })
+      expect(bay.direct.waiting.map(({ reason }) => reason).join()).to.match(/editor has doc open.*disk is full/)
+      expect(ash.direct.devices[0]).to.include({ name: 'bay', state: 'different', differences: 2 })
+    })
+
+    inFull.it('to a mass change of files that no version has', async () => {
+      await edit(ash, numbered(120, 'new'))
+      ash.write(numbered(120, 'spoilt'))
+      expect(await ash.sync()).to.equal('mass change')
+      await bay.sync()
+      expect(bay.files).to.include(numbered(120, 'new'))
+    })
+
+    inFull.it('to a mass change, which pauses no other device once a person has accepted it', async () => {
+      await begin(numbered(120, 'old'))
+      await home.settle()
+      ash.write(numbered(120, 'new'))
+      expect(await ash.sync()).to.equal('mass change')
+      ash.merger!.acceptsMassChange = true
+      await home.settle()
+      expect(bay.files).to.deep.equal(numbered(120, 'new'))
+      home.setHome(true)
+      expect([await bay.sync(), await ash.sync()]).to.deep.equal(['settled', 'settled'])
+      expect(home.versions.contents()).to.deep.equal(numbered(120, 'new'))
+    })
+  })
+
+  it('leaves a rename of a stored file to the home cell', async () => {
+    ash.disk.move('/f/doc', '/f/report')
+    await home.settle()
+    expect(bay.files).to.deep.equal({ doc: 'first' })
+    expect(ash.direct.waiting.map(({ path }) => path).sort()).to.deep.equal(['doc', 'report'])
+  })
+
+  inFull.it('loses no edit when a path has been edited in more runs than a vector holds', async function () {
+    this.timeout(60_000)
+    for (let run = 0; run <= MAX_ACTORS; run++) {
+      ash.kill()
+      await edit(ash, { doc: `run ${run}` })
+    }
+    await returnOnly(ash, bay)
+    expect(bay.files['doc']).to.equal(`run ${MAX_ACTORS}`)
+  })
+
+  inFull.it('leaves the paths beyond its limit to the home cell', async function () {
+    this.timeout(240_000)
+    const count = MAX_HANDED - 97
+    await edit(ash, Object.fromEntries(Array.from({ length: count }, (_, at) => [`d${at % 100}/n${at}`, `${at}`])))
+    expect([Object.keys(bay.files).length, ash.direct.waiting.length]).to.deep.equal([MAX_HANDED + 1, 3])
+    await returnOnly(ash, bay)
+    expect(Object.keys(bay.files)).to.have.length(MAX_HANDED + 4)
+  })
+})
