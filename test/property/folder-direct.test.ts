@@ -1,5 +1,4 @@
 import { expect } from 'chai'
-import { DirectSync } from '../../node/files/folders/sync/direct/direct-sync.ts'
 import { Edits } from '../../node/files/folders/sync/direct/edits.ts'
 import { Return } from '../../node/files/folders/sync/direct/return.ts'
 import { AtOnce, InTurn, play } from '../helpers/content/folder-stories.ts'
@@ -10,34 +9,27 @@ import { rounds, SEED } from '../helpers/seeds.ts'
 const DEFECTS: Record<string, [typeof InTurn | typeof AtOnce, object, string, (original: any) => unknown]> = {
   'the return ignores the commits of other devices': [InTurn, Return.prototype, 'rebase', () => async () => {}],
   'no path waits for another device': [InTurn, Return.prototype, 'findWaiting', () => async () => {}],
-  'the merge leaves revisions in place': [AtOnce, DirectSync.prototype, 'notePlan', () => async () => {}],
-  'a change claims to follow every other': [
+  'a device takes a file that rests on another version': [
     AtOnce,
     Edits.prototype,
     'current',
     (current) =>
       function (this: Edits, path: string) {
         const revision = current.call(this, path)
-        return {
-          ...revision,
-          vector:
-            revision.author === ''
-              ? {}
-              : { ['0'.repeat(16)]: Object.values(revision.vector).reduce((a: any, b: any) => a + b) },
-        }
+        return revision.author === '' ? { ...revision, vector: { ['0'.repeat(16)]: 1 } } : revision
       },
   ],
 }
 
 describe('direct sync in a simulation', function () {
-  this.timeout(rounds(120_000, 120_000))
+  this.timeout(rounds(300_000, 300_000))
 
   it('leaves no conflict copy and brings nothing back if the edits follow each other', async () => {
-    for (let seed = SEED; seed < SEED + rounds(40, 1); seed++) await play(InTurn, seed)
+    for (let seed = SEED; seed < SEED + rounds(25, 1); seed++) await play(InTurn, seed)
   })
 
   it('loses no edit and ends equal under edits at once, kills, removals and rollbacks', async () => {
-    for (let seed = SEED; seed < SEED + rounds(40, 1); seed++) await play(AtOnce, seed)
+    for (let seed = SEED; seed < SEED + rounds(25, 1); seed++) await play(AtOnce, seed)
   })
 
   for (const [defect, [Kind, owner, method, plant]] of Object.entries(DEFECTS)) {

@@ -6,7 +6,7 @@ import { BusyFiles } from './busy-files.ts'
 import { findCause, UNANSWERED, type Cause } from './causes.ts'
 import { Chores } from './chores.ts'
 import { codeOf, realDisk, reasonOf } from './disk.ts'
-import { HomeProbe } from './direct/home-probe.ts'
+import { HomeProbe, Silence } from './direct/home-probe.ts'
 import { Healer } from './healer.ts'
 import { Merger, type Outcome } from './merger.ts'
 import {
@@ -79,7 +79,10 @@ class Loop implements RunningSync {
       this.#onHint()
     }
     this.trash = folder.trash
-    this.#home = new HomeProbe(options.store, () => this.wake())
+    this.#home = new HomeProbe(options.store, {
+      onReturn: () => this.wake(),
+      onFailure: (error) => this.#onAway(error),
+    })
     this.#healer = new Healer(folder)
     this.#chores = new Chores(folder, onChanged, () => this.#queue.settled())
     scanner.onFile = (path, facts, wasRead) => this.#chores.rereader.note(path, facts, wasRead)
@@ -171,7 +174,12 @@ class Loop implements RunningSync {
     this.#merger.scanner.hint()
     this.#healer.deepen('all nodes')
     if (this.#home.isAway && !this.#isIdle()) await this.#home.probe()
-    for (let round = 0; round < MAX_ROUNDS; round++) if ((await this.#run(mayDelay)) !== 'again') break
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      const outcome = await this.#run(mayDelay)
+      // The round has stopped waiting for a home cell that may only be slow.
+      if (this.#home.isAway && this.#failure === undefined) await this.#home.settled()
+      else if (outcome !== 'again') break
+    }
     return this.status()
   }
 
@@ -232,7 +240,7 @@ class Loop implements RunningSync {
   #state(): SyncStatus['state'] {
     if (this.#merger.folder.index.notes.paused !== null) return 'paused'
     if (this.#failure !== undefined && this.#merger.transfer === undefined) return 'failed'
-    if (this.#isRunning || this.#isDue || this.#busy.delayed.size > 0) return 'syncing'
+    if (this.#isRunning || this.#isDue || this.#home.isAway || this.#busy.delayed.size > 0) return 'syncing'
     return this.#merger.skipped.length + this.#healer.skipped.length > 0 ? 'incomplete' : 'in sync'
   }
 
@@ -291,12 +299,13 @@ class Loop implements RunningSync {
 
   async #round(signal: AbortSignal): Promise<Outcome> {
     try {
+      if (this.#home.isAway && this.#failure !== undefined) void this.#home.probe()
       const outcome = await (this.#home.isAway ? this.#roundAway(signal) : this.#roundAtHome(signal))
       if (outcome === 'mass change') await this.#merger.folder.index.save({ paused: outcome })
       return outcome
     } catch (error) {
       if (signal.aborted || error instanceof StaleContent) return 'again'
-      this.#failure = { reason: reasonOf(error), code: codeOf(error), cause: findCause(error) }
+      this.#fail(error)
       this.#home.isAway = false
       return 'later'
     }
@@ -304,21 +313,32 @@ class Loop implements RunningSync {
 
   async #roundAtHome(signal: AbortSignal): Promise<Outcome> {
     const merger = this.#merger
+    const readHead = merger.direct?.isPossible === true ? () => this.#home.readHead(signal) : undefined
     try {
-      const outcome = await this.#healer.after(merger.round(signal, this.#busy), merger, signal)
+      const outcome = await this.#healer.after(merger.round(signal, this.#busy, readHead), merger, signal)
       this.#failure = undefined
       return outcome
     } catch (error) {
+      if (error instanceof Silence) return this.#roundAway(signal)
       if (signal.aborted || !UNANSWERED.test(codeOf(error)) || merger.direct?.isPossible !== true) throw error
-      this.#failure = { reason: reasonOf(error), code: codeOf(error), cause: findCause(error) }
+      this.#fail(error)
       this.#home.isAway = true
-      return merger.roundAway(signal, this.#busy)
+      return this.#roundAway(signal)
     }
   }
 
-  /** A request to a home cell that is off takes seconds to fail, so no round waits for it. */
-  #roundAway(signal: AbortSignal): Promise<Outcome> {
-    void this.#home.probe()
-    return this.#merger.roundAway(signal, this.#busy)
+  async #roundAway(signal: AbortSignal): Promise<Outcome> {
+    const outcome = await this.#merger.roundAway(signal, this.#busy, this.#failure !== undefined)
+    return outcome === 'later' && !this.#home.isAway ? 'again' : outcome
+  }
+
+  #onAway(error: unknown): void {
+    const isNews = this.#failure === undefined
+    this.#fail(error)
+    if (isNews) this.wake()
+  }
+
+  #fail(error: unknown): void {
+    this.#failure = { reason: reasonOf(error), code: codeOf(error), cause: findCause(error) }
   }
 }

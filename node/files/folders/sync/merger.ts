@@ -106,12 +106,12 @@ export class Merger {
   }
 
   /** @param busy - delays the files that keep changing */
-  async round(signal: AbortSignal, busy?: BusyFiles): Promise<Outcome> {
+  async round(signal: AbortSignal, busy?: BusyFiles, readHead?: () => Promise<Version>): Promise<Outcome> {
     const { folder, direct } = this
     await this.#scan(signal)
     const early = await direct?.beforeHead(signal)
     if (early !== undefined) return early
-    const head = await folder.options.store.head(signal)
+    const head = await (readHead?.() ?? folder.options.store.head(signal))
     if (await this.#switchLinks(head)) return 'again'
     const isListed = await this.#mirror.follow(head.root, signal)
     const { version } = folder.index.notes
@@ -164,10 +164,13 @@ export class Merger {
     return isListed && open === 0 ? 'settled' : 'later'
   }
 
-  /** Scans, and exchanges files with the other writers, without asking the home cell. */
-  async roundAway(signal: AbortSignal, busy?: BusyFiles): Promise<Outcome> {
+  /**
+   * Scans, and exchanges files with the other writers, without asking the home cell.
+   * @param isCertain - whether the home cell is known to be away, and not only late
+   */
+  async roundAway(signal: AbortSignal, busy?: BusyFiles, isCertain = true): Promise<Outcome> {
     await this.#scan(signal)
-    return this.direct!.roundAway(signal, busy)
+    return this.direct!.roundAway(signal, busy, isCertain)
   }
 
   /** @returns undefined if the steps are no mass change, or a person has accepted it */

@@ -4,7 +4,7 @@ import type { World } from '../world.ts'
 import type { Folder } from './model.ts'
 
 /** A device may first have to notice that the home cell has gone, and to find the other one. */
-const FIRST_ARRIVAL_S = 60
+const FIRST_ARRIVAL_S = 30
 const ARRIVAL_S = 5
 const RETURN_S = 120
 

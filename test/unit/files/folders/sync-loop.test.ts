@@ -24,7 +24,12 @@ describe('the sync loop on a real disk', function () {
     fs.mkdirSync(dirname(at(path)), { recursive: true })
     fs.writeFileSync(at(path), text, { mode })
   }
-  const start = async (device: string, before?: (call: string) => void, store = versions.storeFor(device, before)) => {
+  const start = async (
+    device: string,
+    before?: (call: string) => void,
+    store = versions.storeFor(device, before),
+    neighbours?,
+  ) => {
     const marker = (markers[device] ??= await markFolder(at(device)))
     const places = { directory: at(device), stateDirectory: at(`${device}-state`) }
     const loop = await startSync({
@@ -32,6 +37,7 @@ describe('the sync loop on a real disk', function () {
       marker,
       device,
       store,
+      neighbours,
       readOnly: () => false,
       now: Date.now,
       clock: steadyClock(Date.now),
@@ -50,6 +56,29 @@ describe('the sync loop on a real disk', function () {
   afterEach(async () => {
     for (const loop of loops) await loop.stop()
     fs.rmSync(root, { recursive: true })
+  })
+
+  inFull.it('looks for other writers while the home cell is late, and is in sync only after its answer', async () => {
+    const list = '1'.repeat(64)
+    versions.sharing = { list, writers: ['a', 'b'], isDirect: undefined }
+    const [store, answer, sought] = [versions.storeFor('a'), Promise.withResolvers<void>(), [] as unknown[]]
+    const seek = (peerIds: string[], onLan: boolean) => peerIds.length > 0 && sought.push([peerIds, onLan])
+    write('a/first', 'text')
+    const loop = await start('a', undefined, store, {
+      self: 'a',
+      newestList: () => list,
+      isConnected: () => false,
+      seek,
+    })
+    await loop.syncNow()
+    const { head } = store
+    store.head = (signal) => answer.promise.then(() => head(signal))
+    write('a/second', 'text')
+    const synced = loop.syncNow()
+    await until(() => sought.length > 0)
+    expect([sought[0], loop.status().state]).to.deep.equal([[['b'], false], 'syncing'])
+    answer.resolve()
+    expect([(await synced).state, versions.contents()]).to.deep.equal(['in sync', { first: 'text', second: 'text' }])
   })
 
   inFull.it('goes on syncing while the home cell hashes its copy', async () => {

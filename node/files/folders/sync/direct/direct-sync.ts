@@ -80,14 +80,14 @@ export class DirectSync {
   }
 
   /** Runs a round without the home cell, after a scan. */
-  async roundAway(signal: AbortSignal, busy?: BusyFiles): Promise<Outcome> {
+  async roundAway(signal: AbortSignal, busy: BusyFiles | undefined, isCertain: boolean): Promise<Outcome> {
     const { meetings, taker } = this
     const { parts, neighbours } = this.#init
     const { trash, options } = this.#folder
     meetings.isAway = true
     trash.awayMs = options.clock.now()
     this.#return.awaited.clear()
-    neighbours.seek(this.isPossible ? meetings.others : [], true)
+    neighbours.seek(this.isPossible ? meetings.others : [], isCertain)
     await this.#recover()
     // The first answer of a device that has just started must show what has changed while it was off.
     const stop = meetings.isReady ? undefined : await this.#noteAway(signal, busy)

@@ -156,7 +156,10 @@ export class Meetings {
     const { state } = request
     if (state.isAway && this.isAway) await this.#notePartners([peerId])
     const known = this.views.get(peerId)?.state
-    if ((this.isAway || state.cursor.serial > 0) && (known === undefined || summarise(known) !== summarise(state))) {
+    if (
+      (this.isAway || state.isAway || state.cursor.serial > 0) &&
+      (known === undefined || summarise(known) !== summarise(state))
+    ) {
       this.isCalled = true
       this.#wake()
     }
