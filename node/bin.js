@@ -19,13 +19,17 @@ if (isNewEnough(process.versions.node)) {
   const source = new URL('./main.ts', import.meta.url)
   // Without the source this is the published package, which brings its own build.
   const bundle = existsSync(source) ? freshBundle() : new URL('../dist/program/main.js', import.meta.url)
-  // A node starts faster from the script. It has every verb, so `kairos add run` works, too.
-  if (bundle === undefined || !process.argv.includes('run')) await import((bundle ?? source).href)
+  // A node starts faster from the script, and other commands from the modules. Both have every verb.
+  if (bundle === undefined || verbOf(process.argv.slice(2)) !== 'run') await import((bundle ?? source).href)
   else await import('./run-script.js').then(({ runScript }) => runScript(new URL('script.js', bundle)))
 } else {
   const bundled = bundledNode()
   if (bundled === undefined) refuse()
   else runUnder(bundled)
+}
+
+function verbOf(args) {
+  return args.find((arg, at) => !arg.startsWith('-') && !/^--(api|token|path|timeout|enc)$/.test(args[at - 1]))
 }
 
 function isNewEnough(version) {

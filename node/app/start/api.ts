@@ -32,7 +32,7 @@ export class Api {
     const { paths, life, features } = this.#runtime
     const handlers = [...features.running.flatMap(({ handlers = [] }) => handlers), describeOwnApi]
     const api = await life.start('api', async () => {
-      const routes = await loadRoutes(allFeatures().filter(({ onDemand }) => onDemand === undefined))
+      const routes = await loadRoutes(allFeatures().filter(({ onDemand, routePaths }) => !onDemand && !routePaths))
       const served = { routes, handlers, groups: this.#groupsOnDemand() }
       const secure: Secure = async (socket) => (await features.wake(etcd)) && (await features.load(etcd)).secure(socket)
       return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers(), secure })
@@ -59,8 +59,12 @@ export class Api {
 
   #groupsOnDemand(): RouteGroup[] {
     const { features } = this.#runtime
-    return allFeatures().flatMap((feature) => {
-      const { onDemand } = feature
+    return allFeatures().flatMap((feature): RouteGroup[] => {
+      const { onDemand, routePaths: paths } = feature
+      if (paths !== undefined) {
+        const load = async () => ({ routes: await routesOf(feature), handlers: await features.serveRoutes(feature) })
+        return [{ has: (path) => hasPath({ paths }, path), startsNothing: true, load }]
+      }
       if (onDemand === undefined) return []
       const load = async () => ({
         routes: await routesOf(feature),

@@ -3,7 +3,7 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { setLongTimeout } from '../../../protocols/shared/pause.ts'
 import { reportDroppedOptions } from './dropped-options.ts'
-import { loaderOf, VERBS } from './verb-table.ts'
+import { loaderOf, outlineVerbs, VERBS } from './verb-table.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { usageError, report } from '../../base/cli/failure.ts'
 import { useOverview } from '../../base/cli/help.ts'
@@ -68,8 +68,10 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     words = createProgram(streams.stdout).parseOptions(args).operands
     const isHelp = words[0] === 'help'
     if (isHelp) words.shift()
+    const called = words.find((word) => word !== 'help') ?? ''
+    const mayShowHelp = called === '' || args.includes('--help') || args.includes('-h')
     if (!args.includes('--all')) useOverview(program)
-    await registerVerbs(program, io, words[0])
+    await registerVerbs(program, io, called, mayShowHelp && args.includes('--all'))
     program.hook('preAction', () => limitTime(io, timeout))
     if (isHelp) await showHelp(program, words)
     else await program.parseAsync(withValuesJoined(verbIn(program, words), args), { from: 'user' })
@@ -103,10 +105,11 @@ function withValuesJoined(verb: Command, args: readonly string[]): string[] {
   return joined
 }
 
-/** Loads the verb that was called. Help, completion and an unknown verb load all of them. */
-async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void> {
-  const alone = verb === 'completion' ? undefined : loaderOf(verb)
-  const load = alone === undefined ? Object.values(VERBS) : [alone]
+/** Loads the verb that was called. Only completion and the whole help need all of them, and other cases need none. */
+async function registerVerbs(program: Command, io: Io, verb: string, isWholeHelp: boolean): Promise<void> {
+  const alone = loaderOf(verb)
+  if (alone === undefined && !isWholeHelp) return outlineVerbs(program)
+  const load = alone === undefined || verb === 'completion' ? Object.values(VERBS) : [alone]
   const modules = await Promise.all(load.map((verb) => verb()))
   for (const { register } of modules) await register(program, io)
 }

@@ -5,7 +5,6 @@ import { examples, type Register } from './program.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('completion')
-    .helpGroup('Setup')
     .description('print a shell completion script')
     .addArgument(new Argument('<shell>', 'which').choices(SHELLS))
     .action((shell: Shell) => io.write(completionScript(program, shell)))

@@ -1,6 +1,7 @@
 import type { Role } from '../../../protocols/admission/types.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ignore } from '../../../protocols/shared/verdict.ts'
+import type { Handler } from '../http/serve.ts'
 import { inStartOrder } from './catalog.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { CreateFeature, Feature, RunningFeature } from './feature.ts'
@@ -20,6 +21,7 @@ export class FeatureHost {
   readonly #features: readonly Feature[]
   readonly #life: Lifecycle
   readonly #services = new Map<string, unknown>()
+  readonly #serving = new Map<string, RunningFeature<unknown>>()
   readonly #topics = new Map<string, TopicSpec>()
   /** The functions that start the features which are loaded on demand, by name. */
   readonly #loaders = new Map<string, () => Promise<RunningFeature<unknown> | undefined>>()
@@ -93,6 +95,11 @@ export class FeatureHost {
   async wakeForQuery(topic: string): Promise<void> {
     const feature = this.#features.find(({ queries = {} }) => Object.hasOwn(queries, topic))
     if (feature !== undefined) await this.wake(feature)
+  }
+
+  /** Returns the handlers of a feature with `routePaths`. There are none if this node's role does not run it. */
+  async serveRoutes({ name, routes }: Feature): Promise<readonly Handler[]> {
+    return (await this.#serving.get(name)?.serveRoutes!((await routes?.()) as never)) ?? []
   }
 
   /** See `NodeContext.load`. */
@@ -184,6 +191,7 @@ export class FeatureHost {
       },
     }))
     this.running.push(running)
+    if (running.serveRoutes !== undefined) this.#serving.set(name, running)
     return running
   }
 }

@@ -61,8 +61,10 @@ export interface Feature<Provided = unknown> {
   needs?: readonly string[]
   /** Like `needs`, for features without which it still works. */
   wants?: readonly string[]
-  /** The topic under which `kairos help` lists its verbs. A verb can name another with commander's `helpGroup`. */
+  /** The topic under which `kairos help` lists its verbs. */
   helpTopic?: string
+  /** Another topic for a verb, and its plural in earlier releases. Help and suggestions read these without loading a verb. */
+  verbLabels?: Readonly<Record<string, { topic?: string; alias?: string }>>
   /** In the order of `help`. */
   verbs?: Readonly<Record<string, Load<{ register: Register }>>>
   /** Adds subcommands to the verbs of other features, by verb. Here `register` gets the verb instead of the program. */
@@ -73,6 +75,11 @@ export interface Feature<Provided = unknown> {
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */
   routes?: Load<Readonly<Record<string, unknown>>>
+  /**
+   * For a feature that starts with the node: the paths of all routes that it has or serves begin with one of these. The first
+   * request for such a path loads `routes`, whose schemas are slow to build, and calls `serveRoutes`.
+   */
+  routePaths?: readonly string[]
   /** The commands that a cell can agree on (docs/internals/agreed-commands.md), and the maps that need the cell's secret. */
   commands?: Load<{ COMMANDS: readonly AnyDefinition[]; SEALED_MAPS?: readonly SealedMap[] }>
   /** The schema of the feature's section in the configuration. */
@@ -162,6 +169,8 @@ export interface RunningFeature<Provided = never> {
   onRewind?(generation: Generation): Promise<void>
   /** The handlers of the feature's routes. */
   handlers?: readonly Handler[]
+  /** Replaces `handlers` in a feature that declares `routePaths`. It gets the module `routes`, and must start nothing. */
+  serveRoutes?(routes: never): readonly Handler[] | Promise<readonly Handler[]>
   /** Takes over a connection in the protocol that the feature declares in `takesOver`. */
   accept?(connection: RawConnection): void
   /** The handlers of the feature's query topics. */

@@ -52,7 +52,7 @@ export class App {
   isUpgrade({ method, url = '', headers }: IncomingMessage): boolean {
     try {
       const target = this.#table.find(url)
-      if (this.#table.isPending(target.path)) return headers.upgrade?.toLowerCase() === 'websocket'
+      if (this.#table.isDormant(target.path)) return headers.upgrade?.toLowerCase() === 'websocket'
       const route = target.routes.find((route) => route.method === method)
       return route?.answers.upgrade !== undefined && route.answers.upgrade === headers.upgrade?.toLowerCase()
     } catch {
@@ -76,7 +76,7 @@ export class App {
         this.#checkNames(outgoing.req, isCors)
         // A browser sends no token with a preflight request.
         const isOpen = this.#table.isOpen(target.path) || (isCors && isPreflight(outgoing.req))
-        if (!isOpen) await this.#dispatcher.authenticate(outgoing.req)
+        if (!isOpen && this.#table.isDormant(target.path)) await this.#dispatcher.authenticate(outgoing.req)
         await this.#table.load(target.path)
         target = this.#table.find(url)
       }

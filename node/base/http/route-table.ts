@@ -14,6 +14,8 @@ export interface RouteGroup {
   has(path: string): boolean
   /** Whether a request without a valid token may load the group. */
   isOpen?(path: string): boolean
+  /** Any request loads such a group, so its routes answer as if they had always been there. */
+  startsNothing?: true
   load(): Promise<Required<Pick<ServedRoutes, 'routes' | 'handlers'>>>
 }
 
@@ -43,6 +45,11 @@ export class RouteTable {
 
   isPending(path: string): boolean {
     return this.#pending.some((group) => group.has(path))
+  }
+
+  /** Whether a pending group would start a feature. Only such a group may have a route that upgrades its connection. */
+  isDormant(path: string): boolean {
+    return this.#pending.some((group) => group.startsNothing !== true && group.has(path))
   }
 
   isOpen(path: string): boolean {

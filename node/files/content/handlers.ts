@@ -2,13 +2,13 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { mediaTypeOf } from '../../base/http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
-import { serve, type Call } from '../../base/http/serve.ts'
-import { addContent, addPublic, outsideIpfs, type PinningAddOptions, type PinOptions } from '../pins/index.ts'
+import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { addPublic, type addContent, outsideIpfs, type PinningAddOptions, type PinOptions } from '../pins/index.ts'
 import { readHandedFile } from './by-path.ts'
 import { HealthService } from './health/service.ts'
 import { kuboLayout } from './layout.ts'
 import { readMultipart } from './multipart.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 import { besideQuota, checkGrowth } from './space.ts'
 import { cleanPath, readTar } from './tar/read.ts'
 import { writeTar, type TarEntry } from './tar/write.ts'
@@ -24,11 +24,8 @@ export function create(node: NodeContext): RunningFeature {
   return {
     start: async () => health?.start(),
     stop: async () => health?.stop(),
-    handlers: [
-      serve(addContent, (call) => {
-        const add = () => content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
-        return call.params.public ? addPublic(node, call.params.pin, add) : add()
-      }),
+    serveRoutes: async (route: typeof routes) => [
+      await serveAdding(node),
       serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
       serve(route.getContent, ({ params: { path, car, name }, signal }) => {
         if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
@@ -54,6 +51,14 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: async () => [...((await health?.check()) ?? []), ...(await checkGrowth(node))],
   }
+}
+
+async function serveAdding(node: NodeContext): Promise<Handler> {
+  const { addContent: route } = await import('../pins/index.ts')
+  return serve(route, (call) => {
+    const add = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
+    return call.params.public ? addPublic(node, call.params.pin, add) : add()
+  })
 }
 
 type AddParams = ParamsOf<typeof addContent>

@@ -15,6 +15,7 @@ export const names = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/names'],
   commands: () => import('./all-commands.ts'),
   events: ['name'],
   eventRights: { name: { action: 'name.read', resource: 'name' } },

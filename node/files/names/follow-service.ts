@@ -7,7 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
-import { serve, type Call } from '../../base/http/serve.ts'
+import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import {
   cellForMarks,
   claimDocumentOf,
@@ -33,7 +33,7 @@ import { imports } from './ipns/commands.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { PublicGate } from './public-gate.ts'
 import type { Resolver } from './resolver.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 
 /** Whether the name belongs to another cell or to an IPNS key, whose owner could make it point to private content. */
 export function isForeignName(tree: Tree, name: string): boolean {
@@ -45,7 +45,7 @@ export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
   ipns: IpnsNames,
-): Required<Pick<RunningFeature, 'tasks' | 'handlers'>> & { checks(): Finding[] } {
+): Required<Pick<RunningFeature, 'tasks'>> & { checks(): Finding[]; serveRoutes(route: typeof routes): Handler[] } {
   const { cellState, membership, operations } = node
   const { pins } = operations
   const cell = () => {
@@ -66,7 +66,7 @@ export function createFollowing(
   return {
     tasks: follower === undefined ? [] : [follower.task],
     checks: () => (cellState === undefined ? [] : gate.findings()),
-    handlers: [
+    serveRoutes: (route) => [
       serve(route.listFollowed, async function* ({ params, caller }) {
         if (params.stale !== true) await cell().read()
         for (const [name, { held, next }] of follows.entries(cell().tree))
@@ -107,7 +107,7 @@ function vetOfUnfollow({ pins, cellState }: NodeContext, caller: Caller, name: s
 
 async function follow(
   { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
-  { params: { name: asked, pin: options, ...given }, caller, signal }: Call<ParamsOf<typeof route.followName>>,
+  { params: { name: asked, pin: options, ...given }, caller, signal }: Call<ParamsOf<typeof routes.followName>>,
 ) {
   const { peerId: self } = node.membership.self
   const marks = marksAskedBy(caller, given)

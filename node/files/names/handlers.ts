@@ -20,8 +20,8 @@ import { requireModelRights } from './model-names.ts'
 import type { OwnNames } from './own-names.ts'
 import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
-import * as route from './routes.ts'
-import { plainName } from './schemas.ts'
+import type * as routes from './routes.ts'
+import { plainName } from './plain-name.ts'
 
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */
@@ -37,13 +37,15 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 }
 
 /** Routes of names. */
-export function createHandlers(node: NodeContext, names: Names): Handler[] {
-  const asLightClient = node.membership.self.role === 'light' ? changingAsLightClient(node) : []
-  const own = changing(node, names).filter((handler) => !asLightClient.some((one) => one.route === handler.route))
-  return [...reading(names), ...own, ...asLightClient]
+export function createHandlers(route: typeof routes, node: NodeContext, names: Names): Handler[] {
+  const asLightClient = node.membership.self.role === 'light' ? changingAsLightClient(route, node) : []
+  const own = changing(route, node, names).filter(
+    (handler) => !asLightClient.some((one) => one.route === handler.route),
+  )
+  return [...reading(route, names), ...own, ...asLightClient]
 }
 
-function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
+function reading(route: typeof routes, { own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
   return [
     serve(route.listNames, async ({ params, caller }) => {
       const { found, next } = await own().page(params, (name) => mayAccess(caller, 'name.read', name))
@@ -78,7 +80,7 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
 }
 
 /** Each change is an event, and so in the journal of this node. */
-function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Handler[] {
+function changing(route: typeof routes, node: NodeContext, { own, ipns, nameOf, resolver }: Names): Handler[] {
   const { cellState, clock, content, events, membership } = node
   const { peerId: self } = membership.self
   return [

@@ -12,8 +12,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import { askCell, isOfCell, unreachable, type AskRules } from '../../mesh/membership/index.ts'
 import { pinCidOf } from '../pins/index.ts'
 import { requireModelRights } from './model-names.ts'
-import { removeName, setName } from './routes.ts'
-import { nameDocument, nameSetDocument } from './schemas.ts'
+import type * as routes from './routes.ts'
 
 const MAX_ANSWER_BYTES = 65_536
 const OPEN_TIMEOUT_MS = 10_000
@@ -48,6 +47,7 @@ export function serveLightClients({ network, membership, api }: NodeContext, sto
           ? { name, right: 'admin', may: (action) => action !== 'pin.public' }
           : callerWithin(limit, name)
       lightClients.set(caller, peer.toString())
+      const { removeName, setName } = await import('./routes.ts')
       const { document } = await (cid === null
         ? api.call(removeName, named, { caller, signal })
         : api.call(setName, { ...named, cid: pinCidOf(parsePath(cid).root) }, { caller, signal }))
@@ -57,7 +57,7 @@ export function serveLightClients({ network, membership, api }: NodeContext, sto
   )
 }
 
-export function changingAsLightClient(node: NodeContext): Handler[] {
+export function changingAsLightClient({ removeName, setName }: typeof routes, node: NodeContext): Handler[] {
   const { network, membership } = node
   const ask = (change: NameChange, ended: AbortSignal): Promise<unknown> =>
     askCell(node, ASKING, { cell: membership.self.cell, signal: ended }, async (peer, sending) => {
@@ -72,10 +72,10 @@ export function changingAsLightClient(node: NodeContext): Handler[] {
     serve(setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
       const cid = pinCidOf(await node.content.resolve(path, signal))
       await requireModelRights(node, caller, [[name, cid]], signal)
-      return nameSetDocument.parse(await ask({ name, cid, ...(was !== undefined && { was }) }, signal))
+      return setName.answers.document.parse(await ask({ name, cid, ...(was !== undefined && { was }) }, signal))
     }),
     serve(removeName, async ({ params: { name, was }, signal }) =>
-      nameDocument.parse(await ask({ name, cid: null, ...(was !== undefined && { was }) }, signal)),
+      removeName.answers.document.parse(await ask({ name, cid: null, ...(was !== undefined && { was }) }, signal)),
     ),
   ]
 }

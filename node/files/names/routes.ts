@@ -14,11 +14,11 @@ import {
   nameImportDocument,
   nameListDocument,
   nameSetDocument,
-  plainName,
   publishedDocument,
   unfollowDocument,
   unpublishedDocument,
 } from './schemas.ts'
+import { plainName } from './plain-name.ts'
 
 /** Names in one `import`: with all their versions they fit the body of a request. */
 export const IMPORT_BATCH = 100

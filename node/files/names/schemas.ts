@@ -3,11 +3,6 @@ import { count, isoTime, names, staleMark } from '../../base/http/shapes.ts'
 import { pinClaim } from '../pins/index.ts'
 import { MAX_VERSIONS, NAME } from './commands.ts'
 
-/** `@NAME` is how a name stands among CIDs. */
-export function plainName(text: string): string {
-  return text.replace(/^@/, '')
-}
-
 /** The schema of a name that is being set. A name that is looked up may be any text, and is then simply unknown. */
 export const givenName = z
   .string()

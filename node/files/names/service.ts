@@ -15,6 +15,7 @@ import { createIpns } from './ipns/service.ts'
 import { OwnNames } from './own-names.ts'
 import { NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
 import { Resolver } from './resolver.ts'
+import type * as routes from './routes.ts'
 
 /** What names provides to other features. */
 export interface Names {
@@ -83,10 +84,10 @@ export function create(node: NodeContext): RunningFeature<Names> {
         else for (const one of known?.newest({ limit, after }) ?? []) yield rowOf(...one)
       },
     },
-    handlers: [
-      ...createHandlers(node, { own, proofs, resolver, ipns, nameOf }),
-      ...following.handlers,
-      ...ipns.handlers,
+    serveRoutes: (route: typeof routes) => [
+      ...createHandlers(route, node, { own, proofs, resolver, ipns, nameOf }),
+      ...following.serveRoutes(route),
+      ...ipns.serveRoutes(route),
     ],
   }
 }

@@ -6,6 +6,7 @@ import { QUERIES } from './queries.ts'
 export const pins = defineFeature({
   name: 'pins',
   helpTopic: 'Content',
+  verbLabels: { state: { topic: 'Node' } },
   verbs: { pin: () => import('./cli/cli.ts'), state: () => import('./cli/cli-state.ts') },
   otherNames: {
     status: 'pin status CID',
@@ -14,6 +15,7 @@ export const pins = defineFeature({
     allocations: 'pin ls',
   },
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/add$', '/api/v1/pins', '/api/v1/state/'],
   commands: () => import('./commands.ts'),
   actions: ['pin.outside'],
   events: ['pin'],

@@ -12,8 +12,7 @@ import { markedPin, markedStatus } from './marks/marked-documents.ts'
 import { observePins } from './metrics.ts'
 import { requirePinnableHere } from './pinnable.ts'
 import { withSizes } from './sizes.ts'
-import * as route from './routes.ts'
-import { readPinLines } from './import/import-lines.ts'
+import type * as routes from './routes.ts'
 import type { PinDocument, PinImportRow } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 import { pinsOf } from './unavailable.ts'
@@ -28,7 +27,7 @@ export function create(node: NodeContext): RunningFeature {
   const reads = (stale: boolean | undefined): PinReads => readsOf(pins, stale)
   return {
     answers: { pins: answerPins(node) },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.listPins, async ({ params: { limit, after, order, local, stale, sizes, ...given }, signal }) => {
         const [filter, where] = [local ? { ...given, local } : given, pageOf({ limit, after, order })]
         const page = await reads(stale).list(filter, where, signal)
@@ -60,7 +59,7 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-type AddCall = Call<ParamsOf<typeof route.addPin>>
+type AddCall = Call<ParamsOf<typeof routes.addPin>>
 
 async function add(node: NodeContext, call: AddCall) {
   const { with: hosts = [], without = [], ...params } = call.params
@@ -95,7 +94,7 @@ async function requireMayUnhost(node: NodeContext, { params, caller, signal }: A
 }
 
 /** The new pin gets the hosts of the old one. */
-async function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof route.updatePin>>) {
+async function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof routes.updatePin>>) {
   const pins = pinsOf(node)
   const hosts = await hostsOf(node, params.from, signal).catch((error: unknown) => {
     // A light node can update a pin of its own, also while its cell is away.
@@ -136,14 +135,19 @@ async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCa
   return wait === undefined ? pin : waitForMarked(node, pin.cid, wait, signal)
 }
 
-function pageOf({ limit, after, order }: { [K in keyof route.PinPage]: route.PinPage[K] | undefined }): route.PinPage {
+function pageOf({
+  limit,
+  after,
+  order,
+}: { [K in keyof routes.PinPage]: routes.PinPage[K] | undefined }): routes.PinPage {
   return { limit: limit ?? 100, ...(after === undefined ? {} : { after }), ...(order === undefined ? {} : { order }) }
 }
 
 async function* importOf(
   pins: PinOperations,
-  { upload, params, signal }: Call<ParamsOf<typeof route.importPins>>,
+  { upload, params, signal }: Call<ParamsOf<typeof routes.importPins>>,
 ): AsyncGenerator<PinImportRow> {
+  const { readPinLines } = await import('./import/import-lines.ts')
   const leftOut = { indirect: 0 }
   for await (const row of pins.import(readPinLines(upload(), leftOut), params, signal))
     yield row.type === 'end' && leftOut.indirect > 0 ? { ...row, ...leftOut } : row

@@ -5,7 +5,8 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { PinMesh } from './ports.ts'
-import { pinStatus, type PinCopy, type PinStatusDocument } from './schemas.ts'
+import { PIN_STATUSES } from './queries.ts'
+import type { PinCopy, PinStatusDocument } from './schemas.ts'
 import type { PinOperations } from './types.ts'
 
 /** A node that does not answer in this time is shown as unreachable. */
@@ -22,7 +23,7 @@ const MAX_ROWS = 1000
 /** What another node says of its copy; other fields are dropped. */
 const copySchema = z.object({
   peerId: z.string().max(128),
-  status: pinStatus,
+  status: z.enum(PIN_STATUSES),
   reason: z
     .object({
       code: z.string().max(32),

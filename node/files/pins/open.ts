@@ -33,7 +33,6 @@ import type { PinHealth } from './health.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinMesh } from './ports.ts'
 import type { Recovering } from './reconciler.ts'
-import { serveLightClient } from './serve-light-clients.ts'
 import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 import { HiddenPins, type HiddenCounts } from './hidden-pins.ts'
@@ -152,7 +151,8 @@ function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): H
   const handler = createPinsHandler({
     libp2p,
     isLightClient: (peer) => isOfCell(membership, peer, ['light', 'full']),
-    serve: (op, args, signal, peer) => serveLightClient(pins, op, args, signal, membership.limitOf(peer)),
+    serve: async (op, args, signal, peer) =>
+      (await import('./serve-light-clients.ts')).serveLightClient(pins, op, args, signal, membership.limitOf(peer)),
     judge: init.judge,
     log: init.log.forComponent('kairos:pins'),
   })

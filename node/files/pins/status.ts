@@ -3,7 +3,7 @@ import { seats, sleeps, type AgreedPin } from '../../../consensus/cell-state/ind
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
-import { type PinStatus, type PinStatusDocument, type PinStatusListDocument, type PinCopy } from './schemas.ts'
+import type { PinStatus, PinStatusDocument, PinStatusListDocument, PinCopy } from './schemas.ts'
 import type { AgreedPins } from './pinset.ts'
 import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'

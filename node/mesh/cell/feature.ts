@@ -6,6 +6,7 @@ import { ERRORS } from './errors.ts'
 export const cell = defineFeature({
   name: 'cell',
   helpTopic: 'Members',
+  verbLabels: { member: { alias: 'members' } },
   verbs: {
     member: () => import('./members/cli-members.ts'),
     cell: () => import('./cli-cell.ts'),
@@ -22,6 +23,7 @@ export const cell = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/cell', '/api/v1/members', '/api/v1/leave', '/api/v1/peers/rm'],
   commands: () => import('./agreed.ts'),
   events: ['cell'],
   eventRights: { cell: { action: 'status.read' } },

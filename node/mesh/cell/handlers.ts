@@ -13,7 +13,7 @@ import { checkSeats, leaveMesh, supportExit } from './members/operator-exit.ts'
 import { checkDrains, checkRemovals } from './members/unfinished.ts'
 import { observeCell } from './metrics.ts'
 import { isAway, namesOf } from './operations.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 import { secretsOf } from './secrets.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 
@@ -41,12 +41,12 @@ export function create(node: NodeContext): RunningFeature {
       stopSupporting?.()
       await links?.stop()
     },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.listMembers, async ({ params }) => ({
         members: (await cell.members(params)).map((row) =>
           isAway(node, row.peerId) ? { ...row, isAway: true as const } : row,
         ),
-        ...listOthers(node),
+        ...listOthers(node, route.MAX_OTHERS),
       })),
       serve(route.removeMember, ({ params }) => remove(node, params)),
       serve(route.removePeer, ({ params }) => remove(node, params)),
@@ -82,7 +82,7 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 /** The member is removed first, so that it cannot issue further tokens. */
-async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof route.removeMember>) {
+async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof routes.removeMember>) {
   const removal = await node.operations.cell.remove(peer, reason, stolen)
   try {
     if (stolen === true) for (const feature of allFeatures()) await feature.onStolen?.(node, removal.peerId)
@@ -97,9 +97,12 @@ async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<type
 }
 
 /** The nodes of the other roles have no seat, but `member rm` and `member rename` concern them too. */
-function listOthers({ membership }: NodeContext): Pick<DocumentOf<typeof route.listMembers>, 'others' | 'moreOthers'> {
+function listOthers(
+  { membership }: NodeContext,
+  most: number,
+): Pick<DocumentOf<typeof routes.listMembers>, 'others' | 'moreOthers'> {
   const all = membership.members().filter(({ role, cell }) => role !== 'full' && cell === membership.self.cell)
-  const others = all.slice(0, route.MAX_OTHERS).map(({ peerId, name, role }) => ({ peerId, name, role }))
+  const others = all.slice(0, most).map(({ peerId, name, role }) => ({ peerId, name, role }))
   const moreOthers = all.length - others.length
   return { ...(others.length > 0 && { others }), ...(moreOthers > 0 && { moreOthers }) }
 }

@@ -14,7 +14,6 @@ import { parseDuration } from '../../base/config/units.ts'
 export const register: Register = (program, io) => {
   const validators = program
     .command('validator')
-    .alias('validators')
     .description('show the validators and the policy of the chain, and vote on changes')
   examples(validators, 'kairos validators')
   routeVerb(validators, io, showValidators, {

@@ -10,6 +10,7 @@ export const chain = defineFeature({
   rooms: ['chain'],
   needs: ['time'],
   helpTopic: 'Chain',
+  verbLabels: { validator: { alias: 'validators' } },
   verbs: {
     epoch: () => import('./epochs/cli-epoch.ts'),
     validator: () => import('./cli-validators.ts'),
@@ -17,6 +18,7 @@ export const chain = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/chain/', '/api/v1/epochs', '/api/v1/motions', '/api/v1/validators'],
   commands: () => import('./commands.ts'),
   events: ['epoch', 'equivocation', 'motion'],
   eventRights: {

@@ -8,7 +8,7 @@ import { observeChain } from './metrics.ts'
 import { keyOfMember } from './operations.ts'
 import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 import { checkSites, registerSite, removeSite } from './reports/sites.ts'
 
 /** Serves the chain's routes, metrics, events and checks. The chain itself is started by `node.ts`. */
@@ -25,7 +25,7 @@ export function create(node: NodeContext): RunningFeature {
       await stopKeeping()
     },
     answers: { epochs: answerEpochs(mesh) },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.listEpochs, ({ params }) => mesh.epochs(params)),
       serve(route.showEpoch, ({ params }) => mesh.epoch(params.height)),
       serve(route.exportEpoch, async ({ params: { height, from, report } }) =>

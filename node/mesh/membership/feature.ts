@@ -19,6 +19,7 @@ export const membership = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/invite', '/api/v1/tickets', '/api/v1/members/rename'],
   events: ['peer.revoked'],
   queries: QUERIES,
   service: () => import('./handlers.ts'),

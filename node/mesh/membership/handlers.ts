@@ -16,7 +16,7 @@ import { OlderRevocations } from './roster/older-revocations.ts'
 import { checkRefusals, describeRefusal, listRefusals } from './roster/refusal-checks.ts'
 import { followNames, rename } from './roster/renaming.ts'
 import { answerRoster, rosterNetwork } from './roster/roster-queries.ts'
-import { inviteMember, listOpenTickets, renameMember, voidTicket, type InviteDocument } from './routes.ts'
+import type * as routes from './routes.ts'
 import * as tickets from './tickets/open-tickets.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -50,7 +50,7 @@ export function create(node: NodeContext): RunningFeature {
         yield* older?.answer(params) ?? []
       },
     },
-    handlers: [
+    serveRoutes: ({ inviteMember, listOpenTickets, renameMember, voidTicket }: typeof routes) => [
       serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal)),
       serve(listOpenTickets, ({ params, signal }) => tickets.listOpenTickets(node, params.stale === true, signal)),
       serve(voidTicket, ({ params, signal }) => tickets.voidTicket(node, params, signal)),
@@ -73,9 +73,9 @@ export function create(node: NodeContext): RunningFeature {
 
 async function inviteWithLink(
   node: NodeContext,
-  params: ParamsOf<typeof inviteMember>,
+  params: ParamsOf<typeof routes.inviteMember>,
   signal: AbortSignal,
-): Promise<InviteDocument> {
+): Promise<routes.InviteDocument> {
   const { document, folder } = await inviteWithFolder(node, params, signal)
   const { self, genesis } = node.membership
   const label = { inviter: self.name, mesh: genesis.name, ...(folder && { folder }) }
@@ -84,9 +84,9 @@ async function inviteWithLink(
 
 async function inviteWithFolder(
   node: NodeContext,
-  { folder, as, phone = false, ...request }: ParamsOf<typeof inviteMember>,
+  { folder, as, phone = false, ...request }: ParamsOf<typeof routes.inviteMember>,
   signal: AbortSignal,
-): Promise<{ document: InviteDocument } & Pick<Label, 'folder'>> {
+): Promise<{ document: routes.InviteDocument } & Pick<Label, 'folder'>> {
   if (phone && (folder === undefined || as === 'owner' || request.requireTpm !== undefined))
     throw new CodedError(
       'E_INVALID_INPUT',
@@ -107,7 +107,7 @@ async function inviteWithFolder(
   const feature = allFeatures().find((one) => one.inviteToFolder !== undefined)
   if (feature?.roles?.includes(self.role) !== true)
     throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no folders`, { hint: 'use a device that owns it' })
-  let document: InviteDocument | undefined
+  let document: routes.InviteDocument | undefined
   const issue = async (rights: string[], host?: { origin: string; address: string }): Promise<number> => {
     const allow = [...rights, ...(request.allow ?? [])]
     document = await node.operations.invite({ ...request, allow, ...(host && { through: host.address }) })

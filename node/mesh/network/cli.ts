@@ -15,7 +15,7 @@ import type { PeerRow, PingRow } from './schemas.ts'
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export const register: Register = (program, io) => {
-  const peers = program.command('peer').alias('peers').description('list and manage connections to members of the mesh')
+  const peers = program.command('peer').description('list and manage connections to members of the mesh')
   examples(peers, 'kairos peers', 'kairos peers --cell alpha --limit 50', 'kairos peer ls --json')
   routeVerb(peers, io, listPeers, {
     name: 'ls',

@@ -8,6 +8,7 @@ export const network = defineFeature({
   name: 'network',
   rooms: ['mesh'],
   helpTopic: 'Members',
+  verbLabels: { peer: { alias: 'peers' } },
   verbs: { peer: () => import('./cli.ts') },
   otherNames: {
     swarm: 'peers',
@@ -21,6 +22,7 @@ export const network = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/peers'],
   events: ['peer.connected', 'peer.disconnected', 'peer.refused', 'peer.banned'],
   eventRights: { 'peer.connected': { action: 'status.read' }, 'peer.disconnected': { action: 'status.read' } },
   queries: QUERIES,

@@ -8,7 +8,7 @@ import { checkNetwork } from './checks.ts'
 import { lanePortOf } from './lanes/port.ts'
 import { observeReach } from './metrics.ts'
 import { overviewOfPeers, pageOfPeers, requireKnownCell } from './peers/peer-pages.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { operations, network, metrics } = node
@@ -27,7 +27,7 @@ export function create(node: NodeContext): RunningFeature {
           yield* listOwnRoster(node).filter(({ peerId }) => node.membership.member(peerId) === undefined)
       },
     },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.listPeers, async ({ params }) => {
         const peers = await operations.peers()
         requireKnownCell(peers, node.membership.self.cell, params.cell)

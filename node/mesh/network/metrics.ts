@@ -1,6 +1,6 @@
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 import { lanePortOf } from './lanes/port.ts'
-import { reachability } from './schemas.ts'
+import { REACHABILITIES } from './reach/verdict.ts'
 import type { Network } from './types.ts'
 
 export function observeReach(metrics: Metrics, network: Pick<Network, 'reachSummary' | 'libp2p'>): void {
@@ -13,7 +13,7 @@ export function observeReach(metrics: Metrics, network: Pick<Network, 'reachSumm
   const lanes = metrics.gauge('kairos_network_lanes_entries', 'Open lanes, which carry large transfers of blocks')
   metrics.beforeScrape(() => {
     const summary = network.reachSummary()
-    for (const state of reachability.options) states.set({ state }, Number(state === summary.reachability))
+    for (const state of REACHABILITIES) states.set({ state }, Number(state === summary.reachability))
     for (const [kind, count] of Object.entries(summary.links)) links.set({ kind }, count)
     relays.set(summary.relays.length)
     served.set(summary.reservations)

@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import { roleSchema } from '../../../protocols/admission/names.ts'
 import { count, errorDocument, memberLimit } from '../../base/http/shapes.ts'
+import { REACHABILITIES } from './reach/verdict.ts'
 
 export const reachability = z
-  .enum(['public', 'hidden', 'local', 'unknown'])
+  .enum(REACHABILITIES)
   .describe('Whether members can dial the node: from anywhere, through a relay only, or from its LAN or machine only')
 
 export const linkKind = z.enum(['direct', 'punched', 'relayed'])

@@ -16,10 +16,7 @@ async function effectiveValue(path: string, { env }: Io, key: string): Promise<u
 }
 
 export const register: Register = (program, io) => {
-  const config = program
-    .command('config')
-    .helpGroup('Setup')
-    .description('show and change the configuration of this node')
+  const config = program.command('config').description('show and change the configuration of this node')
   examples(config, 'kairos config show', 'kairos config get api.port')
   registerShow(config, io)
   registerGet(config, io)

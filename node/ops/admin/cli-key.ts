@@ -5,7 +5,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { list } from '../../base/cli/text.ts'
 
 export const register: Register = (program, io) => {
-  const key = program.command('key').helpGroup('Setup').description('manage the private key of this node')
+  const key = program.command('key').description('manage the private key of this node')
   examples(key, 'kairos key show')
   registerShow(key, io)
   registerExport(key, io)

@@ -9,10 +9,7 @@ import { LOG_LEVELS, type LogLevel } from '../../base/config/sections-source.ts'
 type Line = Record<string, unknown>
 
 export const register: Register = (program, io) => {
-  const log = program
-    .command('log')
-    .helpGroup('Diagnostics')
-    .description('read the log of the running node, or set its level')
+  const log = program.command('log').description('read the log of the running node, or set its level')
   examples(log, 'kairos log tail --no-follow', 'kairos log level debug kairos:network')
   registerTail(log, io)
   registerLevel(log, io)

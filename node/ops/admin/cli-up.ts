@@ -16,7 +16,6 @@ type Flags = SetUpFlags & { service: boolean }
 export const register: Register = async (program, io) => {
   const command = program
     .command('up')
-    .helpGroup('Setup')
     .description('create a mesh or join one, start the node as a service, and wait until it is ready')
     .argument('[ticket...]', 'a ticket or link from `kairos invite`; without one, a new node creates a mesh')
     .option('--no-service', 'run the node in the background until `kairos stop` or the next boot')

@@ -4,6 +4,13 @@ import { defineFeature } from '../../base/host/feature.ts'
 export const admin = defineFeature({
   name: 'admin',
   helpTopic: 'Node',
+  verbLabels: {
+    up: { topic: 'Setup' },
+    config: { topic: 'Setup' },
+    key: { topic: 'Setup' },
+    log: { topic: 'Diagnostics' },
+    completion: { topic: 'Setup' },
+  },
   verbs: {
     up: () => import('./cli-up.ts'),
     stop: () => import('./cli-stop.ts'),

@@ -19,7 +19,7 @@ import {
 } from './routes.ts'
 
 export const register: Register = (program, io) => {
-  const alerts = program.command('alert').alias('alerts').description('show what is wrong, and say who is told')
+  const alerts = program.command('alert').description('show what is wrong, and say who is told')
   examples(alerts, 'kairos alerts', 'kairos alert to ops', 'kairos alert silence stalled/heat --for 2h')
   routeVerb(alerts, io, listAlerts, {
     name: 'ls',

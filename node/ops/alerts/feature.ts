@@ -7,6 +7,7 @@ export const alerts = defineFeature<Alerts>({
   name: 'watch',
   needs: ['signals', 'channels'],
   helpTopic: 'Diagnostics',
+  verbLabels: { alert: { alias: 'alerts' } },
   verbs: { alert: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),

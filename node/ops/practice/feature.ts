@@ -12,6 +12,7 @@ export const practice = defineFeature({
   routes: () => import('./company/routes.ts'),
   queries: QUERIES,
   service: () => import('./company/service.ts'),
+  onDemand: { paths: ['/api/v1/practice/'] },
 })
 
 /** Suggests glyphs for what a person writes, and gives its reasons (docs/features/practice.md). */

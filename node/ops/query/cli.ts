@@ -1,4 +1,5 @@
-import { MAX_NODES, queryMesh } from './routes.ts'
+import { MAX_NODES } from './endpoint.ts'
+import { queryMesh } from './routes.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'

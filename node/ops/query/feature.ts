@@ -11,6 +11,7 @@ export const query = defineFeature({
   errors: ERRORS,
   queries: QUERIES,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/query'],
   service: () => import('./service.ts'),
   limits: { streams: { '/kairos/query/1.0.0': both(EVERYBODY) } },
 })

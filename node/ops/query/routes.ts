@@ -3,13 +3,9 @@ import { defineRoute } from '../../base/http/route.ts'
 import { errorDocument, nothing } from '../../base/http/shapes.ts'
 import { roleSchema } from '../../../protocols/admission/names.ts'
 import { MAX_CONDITIONS, MAX_LABELS } from './conditions.ts'
-import { QUERY } from './endpoint.ts'
+import { MAX_NODES, QUERY } from './endpoint.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
-
-export const MAX_NODES = 1_000_000
-/** The rows of one node in a page, unless `limit` is given. */
-export const USUAL_ROWS = 100
 
 const texts = (most: number) => z.array(z.string().min(1).max(200)).min(1).max(most).exactOptional()
 

@@ -7,7 +7,8 @@ import { declaredTable } from '../../base/host/catalog.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { MAX_CONDITIONS, MAX_LABELS, parseConditions, parseLabels } from './conditions.ts'
 import { cursorIn, UntrustedValue } from './fields.ts'
-import { USUAL_ROWS, type QueryFilter } from './routes.ts'
+import { USUAL_ROWS } from './endpoint.ts'
+import type { QueryFilter } from './routes.ts'
 
 export const SELECT = 'select'
 

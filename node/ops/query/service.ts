@@ -12,11 +12,12 @@ import { BRIEF, createAnswers } from './answers.ts'
 import { parseConditions, parseLabels } from './conditions.ts'
 import { fieldsOf } from './fields.ts'
 import { present } from './present.ts'
-import { listQueryTopics, queryMesh, type QueryRow, type QueryTarget } from './routes.ts'
+import type * as routes from './routes.ts'
+import type { QueryRow, QueryTarget } from './routes.ts'
 import { answerSelection, SELECT, selectionIn } from './select.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 
-type Params = ParamsOf<typeof queryMesh>
+type Params = ParamsOf<typeof routes.queryMesh>
 
 /** The other topics list what a token's prefixes and its cell's policy may hide, which the asked nodes cannot know. */
 const TOPICS_OF_TOKENS = ['status', 'peers', 'host', 'doctor', 'block']
@@ -42,7 +43,7 @@ export function create(node: NodeContext): RunningFeature {
     start: () => protocol.start(),
     stop: () => protocol.stop(),
     answers: createAnswers(node),
-    handlers: [
+    serveRoutes: ({ listQueryTopics, queryMesh }: typeof routes) => [
       serve(queryMesh, ({ params, caller, signal }) => {
         const extra = caller.may === undefined ? {} : paramsOfToken(caller, params)
         // A mistake is refused here, instead of by every node.

@@ -2,7 +2,8 @@ import type { Libp2p } from '@libp2p/interface'
 import { interleave } from '../../../protocols/query/index.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import { askForMembers, noteAddresses, peerIdOf, type Introduction } from '../../mesh/network/index.ts'
-import { MAX_NODES, type QueryPage, type QueryRow } from './routes.ts'
+import { MAX_NODES } from './endpoint.ts'
+import type { QueryPage, QueryRow } from './routes.ts'
 
 /** The connections to light nodes are closed after this many members, so that a walk cannot use up all connections. */
 const BATCH = 256

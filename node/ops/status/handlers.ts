@@ -10,7 +10,7 @@ import { checkNode } from './checks.ts'
 import { judgeHealth } from './health.ts'
 import { listIncidents } from './incidents.ts'
 import { observeNode } from './metrics.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 
 /** What a node answers about itself. */
 export function create(node: NodeContext): RunningFeature {
@@ -25,7 +25,7 @@ export function create(node: NodeContext): RunningFeature {
         yield await operations.status()
       },
     },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.showAlive, () => ({ alive: true })),
       serve(route.showReady, () => {
         const readiness = operations.readiness()

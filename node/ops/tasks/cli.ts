@@ -8,7 +8,7 @@ import { listTasks, runTask, type TaskRow } from './routes.ts'
 const HEADER = ['TASK', 'EVERY', 'LAST RUN', 'TOOK', 'NEXT RUN', 'ERROR']
 
 export const register: Register = (program, io) => {
-  const tasks = program.command('task').alias('tasks').description('show and start the node’s periodic work')
+  const tasks = program.command('task').description('show and start the node’s periodic work')
   examples(tasks, 'kairos tasks', 'kairos task run repair')
   routeVerb(tasks, io, listTasks, {
     name: 'ls',

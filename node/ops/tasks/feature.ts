@@ -5,6 +5,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 export const tasks = defineFeature({
   name: 'tasks',
   helpTopic: 'Upkeep',
+  verbLabels: { task: { alias: 'tasks' } },
   verbs: { task: () => import('./cli.ts') },
   errors: { E_TASK_UNKNOWN: invalid('The node runs no task of that name.', 404) },
   routes: () => import('./routes.ts'),

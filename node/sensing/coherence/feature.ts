@@ -14,6 +14,7 @@ export const coherence = defineFeature({
   verbs: { coherence: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/coherence'],
   events: ['coherence', 'collapse', 'signal'],
   eventRights: {
     coherence: { action: 'coherence.read' },

@@ -2,7 +2,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { checkReference } from './reference-check.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 import { checkCellReports, checkOwnReport } from './summaries/checks.ts'
 import { outlookText } from './text.ts'
 
@@ -28,7 +28,7 @@ export function create(node: NodeContext): RunningFeature {
         yield limit > 0 ? { ...own, history: operations.coherenceHistory({ limit }) } : own
       },
     },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.showCoherence, () => operations.coherence()),
       serve(route.showOverview, ({ params }) => node.overviewNow(params.source)),
       serve(route.coherenceHistory, ({ params }) => ({ points: operations.coherenceHistory(params) })),

@@ -10,4 +10,5 @@ export const glyphs = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/glyphs'] },
 })

@@ -32,6 +32,7 @@ export const journal = defineFeature<Journals>({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/journal', '/tlog', '/api/v1/witness$', '/api/v1/witness/status'],
   config: () => import('./config.ts'),
   queries: QUERIES,
   service: () => import('./service.ts'),

@@ -13,7 +13,7 @@ import { HeldJournals } from './held.ts'
 import { Observer } from './observing/observer.ts'
 import { orderOf } from './order.ts'
 import { listEntries, prove } from './reader.ts'
-import * as route from './routes.ts'
+import type * as routes from './routes.ts'
 import { COPIES, RunningJournal } from './running.ts'
 import type { JournalHead } from './schemas.ts'
 import type { JournalStore } from './store.ts'
@@ -64,7 +64,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       witness: () => running.witnessed(),
       witnesses: ({ uncapped }) => knownWitnesses(node, uncapped === true ? Infinity : MAX_LISTED_WITNESSES),
     },
-    handlers: [
+    serveRoutes: (route: typeof routes) => [
       serve(route.listJournal, async (call) => {
         const { peer, follow, earlier, ...listing } = call.params
         if (earlier && !follow && listing.after === undefined) return (await ask()).list(peer, listing, call.signal)
@@ -80,7 +80,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.orderEntries, ({ params: { first, second }, signal }) =>
         orderOf({ held, epochOf: epochOf.bind(undefined, node.operations.mesh) }, [first, second], signal),
       ),
-      ...ownHandlers(observer),
+      ...ownHandlers(route, observer),
       serve(route.showMemory, async ({ params: { time, peer }, signal }) => (await ask()).recall(peer, time, signal)),
       serve(route.takeSnapshot, (call) => snapshot(node, running, call)),
       serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range }, signal }) =>
@@ -114,7 +114,7 @@ function listTasks(observer: Observer): PeriodicTask[] {
   ]
 }
 
-function ownHandlers(observer: Observer): Handler[] {
+function ownHandlers(route: typeof routes, observer: Observer): Handler[] {
   return [
     serve(route.journalStatus, () => readStatus(observer.running)),
     serve(route.showWitnessStatus, () => observer.observe()),
@@ -163,7 +163,7 @@ function createUpkeep(node: NodeContext, running: RunningJournal): (signal: Abor
 async function snapshot(
   node: NodeContext,
   running: RunningJournal,
-  { params, signal }: Call<ParamsOf<typeof route.takeSnapshot>>,
+  { params, signal }: Call<ParamsOf<typeof routes.takeSnapshot>>,
 ) {
   const { origin, store } = running.journal
   const state = await withClocks(node, await running.snapshot(params.note))

@@ -12,7 +12,6 @@ const DAY_MS = 86_400_000
 export const register: Register = (program, io) => {
   const command = program
     .command('rollup')
-    .alias('rollups')
     .description('show past coherence or a signal by the minute or the hour')
     .addOption(new Option('--of <series>', 'whose coherence; the node’s by default').choices(['node', 'mesh']))
     .addOption(new Option('--signal <name>', 'one of this node’s signals, instead of coherence').conflicts('of'))

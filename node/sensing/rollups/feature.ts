@@ -5,6 +5,7 @@ import type { SlotRollups } from '../signals/index.ts'
 export const rollups = defineFeature<SlotRollups>({
   name: 'rollups',
   helpTopic: 'Upkeep',
+  verbLabels: { rollup: { alias: 'rollups' } },
   verbs: { rollup: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),

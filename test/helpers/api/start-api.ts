@@ -7,12 +7,12 @@ import { formatVerifierKey } from '../../../consensus/tlog/index.ts'
 import { Scheduler } from '../../../node/base/host/scheduler.ts'
 import { ApiHost, type Api } from '../../../node/base/http/server.ts'
 import { SILENT } from '../../../node/sensing/coherence/engine.ts'
-import { FEATURES } from '../../../node/features.ts'
 import { EventLog } from '../../../node/base/host/events.ts'
-import type { RunningFeature } from '../../../node/base/host/feature.ts'
+import type { Feature, RunningFeature } from '../../../node/base/host/feature.ts'
+import { hasPath } from '../../../node/base/host/on-demand.ts'
 import type { NodeContext } from '../../../node/base/host/node-context.ts'
 import { describeOwnApi, loadRoutes } from '../../../node/app/start/api-document.ts'
-import { CORE_ROUTES } from './routes.ts'
+import { CORE_ROUTES, FAKED_FEATURES } from './routes.ts'
 import { NodeClock } from '../../../node/mesh/clock/node-clock.ts'
 import { configSchema } from '../../../node/app/start/configuration.ts'
 import type { ConfigInput } from '../../../node/base/config/schema.ts'
@@ -144,10 +144,20 @@ async function featuresOf(
     ifRunning: () => undefined,
   } as unknown as NodeContext
   const sections = node.config as unknown as Record<string, unknown>
-  const running = FEATURES.filter(({ onDemand }) => onDemand === undefined).map(
-    async ({ name, service }) => (await service?.())?.create(context, sections[name]) ?? [],
-  )
+  const running = FAKED_FEATURES.map(async (feature) => {
+    const created = await (await feature.service?.())?.create(context, sections[feature.name])
+    return created === undefined ? [] : withHandlers(feature, created)
+  })
   return (await Promise.all(running)).flat()
+}
+
+/** A real node would never find a handler whose path its feature does not declare. */
+async function withHandlers({ name, routes, routePaths: paths = [] }: Feature, running: RunningFeature) {
+  if (running.serveRoutes === undefined) return running
+  const handlers = await running.serveRoutes((await routes?.()) as never)
+  const lost = handlers.find(({ route }) => !hasPath({ paths }, route.path))
+  if (lost !== undefined) throw new RangeError(`the routePaths of ${name} lack ${lost.route.path}`)
+  return { ...running, handlers }
 }
 
 export interface Answer {

@@ -6,6 +6,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { verbIn } from '../../../node/base/cli/typed-words.ts'
 import { FEATURES } from '../../../node/features.ts'
+import { FAKED_FEATURES } from '../../helpers/api/routes.ts'
 import { createWholeProgram } from '../../helpers/whole-program.ts'
 import { kairosHere } from '../../helpers/here.ts'
 import { BIN, cleanEnv, ROOT } from '../../helpers/kairos.ts'
@@ -56,8 +57,8 @@ const ELSEWHERE = [
   'kairos validator remove-site',
   'kairos witness ls',
 ]
-/** The fake node has none of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
-const ON_DEMAND_VERBS = FEATURES.flatMap(({ onDemand, verbs = {} }) => (onDemand ? Object.keys(verbs) : []))
+/** The fake node has hardly any of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
+const ON_DEMAND_VERBS = FEATURES.flatMap((one) => (FAKED_FEATURES.includes(one) ? [] : Object.keys(one.verbs ?? {})))
 const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with)\b/
 
 const needsRealNode = ({ verb, line }: Example): boolean =>

@@ -9,7 +9,7 @@ import { serve, type Handler } from '../../../base/http/serve.ts'
 import { markAsForeign, timeOf } from '../../pins/index.ts'
 import { agreedNames } from '../commands.ts'
 import type { OwnNames } from '../own-names.ts'
-import * as route from '../routes.ts'
+import type * as routes from '../routes.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { checkIpns } from './checks.ts'
 import { imports, nameUnpublish, publications } from './commands.ts'
@@ -26,7 +26,7 @@ const OUTSIDE_MS = 60_000
 export interface Ipns extends Pick<RunningFeature, 'tasks' | 'checks' | 'onRewind'> {
   readonly resolver: IpnsResolver
   readonly lookup: IpnsNames
-  readonly handlers: Handler[]
+  serveRoutes(route: typeof routes): Handler[]
   /** Returns the IPNS name under which a name of the cell is published, and the one that it follows. */
   about(name: string): { ipns: string | null; follows: { ipns: string; sequence: string; seen: string } | null }
   /** A name that is set by hand follows nobody any more. */
@@ -50,9 +50,11 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     const refuse = (): never => {
       throw notInCell(node)
     }
-    const routes = [route.publishName, route.unpublishName, route.readNameKey, route.importName, route.readNameRecord]
-    const handlers = routes.map((one) => serve(one, refuse))
-    return { resolver, lookup, handlers, about: () => ({ ipns: null, follows: null }), onSet: async () => undefined }
+    const serveRoutes: Ipns['serveRoutes'] = (route) =>
+      [route.publishName, route.unpublishName, route.readNameKey, route.importName, route.readNameRecord].map((one) =>
+        serve(one, refuse),
+      )
+    return { resolver, lookup, serveRoutes, about: () => ({ ipns: null, follows: null }), onSet: async () => undefined }
   }
   const { peerId: self } = node.membership.self
   const log = node.log.forComponent('kairos:names')
@@ -74,7 +76,10 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     ],
     onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
     checks: () => checkIpns(cell.tree, hasOtherHolder(node, cell) ? publisher.untaken : [], node.clock.now()),
-    handlers: [...publishing(node, own, cell, publisher), ...importing(own, cell, { resolver, importer, outside })],
+    serveRoutes: (route) => [
+      ...publishing(route, node, own, cell, publisher),
+      ...importing(route, own, cell, { resolver, importer, outside }),
+    ],
     about: (name) => aboutIn(cell, name),
     onSet: async (name) => {
       if (imports.get(cell.tree, name) !== undefined) await importer.end(name)
@@ -108,6 +113,7 @@ function ownCid({ tree }: Cell, address: string): string | undefined {
 }
 
 function publishing(
+  route: typeof routes,
   { events, membership }: NodeContext,
   own: OwnNames,
   cell: Cell,
@@ -140,6 +146,7 @@ function publishing(
 }
 
 function importing(
+  route: typeof routes,
   own: OwnNames,
   cell: Cell,
   { resolver, importer, outside }: { resolver: IpnsResolver; importer: IpnsImporter; outside: OutsideRecords },

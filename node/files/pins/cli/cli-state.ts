@@ -15,10 +15,7 @@ import { staleFlag } from '../../../base/cli/stale.ts'
 import { printable } from '../../../base/cli/text.ts'
 
 export const register: Register = (program, io) => {
-  const state = program
-    .command('state')
-    .helpGroup('Node')
-    .description('export or import the pinset and names as JSON lines')
+  const state = program.command('state').description('export or import the pinset and names as JSON lines')
   examples(state, 'kairos state export -o pins.jsonl')
   registerExport(state, io)
   registerImport(state, io)

@@ -21,10 +21,7 @@ import { renameMember } from '../../membership/index.ts'
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export const register: Register = (program, io) => {
-  const members = program
-    .command('member')
-    .alias('members')
-    .description('list and manage the members of this node’s cell')
+  const members = program.command('member').description('list and manage the members of this node’s cell')
   examples(members, 'kairos members', 'kairos member ls --stale --json')
   routeVerb(members, io, listMembers, {
     name: 'ls',

@@ -6,7 +6,7 @@ import { encodeSet } from '../../../../consensus/light/wire.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
-import { nodeTrust, type NodeTrust } from './routes.ts'
+import type { NodeTrust } from './routes.ts'
 
 const FILE = 'trust.json'
 /** After a crash, the file is at most this part of the trusting period behind the chain. */
@@ -71,7 +71,8 @@ export function keepTrust(node: NodeContext): () => Promise<void> {
 }
 
 /** @returns undefined if the file is missing or cannot be read, because a verifier needs no node */
-export function readTrust(directory: string): Promise<NodeTrust | undefined> {
+export async function readTrust(directory: string): Promise<NodeTrust | undefined> {
+  const { nodeTrust } = await import('./routes.ts')
   return readFile(join(directory, FILE), 'utf8')
     .then((text) => nodeTrust.parse(JSON.parse(text)))
     .catch(() => undefined)

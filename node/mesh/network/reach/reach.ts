@@ -5,7 +5,7 @@ import type { Service } from '../../../base/host/service.ts'
 import { hostOf, isRelayed } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { HOP_PROTOCOL } from '../limits.ts'
-import { reachability, type ReachSummary } from '../schemas.ts'
+import type { ReachSummary } from '../schemas.ts'
 import type { StatusService } from '../status-service.ts'
 import type { SocketHooks } from '../patches/tcp.ts'
 import type { Link, NetworkInit, PortMappingState, Reachability } from '../types.ts'
@@ -20,7 +20,7 @@ import { relaysFor } from './relay-policy.ts'
 import { loadPortMapping } from './load-port-mapping.ts'
 import { Reservations, type RelayCandidate } from './reservations.ts'
 import { Upgrades } from './upgrades.ts'
-import { reachabilityOf } from './verdict.ts'
+import { REACHABILITIES, reachabilityOf } from './verdict.ts'
 
 /** Events start an update at once. The timer is for retries, and for interfaces that change without an event. */
 const UPDATE_EVERY_MS = 2_000
@@ -264,6 +264,6 @@ export class Reach implements Service, SocketHooks {
 
   #reachabilityOf(peerId: string): Reachability {
     const told = this.#init.status.latest(peerId)?.heads['reach']
-    return reachability.options.find((known) => known === told) ?? 'unknown'
+    return REACHABILITIES.find((known) => known === told) ?? 'unknown'
   }
 }

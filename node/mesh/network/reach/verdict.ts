@@ -1,6 +1,8 @@
 import type { Scope } from '../addresses/address-scope.ts'
 import type { Reachability } from '../types.ts'
 
+export const REACHABILITIES = ['public', 'hidden', 'local', 'unknown'] as const
+
 /** What came of asking one member to dial back. */
 export interface Evidence {
   /** The scope of the member's address. */

@@ -1,8 +1,11 @@
 import { expect } from 'chai'
-import { useOverview } from '../../../../node/base/cli/help.ts'
+import type { Command } from 'commander'
+import { shownVerbs, useOverview } from '../../../../node/base/cli/help.ts'
 import { createProgram } from '../../../../node/base/cli/program.ts'
-import { VERBS } from '../../../../node/app/start/verb-table.ts'
+import { outlineVerbs, VERBS } from '../../../../node/app/start/verb-table.ts'
 import { kairosHere } from '../../../helpers/here.ts'
+import { createWholeProgram } from '../../../helpers/whole-program.ts'
+import { memoryIo } from '../../../helpers/memory-io.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 describe('kairos help', () => {
@@ -20,6 +23,19 @@ describe('kairos help', () => {
     const { stdout } = await kairosHere(['help', '--all'])
     for (const verb of Object.keys(VERBS)) expect(stdout).to.match(new RegExp(`^  ${verb} .* \\w+`, 'm'))
     expect(stdout).to.contain('KAIROS_TOKEN').and.contain('Exit codes:\n  0   done\n')
+  })
+
+  it('knows the names, aliases and topics of all verbs without loading them', async () => {
+    const outline = createProgram()
+    outlineVerbs(outline)
+    const labels = (program: Command) =>
+      shownVerbs(program).map((verb) => [verb.name(), verb.aliases(), verb.helpGroup()])
+    expect(labels(outline)).to.deep.equal(labels(await createWholeProgram(memoryIo())))
+  })
+
+  it('loads the verbs that it describes, wherever the request for help stands', async () => {
+    expect((await kairosHere(['help', 'help', 'stop'])).stdout).to.contain('Examples:')
+    expect((await kairosHere(['nosuch', '--help', '--all'])).stdout).to.match(/^  pin add  +\w+/m)
   })
 
   it('lists the subcommands of every depth with --all', async () => {

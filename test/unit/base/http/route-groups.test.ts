@@ -11,6 +11,7 @@ import { nothing } from '../../../../node/base/http/shapes.ts'
 import { configSchema } from '../../../../node/app/start/configuration.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
+import { ask } from '../../../helpers/api/start-api.ts'
 
 describe('routes that are loaded on demand', () => {
   const answers = { document: z.object({ isHere: z.boolean() }) }
@@ -27,6 +28,8 @@ describe('routes that are loaded on demand', () => {
   beforeEach(async () => {
     loads = 0
     const load = async () => (loads++, { routes: [route], handlers: [serve(route, () => ({ isHere: true }))] })
+    const core = { ...route, path: '/core' }
+    const loadCore = async () => ({ routes: [core], handlers: [serve(core, () => ({ isHere: true }))] })
     const config = configSchema.parse({ api: { port: 0 } })
     host = new ApiHost({
       config,
@@ -36,7 +39,10 @@ describe('routes that are loaded on demand', () => {
     })
     api = host.serve({
       handlers: [],
-      groups: [{ has: (path) => path.startsWith('/late'), isOpen: (path) => path === '/late', load }],
+      groups: [
+        { has: (path) => path.startsWith('/late'), isOpen: (path) => path === '/late', load },
+        { has: (path) => path === '/core' || path === '/later', startsNothing: true, load: loadCore },
+      ],
     })
     await api.start()
   })
@@ -52,6 +58,18 @@ describe('routes that are loaded on demand', () => {
     const status = async (authorization) => (await fetch(`${api.url}/later`, { headers: { authorization } })).status
     expect([await status('Bearer wrong'), loads]).to.deep.equal([401, 0])
     expect([await status('Bearer t'), loads]).to.deep.equal([404, 1])
+  })
+
+  it('answer their first request like any later one if they start nothing', async () => {
+    const headers = { authorization: 'Bearer wrong', connection: 'upgrade', upgrade: 'websocket' }
+    const { status, body } = await ask(api, '/core', { headers })
+    expect([status, JSON.parse(body)]).to.deep.equal([200, { isHere: true }])
+  })
+
+  it('lie within the paths of a feature that starts with the node, and upgrade no connection there', async () => {
+    for (const { routePaths: paths, routes } of FEATURES.filter((one) => one.routePaths))
+      for (const { path, answers } of await routesOf({ routes }))
+        expect([hasPath({ paths }, path), answers.upgrade], path).to.deep.equal([true, undefined])
   })
 
   it('have an open path if they need no token', async () => {
