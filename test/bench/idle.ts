@@ -43,7 +43,7 @@ async function loneNode(): Promise<Report> {
       return {
         figures,
         remarks: [
-          `The node was watched for ${WINDOW_MS / 1000} s, while the local mesh ran beside it. Work that recurs less often may be missed; \`BENCH_IDLE_S\` sets a longer time.`,
+          `A lone full node without a signal was watched under strace for ${WINDOW_MS / 1000} s, while the local mesh ran beside it. Work that recurs less often may be missed; \`BENCH_IDLE_S\` sets a longer time.`,
         ],
       }
     } finally {

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
-import { cpus, totalmem } from 'node:os'
+import { cpus, getPriority, totalmem } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs, promisify } from 'node:util'
 import { bundle } from '../../bootstrap/build/bundle.js'
 import { row, shown, updatedPage, type Measured } from './results-page.ts'
@@ -118,14 +119,27 @@ async function measureAll(groups: string[]): Promise<Measured> {
   for (const name of groups) {
     const began = performance.now()
     process.stderr.write(`${name} … `)
+    const wasBusy = await isBusy()
     const report = await measure(name).catch((error: unknown) => ({ error: String(error) }))
-    measured[name] = report
+    const disturbances = [
+      ...(wasBusy && (await isBusy()) ? ['Other work kept the machine busy.'] : []),
+      ...(getPriority() < 0 ? ['The benchmark had a raised priority.'] : []),
+    ]
+    measured[name] = 'error' in report ? report : { ...report, disturbances }
     const seconds = Math.round((performance.now() - began) / 1000)
     process.stderr.write('error' in report ? `failed after ${seconds} s: ${report.error}\n` : `${seconds} s\n`)
     // A whole run takes more than an hour, so an interruption must not lose the groups that are done.
     if (values.write === true) await writeResults(measured)
   }
   return measured
+}
+
+/** Whether other programs use half a core for the next second. Call this between groups, while nothing of ours runs. */
+async function isBusy(): Promise<boolean> {
+  const workedMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0)
+  const before = workedMs()
+  await delay(1000)
+  return workedMs() - before > 500
 }
 
 async function writeResults(measured: Measured): Promise<void> {

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, globSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -9,7 +9,7 @@ import { inTurns, median, type Figure, type Report } from './figure.ts'
 import { readCpuMs } from './cpu-time.ts'
 import { residentMb } from './resident.ts'
 
-const RELEASE = { commit: '0ff44b8', version: '0.6.0' }
+const RELEASE = { commit: '69ccb81', version: '0.7.0' }
 const STARTS = { program: 15, library: 7 }
 /** A calm node shrinks its heap after 20 s. */
 const IDLE_MS = 35_000
@@ -41,6 +41,11 @@ export async function compareBuilds(stage: Stage, current: string, released: str
       ...compare(`start time of the ${form}`, 'ms', medians('ms')),
       ...compare(`CPU time of a start of the ${form}`, 'ms', medians('cpuMs')),
       ...compare(`idle private memory of the ${form}`, 'MB', await Promise.all([now.idleMb(), before.idleMb()])),
+    )
+    if (form !== 'program') continue
+    const typos = await inTurns(rounds, { now: now.mistype, before: before.mistype })
+    figures.push(
+      ...compare('time of a mistyped command', 'ms', [median(typos.now, Number), median(typos.before, Number)]),
     )
   }
   const remark = `Lone nodes of both built packages start in turn, ${STARTS.program} times as the program and ${STARTS.library} times through the library. The times are medians, and memory is read after ${IDLE_MS / 1000} s.`
@@ -74,5 +79,10 @@ async function prepareNode(stage: Stage, name: string, build: string, form: stri
   const start = () => whileRunning(async (pid, ms) => ({ ms, cpuMs: readCpuMs(pid) }))
   // The first start fills the cache of compiled code.
   await start()
-  return { start, idleMb: () => whileRunning((pid) => delay(IDLE_MS).then(() => residentMb(pid, 'RssAnon'))) }
+  async function mistype(): Promise<number> {
+    const begun = performance.now()
+    spawnSync(process.execPath, [bins.program, 'verzion'], { env: cleanEnv(env) })
+    return performance.now() - begun
+  }
+  return { start, mistype, idleMb: () => whileRunning((pid) => delay(IDLE_MS).then(() => residentMb(pid, 'RssAnon'))) }
 }

@@ -5,7 +5,7 @@ import { SECTIONS, type Row } from './results-rows.ts'
 const INTRODUCTION = `# Benchmarks
 
 Each heading names a group. \`npm run bench -- GROUP\` prints all its figures and their targets, and \`--write\` also updates
-this page. The method stands in or after each table. Times and ratios depend strongly on the CPU, and a ratio can differ by a quarter between two runs on shared cores. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
+this page, which compares Kairos with other programs and with its source documents. The method stands in or after each table. Times and ratios depend strongly on the CPU, and a ratio can differ by a quarter between two runs on shared cores. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
 measured on these days and on this machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']
@@ -13,7 +13,8 @@ const SPEED = { more: 'faster', less: 'slower', same: 'as fast' }
 const SIZE = { more: 'larger', less: 'smaller', same: 'as large' }
 const MISSING = 'not measured'
 
-export type Measured = Record<string, Report | { error: string }>
+/** A report also says what has disturbed its measurement. */
+export type Measured = Record<string, (Report & { disturbances?: string[] }) | { error: string }>
 
 /**
  * Returns RESULTS.md with the groups that were measured again. A group that failed keeps its earlier figures.
@@ -34,10 +35,13 @@ export function updatedPage(old: string, measured: Measured, run: string): strin
   const sections = groups.flatMap(({ name, report, kept }) =>
     report === undefined
       ? (kept ?? [])
-      : [...(name === 'asked' ? askedSection(report) : section(name, report)), ...note],
+      : [...(name === 'asked' ? askedSection(report) : section(name, report)), ...noteOn(report), ...note],
   )
   return `${[INTRODUCTION, usual, ...sections].join('\n\n')}\n`
 }
+
+const noteOn = ({ disturbances = [] }: { disturbances?: string[] }): string[] =>
+  disturbances.length === 0 ? [] : [disturbances.join(' ')]
 
 const machineOf = (run: string): string => run.slice(run.indexOf(', '))
 
@@ -52,14 +56,15 @@ function section(name: string, report: Report): string[] {
   // An optional peer that did not run is left out, unless the task would vanish with it.
   const isIdle = (one: Row, at: number): boolean =>
     one.length === 4 && rows[at - 1]?.[0] === one[0] && find(report.figures, one[3]) === undefined
-  const cells = rows.filter((one, at) => !isIdle(one, at)).map((one) => cellsOf(one, report.figures))
-  const head = COLUMNS.slice(0, Math.max(...cells.map(({ length }) => length)))
+  const isMeasured = ([, ours]: Row): boolean => [ours].flat().some((one) => find(report.figures, one) !== undefined)
+  const cells = rows.filter((one, at) => isMeasured(one) && !isIdle(one, at)).map((one) => cellsOf(one, report.figures))
+  const head = COLUMNS.slice(0, Math.max(2, ...cells.map(({ length }) => length)))
   const table = [head, head.map(() => '---'), ...cells].map((line) => row(head.map((_, at) => line[at] ?? '')))
   return [
     `## ${name}`,
     table.join('\n'),
     [method, report.remarks.filter((text) => remarks.test(text))].flat().join('\n'),
-  ]
+  ].filter((text) => text !== '')
 }
 
 /** The first figure of a row decides whether the row is met. */

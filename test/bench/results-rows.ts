@@ -41,12 +41,9 @@ export const SECTIONS: Record<string, Section> = {
         'memory of an idle full node; a light node; one with a signal in the small profile',
         ['idle full node, RSS*', 'idle light node, RSS*', 'light node with one signal*'],
       ],
-      ...['start time', 'idle private memory'].map((what): Row => [
-        `${what} ÷ 0.6.0: the program; the library`,
-        ['program', 'library'].map((form) => `${what} of the ${form} ÷ 0.6.0`),
-      ]),
     ],
     method: 'The time is a median, from the start of the process until the node is ready. Memory is the resident size.',
+    remarks: NONE,
   },
   idle: {
     rows: [
@@ -195,8 +192,6 @@ export const SECTIONS: Record<string, Section> = {
     method:
       'The gateways run on loopback. Both pin over HTTP from the same gateway of Kairos, by a command, and sync their blocks.',
   },
-  // Tests print these counts, so `--write` only keeps the section.
-  helia: { rows: [] },
   wear: {
     rows: [
       ['bytes written ÷ bytes added, for 300 MB and 3 GB of small files', ['wear: first tree', 'wear: all trees']],
@@ -238,7 +233,7 @@ export const SECTIONS: Record<string, Section> = {
       ['start a new local mesh of nine nodes', ['local mesh of nine, from nothing: ready']],
     ],
     method:
-      'Each side has four validators. CometBFT makes no pause between blocks, and its gossip sleeps for 5 ms. It keeps its default delay of 10 ms before it flushes a connection.',
+      "Each side has four validators, and makes no pause between blocks. CometBFT's gossip sleeps for 5 ms. CometBFT keeps its default delay of 10 ms before it flushes a connection.",
   },
   catchup: {
     rows: [['join a mesh at epoch 1 000 000: light site; full node', ['a new light site*', 'a new full site*']]],
@@ -312,9 +307,9 @@ export const SECTIONS: Record<string, Section> = {
       ['the same for a split', ['a split of*']],
       ['islands named after jumps, lost samples, a step of time and 50 ppm', ['false islands']],
       ['an outage: time locked; error of the signed lowest frequency', ['outage: time*', 'outage: error*']],
+      ['a pulse against its ECG: time locked', ['a pulse against its ECG*']],
       ['vector error: 2 Hz off; on a ramp of 1 Hz/s', ['vector error 2 Hz*', 'vector error on*']],
       ['from the arrival of a disturbed sample to the Emissary’s event', ['from a disturbed sample*']],
-      ['CPU time of a site with 1,000 samples a second, divided by that of 0.6.0', ['CPU time of a site*']],
       ['error of the agreed frequency, p99', ['error of the agreed frequency, p99']],
       ['epochs a day on steady mains', ['epochs a day on steady mains']],
       [
@@ -349,10 +344,7 @@ export const SECTIONS: Record<string, Section> = {
   functions: {
     rows: [
       ['answer requests to a small Hono route', 'a small Hono route, requests*', 'workerd', 'the same under workerd'],
-      [
-        'a write, p99: calm; while a function on the leader is flooded',
-        ['cell write p99, calm', 'cell write p99 while*'],
-      ],
+      ['p99 of writes while a function on the leader is flooded, against no flood', ['cell write p99, flooded*']],
     ],
   },
   models: {
@@ -364,7 +356,8 @@ export const SECTIONS: Record<string, Section> = {
         'models: Smol* directly',
       ],
     ],
-    method: 'Kairos is asked through another node, and llama-server is asked directly.',
+    method:
+      'Kairos is asked through another node, and llama-server is asked directly. Both use the same engine, so a small lead of either is noise.',
   },
   search: {
     rows: [

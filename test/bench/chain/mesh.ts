@@ -28,7 +28,7 @@ export async function benchMesh(peers: ReadonlySet<Peer>): Promise<Report> {
   const isMissing = peers.has('cometbft') && version === undefined
   const remarks = isMissing ? ['CometBFT was asked for, but there is no `cometbft` on the PATH.'] : []
   const figures = [...(await localMesh()), ...blocks, await tenInOneProcess(), ...(await recordFigures())]
-  const method = `Local mesh: medians of ${ROUNDS} starts. Validators: all blocks and commands of ${ROUNDS} fresh meshes of each side, in turn, each with ${MEASURE_MS / 1000} s of blocks and ${TRANSACTIONS} commands after a warm-up of ${WARM_UP_MS / 1000} s. The p99 of commands is thus the slowest one.`
+  const method = `Local mesh: ${ROUNDS === 1 ? 'one start' : `medians of ${ROUNDS} starts`}. Validators: all blocks and commands of ${ROUNDS === 1 ? 'one fresh mesh' : `${ROUNDS} fresh meshes`} of each side, in turn, each with ${MEASURE_MS / 1000} s of blocks and ${TRANSACTIONS} commands after a warm-up of ${WARM_UP_MS / 1000} s. The p99 of commands is thus the slowest one.`
   return { figures, remarks: [method, ...remarks] }
 }
 

@@ -52,6 +52,7 @@ async function flooded(cell: RealCell, leader: string, url: URL): Promise<Figure
   return [
     calm,
     heldAgainst({ name: 'cell write p99 while a function on the leader is flooded', value, unit: 'ms' }, calm, '≤', 4),
+    { name: 'cell write p99, flooded ÷ calm', value: value / calm.value, unit: 'times' },
     { name: 'elections during the flood', value: (await term()) - before, unit: '', target: '≤ 0' },
   ]
 }

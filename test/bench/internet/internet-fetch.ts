@@ -40,6 +40,7 @@ export function farFetch(peers: ReadonlySet<Peer>): Promise<Report> {
     figures.push(...(await withLoss({ holder, fetcher, kubos })))
     const remarks = [
       `A fetch is the faster of ${ROUNDS}, each of new content, on a link with a delay and no other limit. The holder leads a cell of two and is written to every ${WRITE_EVERY_MS} ms meanwhile. Bare TCP is one HTTP download on a new connection.`,
+      'Each fetch opens a new lane, which costs about six round trips and keeps the writes from waiting behind blocks.',
       ...(version === undefined ? [] : [`Kubo ${version} pins the same kind of file over TCP on the same link.`]),
       ...(peers.has('kubo') && version === undefined ? ['Kubo was asked for, but it is not on the PATH.'] : []),
     ]

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import type { Report } from '../../bench/figure.ts'
 import { updatedPage } from '../../bench/results-page.ts'
+import { SECTIONS } from '../../bench/results-rows.ts'
 
 const [MONDAY, TUESDAY] = ['Monday, 2 cores', 'Tuesday, 2 cores']
 
@@ -79,8 +80,37 @@ describe('the page of results', () => {
     expect(page).to.include('| < 1 ms | 780 ms, **missed** |').and.include('| < 100 ms | 3 ms; not measured |')
   })
 
+  it('leaves out a task that was not measured', () => {
+    expect(old).not.to.include('memory of an idle full node')
+  })
+
+  it('says what has disturbed a group, whichever remarks it keeps', () => {
+    const page = updatedPage('', { node: { ...node, disturbances: ['It was busy.'] } }, MONDAY)
+    expect(page).to.match(/resident size\.\n\nIt was busy\.\n$/)
+  })
+
+  const committed = readFileSync(new URL('../../bench/RESULTS.md', import.meta.url), 'utf8')
+
   it('loses nothing of the committed page', () => {
-    const committed = readFileSync(new URL('../../bench/RESULTS.md', import.meta.url), 'utf8')
     expect(updatedPage(committed, {}, TUESDAY)).to.equal(committed)
+  })
+
+  it('has no committed task or method that the generator would not write', () => {
+    for (const part of committed.split(/^## /m).slice(2)) {
+      const [name = '', ...lines] = part.split('\n')
+      const { rows, method } = SECTIONS[name]!
+      const tasks = lines.flatMap((line) => /^\| (.*?) \|/.exec(line)?.[1] ?? []).slice(2)
+      expect(
+        rows.map(([task]) => task),
+        name,
+      ).to.include.members(tasks)
+      if (method !== undefined) expect(lines, name).to.include(method)
+    }
+  })
+
+  it('compares with no release of Kairos', () => {
+    const ours = /(÷|of|than|release) 0\.\d+\.\d+|(earlier|last) (release|run)/
+    expect(committed).not.to.match(ours)
+    expect(JSON.stringify(SECTIONS)).not.to.match(ours)
   })
 })
