@@ -5,6 +5,8 @@ import { runInNewContext } from 'node:vm'
 import { isOwnProcess } from './own-process.ts'
 
 const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
+/** Buffers are in a burst while they fill that size again within this time. */
+const BURST_MS = 1000
 /**
  * A process is calm while it stays below these shares of a core and of its event loop's time. The loop shows the work of a
  * starved process, which gets little CPU time. The young generation of a calm process stops growing beyond this size.
@@ -20,6 +22,8 @@ const SHRINK_AFTER_MS = 20_000
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
+let [scavengedAt, burstAt] = [-Infinity, -Infinity]
+let onBurst: (() => void) | undefined
 let postponedAt = -Infinity
 const kept: { tick?: object } = {}
 
@@ -55,6 +59,8 @@ export function fitHeapToLoad(isSmall = false): () => void {
   let [before, load] = [readTimes(), 0]
   let shrunk = { at: -Infinity, bytes: process.memoryUsage.rss() }
   let lookedAt = -Infinity
+  // The load shows a transfer only after seconds, and until then V8 would collect the whole heap for every 10 MB of it.
+  onBurst = () => set('heap-growing-percent', 100)
   return () => {
     const now = readTimes()
     const passedMs = Math.max(1, now.at - before.at)
@@ -64,7 +70,7 @@ export function fitHeapToLoad(isSmall = false): () => void {
     load += (workMs / passedMs - load) * (1 - Math.exp(-passedMs / CALM.smoothingMs))
     const isCalm = load < 1
     set('semi-space-growth-factor', isCalm && youngBytes() >= CALM.youngBytes ? 1 : 2)
-    set('heap-growing-percent', isCalm ? 20 : 100)
+    set('heap-growing-percent', isCalm && now.at - burstAt > BURST_MS ? 20 : 100)
     if (!isCalm) postponeShrink()
     if (now.at - postponedAt < SHRINK_AFTER_MS || now.at - shrunk.at < SHRINK.everyMs) return
     if (now.at - lookedAt < SHRINK.lookMs) return
@@ -137,6 +143,12 @@ export function countBuffers(bytes: number): void {
   bufferBytes += bytes
   if (bufferBytes < SCAVENGE_AFTER_BYTES) return
   bufferBytes = 0
+  const now = performance.now()
+  if (now - scavengedAt < BURST_MS) {
+    burstAt = now
+    onBurst?.()
+  }
+  scavengedAt = now
   collect({ type: 'minor' })
 }
 

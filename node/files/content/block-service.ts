@@ -1,4 +1,4 @@
-import type { ComponentLogger, Libp2p, PeerId, Stream } from '@libp2p/interface'
+import type { ComponentLogger, Libp2p, Logger, PeerId, Stream } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import {
   BLOCKS_PROTOCOL,
@@ -9,10 +9,12 @@ import {
   type Push,
 } from '../../../protocols/blocks/index.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
 import { createLanes } from '../../mesh/network/index.ts'
 import { matches, type BlockStore } from './blocks/index.ts'
+import { hasOwnBuffer } from './fetch/fetcher.ts'
 
 /** What other members may do with the blocks of this node. */
 export interface MemberPorts {
@@ -48,6 +50,31 @@ export interface BlockService extends Service {
   settled(root: CID | string, peerId?: string): void
 }
 
+/**
+ * Hashes two large blocks at a time. The thread pool has one queue, in which each step of storing a block would wait behind
+ * all pending hashes. Each of those also holds a copy of its block, and the event loop pays for that fresh memory.
+ */
+export function inTurn(check: typeof matches): typeof matches {
+  const hashes = new Semaphore(2)
+  return (cid, bytes) => (hasOwnBuffer(bytes) ? hashes.run(() => check(cid, bytes)) : check(cid, bytes))
+}
+
+async function readToSend(
+  store: BlockStore,
+  cid: CID,
+  log: Logger,
+  freeWhenSent?: (bytes: Uint8Array) => void,
+): Promise<Uint8Array | undefined> {
+  try {
+    const bytes = await store.getByChecksum(cid)
+    if (hasOwnBuffer(bytes)) freeWhenSent?.(bytes)
+    return bytes
+  } catch (error) {
+    if (!(error instanceof Error && error.name === 'NotFoundError')) log.error('cannot read %c - %e', cid, error)
+    return undefined
+  }
+}
+
 /** The client and the server of our block protocol, on this node's store. */
 export function createBlockService(init: {
   libp2p: Libp2p
@@ -62,17 +89,17 @@ export function createBlockService(init: {
   const lanes = createLanes(libp2p)
   const open = (peer: PeerId, signal: AbortSignal): Promise<Stream> =>
     lanes?.open(peer, signal) ?? openStream(libp2p, peer, BLOCKS_PROTOCOL, { signal })
-  const client = new BlocksClient({ openStream: open, matches, judge: (peer, verdict) => members.judge(peer, verdict) })
+  const client = new BlocksClient({
+    openStream: open,
+    matches: inTurn(matches),
+    judge: (peer, verdict) => members.judge(peer, verdict),
+  })
   const handler = createBlocksHandler({
     libp2p,
     lanes,
     source: {
       sizeOf: (cid) => store.sizeOf(cid),
-      get: (cid) =>
-        store.getByChecksum(cid).catch((error: unknown) => {
-          if (!(error instanceof Error && error.name === 'NotFoundError')) log.error('cannot read %c - %e', cid, error)
-          return undefined
-        }),
+      get: (cid) => readToSend(store, cid, log, lanes?.freeWhenSent),
     },
     sink: {
       matches,

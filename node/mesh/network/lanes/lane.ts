@@ -27,6 +27,20 @@ export interface LaneInit {
   onClose(error: Error, isBroken: boolean): void
 }
 
+/** The buffers that nobody needs once they are sent, with the offset at which their bytes end. */
+const disposable = new WeakMap<ArrayBufferLike, number>()
+
+/** Lets a lane free the buffer as soon as it has sent these bytes. Nobody else may have the buffer, and it is sent only once. */
+export function freeWhenSent(bytes: Uint8Array): void {
+  disposable.set(bytes.buffer, bytes.byteOffset + bytes.byteLength)
+}
+
+/** @returns the callback of the write that ends a disposable buffer */
+function freeingAfter({ buffer, byteOffset, byteLength }: Uint8Array): ((error?: Error | null) => void) | undefined {
+  if (disposable.get(buffer) !== byteOffset + byteLength) return undefined
+  return (error) => void (error == null && (buffer as ArrayBuffer).transfer(0))
+}
+
 const costOf = (frame: Uint8Array): number => Math.max(frame.length, limits.MIN_FRAME_COST_BYTES)
 
 /** Sends and receives the records of protocols/lane/spec.md on one socket. */
@@ -100,7 +114,7 @@ export class Lane {
     const sentBytes = Math.min(room, data.byteLength, MAX_RECORD_BYTES)
     this.#socket.cork()
     this.#socket.write(recordHead('data', sentBytes))
-    for (const part of data.sublist(0, sentBytes)) this.#socket.write(part)
+    for (const part of data.sublist(0, sentBytes)) this.#socket.write(part, freeingAfter(part))
     this.#pacer.sent(sentBytes, onDrain)
     this.#socket.uncork()
     uploadLimit?.sent(sentBytes, onDrain)

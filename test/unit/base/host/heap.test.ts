@@ -17,6 +17,28 @@ describe('the heap', () => {
     expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(60, 64)
   })
 
+  inFull.it('may double from the first second of a transfer until its end, although the process seems calm', () => {
+    const program = `
+      import v8 from 'node:v8'
+      import { countBuffers, fitHeapToLoad } from '${HEAP}'
+      import { ownProcess } from '${new URL('own-process.ts', HEAP).href}'
+      let now = 0, percent
+      performance.now = () => now
+      process.cpuUsage = () => ({ user: 0, system: 0 })
+      globalThis.gc = () => {}
+      v8.setFlagsFromString = (flag) => (percent = /growing-percent=(.*)/.exec(flag)?.[1] ?? percent)
+      ownProcess()
+      const check = fitHeapToLoad()
+      const pass = () => countBuffers(4 * 2 ** 20)
+      for (const [ms, step] of [[1000, check], [5000, pass], [5000, pass], [100, pass], [500, check], [1000, check]]) {
+        now += ms
+        step()
+        console.log(percent)
+      }`
+    const percents = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    expect(percents).to.equal('20\n20\n20\n100\n100\n20\n')
+  })
+
   inFull.it('shrinks once when a process that has grown stays calm', () => {
     const program = `
       import { fitHeapToLoad } from '${HEAP}'

@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { mock } from 'node:test'
 import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { Lane } from '../../../../node/mesh/network/lanes/lane.ts'
+import { freeWhenSent, Lane } from '../../../../node/mesh/network/lanes/lane.ts'
 import * as limits from '../../../../protocols/lane/constants.ts'
 import { recordHead } from '../../../../protocols/lane/index.ts'
 
@@ -60,6 +60,21 @@ describe('a lane', () => {
     expect(closed).to.equal(undefined)
     await lane.next()
     expect(own.isPaused()).to.equal(false)
+  })
+
+  it('frees a disposable buffer when its last bytes are sent, and no other', async () => {
+    const [block, kept] = [new Uint8Array(9).fill(7).subarray(0, 8), new Uint8Array(8).fill(8)]
+    const received = peer.toArray()
+    const send = async (...parts: Uint8Array[]): Promise<number[]> => {
+      lane.send(new Uint8ArrayList(...parts))
+      await new Promise((resolve) => own.write(Buffer.alloc(0), resolve))
+      return [block.length, kept.length]
+    }
+    freeWhenSent(block)
+    expect(await send(block.subarray(0, 5))).to.deep.equal([8, 8])
+    expect(await send(block.subarray(5), kept)).to.deep.equal([0, 8])
+    own.end()
+    expect(Buffer.concat(await received).subarray(-11)).to.deep.equal(Buffer.of(7, 7, 7, ...kept))
   })
 
   it('ends at an answer without a marker', async () => {
