@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { directorySize } from '../../../node/base/storage/directory-size.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { EtcdClient } from '../../helpers/keys/etcd-client.ts'
+import { awaitCalm } from '../cpu-time.ts'
 import type { Figure, Report } from '../figure.ts'
 
 const MIB = 1_048_576
@@ -13,7 +14,7 @@ const PACE_MS = 750
 export async function benchRoom(): Promise<Report> {
   const remarks = [
     'One node stores random values. The small puts come every 750 ms into a store of 3000 keys, and their figure is all that the process writes meanwhile (`write_bytes`), without LevelDB’s later compactions.',
-    'The sizes are those of the node’s whole directory. The last one follows `DeleteRange`, `Compact` and `Defragment`.',
+    'The sizes are those of the node’s whole directory. The first one includes the spare copy of the newest snapshot, and the log since then. The last one follows `DeleteRange`, `Compact` and `Defragment`.',
   ]
   return { figures: await Array.fromAsync(roomFigures()), remarks }
 }
@@ -42,6 +43,8 @@ async function* roomFigures(): AsyncGenerator<Figure> {
       unit: 'kB',
     }
     for (let n = 0; n < 126; n++) await put(MIB)
+    // While a snapshot or a compaction runs, old and new files lie side by side.
+    await awaitCalm([cell.pid('a')])
     yield { name: 'disk with 129 MiB of keys', value: await size(), unit: 'MiB' }
     const { header } = await client.call('DeleteRange', { key: Buffer.from('k/'), rangeEnd: Buffer.from('k0') })
     await client.call('Compact', { revision: header.revision })

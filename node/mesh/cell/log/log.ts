@@ -19,6 +19,8 @@ import type { Head, LogIdentity } from './log-records.ts'
 
 /** Compacted entries are deleted a few at a time, because deleting 100 000 in one batch takes a second. */
 const DELETED_PER_BATCH = 1000
+/** LevelDB would keep up to 100 MiB of deleted entries, so it is told to drop them when this much has been written. */
+const COMPACT_AFTER_BYTES = 16_777_216
 
 export interface LogOwner {
   meshId: string
@@ -55,6 +57,7 @@ export class DurableLog implements Log {
   #terms: number[] = []
   /** The range of stored entries that a snapshot covers. The next batches delete them. */
   #covered = { from: 1, to: 0 }
+  #uncompactedBytes = 0
 
   private constructor(init: LogInit, stores: { meta: Sublevel; entries: Sublevel }, state: LogState) {
     this.#init = init
@@ -173,14 +176,21 @@ export class DurableLog implements Log {
   async #flush(head: Head, meta: Write[], entries: Write[], count = 0): Promise<void> {
     this.#head = { ...head, sequence: head.sequence + 1 }
     const heads = HEAD_KEYS.map((key): Write => ({ type: 'put', key, value: headFormat.encode(key, this.#head) }))
+    const forgotten = this.#forget()
+    const isLast = forgotten.length > 0 && this.#covered.from > this.#covered.to
     const parts = [
-      { sublevel: this.#entries, writes: [...this.#forget(), ...entries] },
+      { sublevel: this.#entries, writes: [...forgotten, ...entries] },
       { sublevel: this.#meta, writes: [...meta, ...heads] },
     ]
     const started = performance.now()
     await this.#init.database.batch(parts)
     const bytes = parts.flatMap(({ writes }) => writes).reduce((sum, write) => sum + sizeOf(write), 0)
     this.#init.onFlush?.({ entries: count, bytes, durationMs: performance.now() - started })
+    this.#uncompactedBytes += bytes
+    if (!isLast || this.#uncompactedBytes < COMPACT_AFTER_BYTES) return
+    this.#uncompactedBytes = 0
+    // If the disk has failed, the next write says so.
+    this.#init.database.compact(this.#entries, entryKey(0), entryKey(head.snapshotIndex)).catch(() => undefined)
   }
 }
 

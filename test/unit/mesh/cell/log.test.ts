@@ -1,6 +1,10 @@
 import { expect } from 'chai'
 import { RECOVER } from '../../../../protocols/shared/advice.ts'
+import { directorySize } from '../../../../node/base/storage/directory-size.ts'
+import { eventually } from '../../../helpers/processes.ts'
 import { SEED } from '../../../helpers/seeds.ts'
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { headFormat, identityFormat, entryFormat, entryKey } from '../../../../node/mesh/cell/log/log-records.ts'
 import { HEAD_KEYS, IDENTITY_KEY } from '../../../../node/mesh/cell/log/log-read.ts'
@@ -17,6 +21,16 @@ describe('raft log', () => {
   afterEach(() => cell.remove())
 
   const indexes = () => cell.using(async ({ log }) => (await log.read()).entries.map(({ index }) => index))
+
+  inFull.it('gives the space of many entries back when a snapshot has replaced them', () =>
+    cell.using(async ({ log }) => {
+      for (let index = 1; index <= 100; index++)
+        await log.append(write([{ ...entry(index), data: randomBytes(200_000) }], { term: 1, vote: 1, commit: index }))
+      await log.append({ entries: [], hardState: undefined, snapshot: snapshotAt(99) })
+      await eventually('a small log', async () => (await directorySize(join(cell.path, 'log'))) < 5_000_000)
+      expect((await log.read()).entries.map(({ index }) => index)).to.deep.equal([100])
+    }),
+  )
 
   it('begins empty, with an incarnation that stays and a raft id that is given once', async () => {
     const [incarnation] = await cell.using(async ({ log }) => {
