@@ -45,8 +45,12 @@ export interface Load {
   p99: number
 }
 
-/** `clients` that write one after the other, together for `ms`. */
-export async function load(write: Write, clients: number, ms: number): Promise<Load> {
+/**
+ * `clients` that write one after the other, together for `ms`.
+ *
+ * @param finish - work that the server has put off, whose time counts too
+ */
+export async function load(write: Write, clients: number, ms: number, finish?: () => Promise<void>): Promise<Load> {
   const times: number[] = []
   const until = performance.now() + ms
   const client = async (name: number) => {
@@ -58,6 +62,7 @@ export async function load(write: Write, clients: number, ms: number): Promise<L
   }
   const began = performance.now()
   await Promise.all(Array.from({ length: clients }, (_, name) => client(name)))
+  await finish?.()
   const seconds = (performance.now() - began) / 1000
   return { perSecond: times.length / seconds, p50: quantile(times, 0.5), p99: quantile(times, 0.99) }
 }

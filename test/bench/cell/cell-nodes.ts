@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CellStatusDocument } from '../../../node/mesh/cell/schemas.ts'
 import { document, eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
+import { awaitCalm } from '../cpu-time.ts'
 import { post, VALUE, type Write } from './cell-load.ts'
 
 const NAMES = ['a', 'b', 'c'] as const
@@ -36,6 +37,15 @@ export class ThreeNodes {
     const [url, token] = [await read('api'), await read('api.token')]
     const authorization = `Bearer ${token}`
     return (key) => post(`${url}/api/v1/kv/put`, { key, value: VALUE }, { authorization })
+  }
+
+  /** Makes every member move its recent values into its tree, which the root in its status needs. */
+  async fold(): Promise<void> {
+    await Promise.all(NAMES.map((name) => this.status(name)))
+  }
+
+  untilCalm(): Promise<void> {
+    return awaitCalm([...this.#running.values()].map(({ child }) => child.pid!))
   }
 
   async kill(name: Name): Promise<void> {

@@ -8,7 +8,8 @@ import { raftMessages } from './raft-messages.ts'
 import { heldAgainst, inTurns, median, quantile, type Bench, type Figure } from '../figure.ts'
 
 const ROUNDS = 5
-const LOAD_MS = 3_000
+/** Two rounds of etcd must be shorter than the time after which an idle node drops its compiled code. */
+const LOAD_MS = 8_000
 /** For either side: until then V8 has not compiled what the load needs, and a cell that has run for a day has. */
 const WARM_MS = 20_000
 const MANY = 64
@@ -20,6 +21,7 @@ export const benchCell: Bench = async (peers) => {
   const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
   const remarks = [
     `Writes: medians of ${ROUNDS} rounds of ${LOAD_MS / 1000} s in turn, after ${WARM_MS / 1000} s of load. ${KEYS_REMARK}`,
+    'A round of the cell lasts until every member has moved the new values into its tree.',
   ]
   if (version !== undefined)
     remarks.push(
@@ -39,9 +41,16 @@ async function processFigures(withEtcd: boolean): Promise<Figure[]> {
     if (withEtcd) etcds = await ThreeEtcds.start()
     const plain = { cell: await nodes.writer(await nodes.leader()), ...(await etcds?.leaderWriters()) }
     const writers = Object.fromEntries(Object.entries(plain).map(([who, write]) => [who, scatter(write)]))
+    const { term } = (await nodes.status('a'))!
     // The cell comes last, because it would drop its compiled code while it waited for etcd.
     for (const write of Object.values(writers).reverse()) await load(write, MANY, WARM_MS)
-    return [...(await loads(writers, 1)), ...(await loads(writers, MANY)), ...(await elections(nodes, KILLS))]
+    const rates = [...(await loads(nodes, writers, 1)), ...(await loads(nodes, writers, MANY))]
+    const value = (await nodes.status('a'))!.term - term
+    return [
+      ...rates,
+      { name: 'elections under load', value, unit: 'terms', target: '≤ 0' },
+      ...(await elections(nodes, KILLS)),
+    ]
   } finally {
     await Promise.all([nodes.close(), etcds?.close()])
   }
@@ -52,8 +61,12 @@ function scatter(write: Write): Write {
   return () => write(keys.next())
 }
 
-async function loads(writers: Record<string, Write>, clients: number): Promise<Figure[]> {
-  const sides = Object.entries(writers).map(([who, write]) => [who, () => load(write, clients, LOAD_MS)] as const)
+async function loads(nodes: ThreeNodes, writers: Record<string, Write>, clients: number): Promise<Figure[]> {
+  const round = (who: string, write: Write) =>
+    who === 'cell'
+      ? load(write, clients, LOAD_MS, () => nodes.fold()).finally(() => nodes.untilCalm())
+      : load(write, clients, LOAD_MS)
+  const sides = Object.entries(writers).map(([who, write]) => [who, () => round(who, write)] as const)
   const measured = await inTurns(ROUNDS, Object.fromEntries(sides))
   const by = clients === 1 ? 'one client' : `${clients} clients`
   const [ours = [], gateway = [], grpc = []] = Object.entries(measured).map(([who, rounds]) =>

@@ -12,7 +12,7 @@ const ROUND_MS = 1500
 const WATCHED_PUTS = 100
 const value = Buffer.from(VALUE)
 
-type Round = Record<'puts' | 'reads' | 'watch', number>
+type Round = Record<'reads' | 'watch', number>
 
 export async function benchKv(peers: ReadonlySet<Peer>): Promise<Report> {
   const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
@@ -35,12 +35,14 @@ async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
     etcds = hasEtcd ? await ThreeEtcds.start() : undefined
     if (etcds !== undefined) clients['etcd'] = new EtcdClient(await etcds.leaderUrl())
     const sides = Object.fromEntries(
-      Object.entries(clients).map(([name, client]) => [name, round.bind(undefined, client, new ScatteredKeys())]),
+      Object.entries(clients).map(([name, client]) => {
+        const keys = new ScatteredKeys()
+        return [name, () => round(client, keys).finally(() => nodes.fold())]
+      }),
     )
     await inTurns(WARM_ROUNDS, sides)
     const { ours, etcd } = await inTurns(ROUNDS, sides)
     const rows = [
-      ['puts', `puts, ${CLIENTS} clients`, '/s', '≥', 0.6],
       ['reads', `linearizable reads, ${CLIENTS} clients`, '/s', '≥', 0.8],
       ['watch', 'delay of a watch event', 'ms', '≤', 2],
     ] as const
@@ -56,7 +58,8 @@ async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
 }
 
 async function round(client: EtcdClient, keys: ScatteredKeys): Promise<Round> {
-  const puts = await load(() => client.call('Put', { key: Buffer.from(keys.next()), value }), CLIENTS, ROUND_MS)
+  // These puts only supply the keys. The group `cell` compares the rates, with a client that takes less CPU time from etcd.
+  await load(() => client.call('Put', { key: Buffer.from(keys.next()), value }), CLIENTS, ROUND_MS)
   const reads = await load(() => client.call('Range', { key: Buffer.from(keys.pickWritten()) }), CLIENTS, ROUND_MS)
   const key = Buffer.from('watched')
   const stream = client.stream('Watch')
@@ -69,5 +72,5 @@ async function round(client: EtcdClient, keys: ScatteredKeys): Promise<Round> {
     await Promise.all([event, client.call('Put', { key, value })])
   }
   stream.http.close()
-  return { puts: puts.perSecond, reads: reads.perSecond, watch: quantile(delays, 0.5) }
+  return { reads: reads.perSecond, watch: quantile(delays, 0.5) }
 }
