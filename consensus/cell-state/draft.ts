@@ -1,6 +1,7 @@
 import type { Codec } from '../../protocols/shared/codec.ts'
-import { MAX_FEATURE_NODE_BYTES } from './limits.ts'
+import { DIVIDER, MAX_FEATURE_NODE_BYTES } from './limits.ts'
 import { readRecord } from './records.ts'
+import { isCoreCheap } from './tree-layered.ts'
 import { del, entries, get, largestNodeOnPath, set, size, type Tree, type TreeEntry } from './tree.ts'
 
 /** One write; `null` deletes. */
@@ -24,6 +25,8 @@ export class Draft {
   hasOverflowed = false
   /** What `apply` tells the proposer beside its result. The state does not keep it, so a retry does not get it. */
   answer: unknown
+  /** The command needs the nodes of the core, so it must run again when the driver has folded the recent values. */
+  needsFold = false
   readonly #start: Tree
   readonly #written = new Map<string, Uint8Array | null>()
 
@@ -59,12 +62,14 @@ export class Draft {
   }
 
   setBytes(key: string, bytes: Uint8Array): void {
+    if (key === DIVIDER) this.#requireNodes()
     this.tree = set(this.tree, key, bytes)
     this.#written.set(key, bytes)
   }
 
   /** Writes a value, or deletes the key for `null`, unless that grows a node beyond `maxNodeBytes`. */
   tryWrite(key: string, value: Uint8Array | null): boolean {
+    this.#requireNodes()
     const tree = value === null ? del(this.tree, key) : set(this.tree, key, value)
     const bytes = largestNodeOnPath(tree, key)
     if (bytes > this.maxNodeBytes && bytes > largestNodeOnPath(this.tree, key)) {
@@ -74,6 +79,11 @@ export class Draft {
     this.tree = tree
     this.#written.set(key, value)
     return true
+  }
+
+  #requireNodes(): void {
+    this.needsFold ||= !isCoreCheap(this.#start)
+    if (this.needsFold) throw new RangeError('the recent values of the state must be folded first')
   }
 
   /** Undoes all writes. */

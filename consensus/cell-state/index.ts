@@ -30,7 +30,16 @@ export { sleeps } from './sleepers.ts'
 export { isExpelled, memberExpelled } from './expelled.ts'
 export { grantees, grantRequest, isGranted, memberGrant, memberGrantMore } from './grants.ts'
 export * from './limits.ts'
-export { applyEntries, applyEntry, type Batch, type Halt, type Mark, type Outcome, type State } from './machine.ts'
+export {
+  applyEntries,
+  applyEntry,
+  isAtUnfoldedMark,
+  type Batch,
+  type Halt,
+  type Mark,
+  type Outcome,
+  type State,
+} from './machine.ts'
 export { neededVersion, requireVersion } from './needed-version.ts'
 export * from './pin-claims.ts'
 export { EVERYWHERE, metadataSchema, pinCidSchema, pinSpecSchema, type PinSpec } from './pin-fields.ts'
@@ -104,6 +113,7 @@ export {
   type Block,
   type Place,
 } from './tree-blocks.ts'
+export { backlogOf, folding, isBusy, isRootCheap, layered, withHold } from './tree-layered.ts'
 export { DIVIDER_LAYER, TreeNode, type NodeRef } from './tree-node.ts'
 export { decodeLinks, encodeLinks, NodeCache, tagOf, unstored, unstoredBytes, type Link } from './tree-pages.ts'
 export {
@@ -120,6 +130,7 @@ export {
   set,
   size,
   TreeBuilder,
+  withoutAnnex,
   type Hold,
   type Tree,
   type TreeEntry,

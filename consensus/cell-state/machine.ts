@@ -9,6 +9,7 @@ import { epochAttest } from './epochs.ts'
 import { CHECKPOINT_INTERVAL, KEPT_MARKS, MAX_BLOCK_BYTES, MAX_RETURNED_BYTES } from './limits.ts'
 import { appliedRecord, configurationRecord, KEY, resultRecord, type AppliedMark, type Result } from './records.ts'
 import { knownResult, rememberResult } from './sessions.ts'
+import { isRootCheap } from './tree-layered.ts'
 import { root, withoutAnnex, type Tree } from './tree.ts'
 
 /** Releases up to this version of the commands did not limit the size of a node of the tree. */
@@ -21,6 +22,8 @@ const LAST_UNGUARDED_VERSION = 4
 export interface Mark {
   readonly index: number
   readonly tree: Tree
+  /** The tree can be read, but nobody may ask for its root before the driver has folded it and replaced the mark. */
+  readonly isUnfolded?: true
 }
 
 /** Everything that a cell has agreed on is in `tree`, so its root covers all of it; the rest follows from it. */
@@ -47,6 +50,8 @@ export interface Outcome {
   /** to be written in one transaction; each key once */
   readonly changes: readonly StateChange[]
   readonly halt: Halt | undefined
+  /** The entry was not applied. The driver must first fold the core of the state, or its marks. */
+  readonly awaits?: 'core' | 'marks'
 }
 
 /**
@@ -79,10 +84,13 @@ export interface Batch {
   readonly changes: ReadonlyMap<string, Uint8Array | null>
   /** why the node must stop after these; the entry that it stops at is not among `applied` */
   readonly halt: Halt | undefined
+  /** What the next entry waits for. */
+  readonly awaits?: Outcome['awaits']
 }
 
 /**
- * Applies committed entries in order; how they are cut into batches makes no difference to the state.
+ * Applies committed entries in order; how they are cut into batches makes no difference to the state. A batch ends with
+ * an entry that leaves an unfolded mark, so that later entries can build on its fold.
  *
  * @param configured - the configuration that each `change` entry led to
  * @param maxChanges - the batch ends early, with the entry that brings the number of changed keys to this
@@ -99,13 +107,24 @@ export function applyEntries(
   const changes = new Map<string, Uint8Array | null>()
   for (const entry of entries) {
     const outcome = applyEntry(state, entry, configured.get(entry.index), table)
-    if (outcome.halt !== undefined) return { state, applied, changes, halt: outcome.halt }
+    const { halt, awaits } = outcome
+    if (halt !== undefined) return { state, applied, changes, halt }
+    if (awaits !== undefined) return { state, applied, changes, halt, awaits }
     state = outcome.state
     for (const { key, value } of outcome.changes) changes.set(key, value)
     applied.push({ index: entry.index, commandId: outcome.commandId, result: outcome.result })
-    if (changes.size >= maxChanges) break
+    if (changes.size >= maxChanges || isAtUnfoldedMark(state)) break
   }
   return { state, applied, changes, halt: undefined }
+}
+
+export function isAtUnfoldedMark({ applied, marks, attested }: State): boolean {
+  const isLatest = (mark: Mark | undefined) => mark?.isUnfolded === true && mark.index === applied.index
+  return isLatest(marks.at(-1)) || isLatest(attested)
+}
+
+function markOf(index: number, tree: Tree): Mark {
+  return isRootCheap(tree) ? { index, tree: withoutAnnex(tree) } : { index, tree, isUnfolded: true }
 }
 
 function applyChange(state: State, entry: Entry, configuration: Configuration | undefined): Outcome {
@@ -126,8 +145,14 @@ function applyCommand(state: State, entry: Entry, definition: AnyDefinition, com
   const draft = draftOf(state, entry, command.time)
   const known = knownResult(draft, command)
   if (known !== undefined) return finish(state, entry, draft, { commandId: command.id, result: known })
-  if (isCommand(checkpoint, command) && differs(state, command)) return halted(state, 'E_STATE_DIVERGED', command.id)
-  const result = perform(draft, definition, command)
+  if (isCommand(checkpoint, command)) {
+    const mark = state.marks.find(({ index }) => index === command.index)
+    if (mark?.isUnfolded) return awaiting(state, 'marks')
+    if (mark !== undefined && Buffer.compare(root(mark.tree).bytes, command.root) !== 0)
+      return halted(state, 'E_STATE_DIVERGED', command.id)
+  }
+  const result = attempt(draft, definition, command)
+  if (result === undefined) return awaiting(state, 'core')
   rememberResult(draft, command, result)
   const told = result.ok && draft.answer !== undefined ? { ...result, answer: draft.answer } : result
   const after = finish(state, entry, draft, { commandId: command.id, result: told })
@@ -136,7 +161,18 @@ function applyCommand(state: State, entry: Entry, definition: AnyDefinition, com
 
 function withAttested({ state, ...rest }: Outcome): Outcome {
   const { applied, tree } = state
-  return { ...rest, state: { ...state, attested: { index: applied.index, tree: withoutAnnex(tree) } } }
+  return { ...rest, state: { ...state, attested: markOf(applied.index, tree) } }
+}
+
+/** @returns undefined if the command needs a fold, even if it has caught the error that says so */
+function attempt(draft: Draft, definition: AnyDefinition, command: AnyCommand): Result | undefined {
+  try {
+    const result = perform(draft, definition, command)
+    return draft.needsFold ? undefined : result
+  } catch (error) {
+    if (draft.needsFold) return undefined
+    throw error
+  }
 }
 
 function perform(draft: Draft, definition: AnyDefinition, command: AnyCommand): Result {
@@ -166,11 +202,6 @@ function withStoredValue(schema: NonNullable<AnyDefinition['returns']>, value: u
   }
 }
 
-function differs({ marks }: State, command: { index: number; root: Uint8Array }): boolean {
-  const mark = marks.find(({ index }) => index === command.index)
-  return mark !== undefined && Buffer.compare(root(mark.tree).bytes, command.root) !== 0
-}
-
 function draftOf({ tree, applied }: State, { index }: Entry, time = 0): Draft {
   return new Draft(tree, index, Math.max(applied.time, time))
 }
@@ -184,12 +215,15 @@ function finish(
   const applied = { index, term, time: draft.time }
   draft.set(KEY.applied, appliedRecord, [index, term, draft.time])
   const { tree, changes } = draft
-  const kept =
-    index % CHECKPOINT_INTERVAL === 0 ? [...marks, { index, tree: withoutAnnex(tree) }].slice(-KEPT_MARKS) : marks
+  const kept = index % CHECKPOINT_INTERVAL === 0 ? [...marks, markOf(index, tree)].slice(-KEPT_MARKS) : marks
   const state = { tree, applied, marks: kept, attested }
   return { state, commandId: told.commandId, result: told.result, changes, halt: undefined }
 }
 
 function halted(state: State, halt: Halt, commandId?: string): Outcome {
   return { state, commandId, result: { ok: false, code: halt }, changes: [], halt }
+}
+
+function awaiting(state: State, awaits: 'core' | 'marks'): Outcome {
+  return { state, commandId: undefined, result: undefined, changes: [], halt: undefined, awaits }
 }

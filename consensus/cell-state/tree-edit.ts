@@ -2,8 +2,14 @@ import { layerOf, lowerBound, TreeNode } from './tree-node.ts'
 
 type Maybe = TreeNode | undefined
 
+/** Writes a value, or deletes the key for `undefined`. @returns the same node when there is nothing to delete */
+export function edit(node: Maybe, key: string, value: Uint8Array | undefined): Maybe {
+  // Most writes replace a value. They need no layer, whose hash would be half of the work.
+  return value === undefined ? remove(node, key) : (replace(node, key, value) ?? insert(node, key, value))
+}
+
 /** @returns the tree with the value of an existing key replaced; `undefined` when there is no such key */
-export function replace(node: Maybe, key: string, value: Uint8Array): Maybe {
+function replace(node: Maybe, key: string, value: Uint8Array): Maybe {
   if (node === undefined) return undefined
   const at = lowerBound(node.keys, key)
   if (node.keys[at] === key) return new TreeNode(node.layer, node.keys, node.values.with(at, value), node.children)
@@ -26,7 +32,7 @@ export function insert(node: Maybe, key: string, value: Uint8Array, layer = laye
 }
 
 /** @returns the tree without the key; the same node when there is no such key */
-export function remove(node: Maybe, key: string): Maybe {
+function remove(node: Maybe, key: string): Maybe {
   if (node === undefined) return undefined
   const at = lowerBound(node.keys, key)
   if (node.keys[at] !== key) {

@@ -129,6 +129,12 @@ export class TreeNode {
     return Buffer.from(this.#hash!, 'binary')
   }
 
+  /** Estimates the bytes that `digest` would have to hash. */
+  get unhashedBytes(): number {
+    if (this.#hash !== undefined) return 0
+    return this.#children.reduce((bytes, child) => bytes + (child?.unhashedBytes ?? 0), this.byteLength)
+  }
+
   /** The size of the block, without hashing anything. */
   get byteLength(): number {
     if (this.#hash !== undefined) return this.block.byteLength

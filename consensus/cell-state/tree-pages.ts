@@ -6,6 +6,7 @@ import { TreeNode, type NodeBody, type NodeRef, type NodeSource } from './tree-n
 const SLOT_BYTES = 15
 /** The memory that a decoded key or a child takes besides its bytes in the block. */
 const ITEM_BYTES = 200
+const LEAF_SHARE = 1 / 3
 
 /** The rows of stored nodes. Both methods throw if the row is missing or damaged. */
 export interface NodeRows {
@@ -70,43 +71,58 @@ function weightOf({ layer, count }: TreeNode, blockBytes: number, children: read
   return blockBytes + ITEM_BYTES * (1 + (layer === 0 ? count : 2 * children.length))
 }
 
-/**
- * Reads stored nodes through a cache of two generations. When the newer one has filled half of the space, the older one
- * is dropped, so the nodes that were used recently stay.
- */
-export class NodeCache implements NodeSource {
-  readonly #rows: NodeRows
+/** A cache of two generations. When the newer one has filled half of the space, the older one is dropped. */
+class Generations {
   readonly #maxBytes: number
-  #newer = new Map<number, NodeBody>()
-  #older = new Map<number, NodeBody>()
+  newer = new Map<number, NodeBody>()
+  older = new Map<number, NodeBody>()
   #bytes = 0
 
-  constructor(rows: NodeRows, maxBytes: number) {
-    this.#rows = rows
+  constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
   }
 
+  age(): void {
+    this.older = this.newer
+    this.newer = new Map()
+    this.#bytes = 0
+  }
+
+  add(node: TreeNode, body: NodeBody): NodeBody {
+    if (this.#bytes > this.#maxBytes / 2) this.age()
+    this.newer.set(node.id, body)
+    this.#bytes += weightOf(node, body.block.byteLength, body.children)
+    return body
+  }
+}
+
+/** Keeps the stored nodes that were used recently. Leaves have their own share, so they cannot push out their parents. */
+export class NodeCache implements NodeSource {
+  readonly #rows: NodeRows
+  readonly #leaves: Generations
+  readonly #inner: Generations
+
+  constructor(rows: NodeRows, maxBytes: number) {
+    this.#rows = rows
+    this.#leaves = new Generations(maxBytes * LEAF_SHARE)
+    this.#inner = new Generations(maxBytes * (1 - LEAF_SHARE))
+  }
+
   read(node: TreeNode): NodeBody {
-    return this.#newer.get(node.id) ?? this.#add(node, this.#older.get(node.id) ?? this.#load(node))
+    const kept = node.layer === 0 ? this.#leaves : this.#inner
+    return kept.newer.get(node.id) ?? kept.add(node, kept.older.get(node.id) ?? this.#load(node))
   }
 
   /** Takes over the body of a node whose rows have been written under `id`. */
   adopt(node: TreeNode, id: number): void {
-    this.#add(node, node.store(this, id))
+    const kept = node.layer === 0 ? this.#leaves : this.#inner
+    kept.add(node, node.store(this, id))
   }
 
   /** Drops the older generation, and begins a new one. */
   age(): void {
-    this.#older = this.#newer
-    this.#newer = new Map()
-    this.#bytes = 0
-  }
-
-  #add(node: TreeNode, body: NodeBody): NodeBody {
-    if (this.#bytes > this.#maxBytes / 2) this.age()
-    this.#newer.set(node.id, body)
-    this.#bytes += weightOf(node, body.block.byteLength, body.children)
-    return body
+    this.#leaves.age()
+    this.#inner.age()
   }
 
   #load({ id, layer }: TreeNode): NodeBody {

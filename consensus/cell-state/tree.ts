@@ -9,25 +9,12 @@ import {
   MAX_VALUE_BYTES,
 } from './limits.ts'
 import { encodeNode } from './tree-block.ts'
-import { insert, remove, replace } from './tree-edit.ts'
+import { edit } from './tree-edit.ts'
+import { isDivided, Layered, type Hold, type Tree } from './tree-layered.ts'
 import { cidOf, layerOf, lowerBound, TreeNode } from './tree-node.ts'
+import { entriesIn, rankIn, valueIn, type TreeEntry } from './tree-read.ts'
 
-/**
- * An ordered map from keys to bytes that is never changed: every edit gives a new tree that shares all but the path to
- * the edit. The same content always has the same root CID, whatever the order of the edits that led to it.
- */
-export interface Tree {
-  readonly top: TreeNode | undefined
-  /** A store keeps the tree's blocks for as long as this object is reachable. */
-  readonly hold?: Hold | undefined
-}
-
-export interface Hold {
-  /** A weaker hold, which does not keep the annex. */
-  readonly core?: Hold
-}
-
-export type TreeEntry = readonly [key: string, value: Uint8Array]
+export type { Hold, Tree, TreeEntry }
 
 export const EMPTY: Tree = { top: undefined }
 export const EMPTY_BLOCK = encodeNode({ layer: 0, keys: [], values: [], links: [] })
@@ -35,12 +22,9 @@ export const EMPTY_ROOT = cidOf(EMPTY_BLOCK)
 const KEY = /^[\x21-\x7e]+$/
 
 /** The number of entries outside the annex. */
-export function size({ top }: Tree): number {
-  return (isDivided(top) ? top.children[0] : top)?.count ?? 0
-}
-
-function isDivided(top: TreeNode | undefined): top is TreeNode & { keys: [typeof DIVIDER] } {
-  return top?.keys[0] === DIVIDER
+export function size(tree: Tree): number {
+  if (tree instanceof Layered) return tree.core.count
+  return (isDivided(tree.top) ? tree.top.children[0] : tree.top)?.count ?? 0
 }
 
 /**
@@ -57,15 +41,8 @@ export function withoutAnnex(tree: Tree): Tree {
 }
 
 /** Counts the keys that are less than `key`, without visiting them. */
-export function rank({ top }: Tree, key: string): number {
-  let count = 0
-  for (let node = top; node !== undefined;) {
-    const at = lowerBound(node.keys, key)
-    count += at
-    for (let before = 0; before < at; before++) count += node.children[before]?.count ?? 0
-    node = node.children[at]
-  }
-  return count
+export function rank(tree: Tree, key: string): number {
+  return tree instanceof Layered ? tree.rank(key) : rankIn(tree.top, key)
 }
 
 /** Counts the entries of a tree that is being read, against the limits of its two parts. */
@@ -80,15 +57,8 @@ export class EntryCount {
   }
 }
 
-export function get({ top }: Tree, key: string): Uint8Array | undefined {
-  let node = top
-  while (node !== undefined) {
-    const { keys, values } = node.content
-    const at = lowerBound(keys, key)
-    if (keys[at] === key) return values[at]
-    node = node.children[at]
-  }
-  return undefined
+export function get(tree: Tree, key: string): Uint8Array | undefined {
+  return tree instanceof Layered ? tree.get(key) : valueIn(tree.top, key)
 }
 
 /**
@@ -109,7 +79,9 @@ export function pathTo({ top }: Tree, key: string): Uint8Array[] {
  * The size in bytes of the largest block on the way to a key, or to where it would be. Writing or deleting a key
  * enlarges no node but these.
  */
-export function largestNodeOnPath({ top }: Tree, key: string): number {
+export function largestNodeOnPath(tree: Tree, key: string): number {
+  // This leaves out the divider's node, which is tiny and cannot grow.
+  const top = tree instanceof Layered ? tree.partOf(key).top : tree.top
   let largest = 0
   for (let node = top; node !== undefined;) {
     largest = Math.max(largest, node.byteLength)
@@ -124,15 +96,19 @@ export function largestNodeOnPath({ top }: Tree, key: string): number {
  * @param value - ≤ 4096 bytes; never to be changed afterwards
  * @throws {CodedError} E_TREE_ENTRY for a key or value out of these bounds
  */
-export function set({ top, hold }: Tree, key: string, value: Uint8Array): Tree {
+export function set(tree: Tree, key: string, value: Uint8Array): Tree {
   checkEntry(key, value)
-  // Most writes replace a value. They need no layer, whose hash would be half of the work.
-  return { top: replace(top, key, value) ?? insert(top, key, value), hold }
+  return write(tree, key, value)
 }
 
 /** @returns the same tree when it has no such key */
 export function del(tree: Tree, key: string): Tree {
-  const top = remove(tree.top, key)
+  return write(tree, key, undefined)
+}
+
+function write(tree: Tree, key: string, value: Uint8Array | undefined): Tree {
+  if (tree instanceof Layered) return tree.with(key, value)
+  const top = edit(tree.top, key, value)
   return top === tree.top ? tree : { top, hold: tree.hold }
 }
 
@@ -147,45 +123,10 @@ export function root({ top }: Tree): CID {
  * @param range.prefix - only keys that begin so
  * @param range.from - only keys ≥ this; `${last}\0` goes on after the last key of a page
  */
-export function* entries({ top, hold }: Tree, range: { prefix?: string; from?: string } = {}): Generator<TreeEntry> {
+export function entries(tree: Tree, range: { prefix?: string; from?: string } = {}): Generator<TreeEntry> {
   const { prefix = '', from = '' } = range
-  const open = seek(top, from > prefix ? from : prefix)
-  // The caller may keep nothing but this generator, so the generator keeps the hold.
-  if (open[0] !== undefined) open[0].hold = hold
-  for (let place = open.at(-1); place !== undefined; place = open.at(-1)) {
-    const { keys, values, children, at } = place
-    const key = keys[at]
-    if (key === undefined) {
-      open.pop()
-      continue
-    }
-    if (!key.startsWith(prefix)) return
-    yield [key, values[at]!]
-    place.at++
-    for (let below = children[place.at]; below !== undefined; below = below.children[0]) open.push(placeIn(below, 0))
-  }
-}
-
-/** The contents of a node, and the position of the next key to yield. */
-interface Place extends Pick<TreeNode, 'keys' | 'values' | 'children'> {
-  at: number
-  hold?: Hold | undefined
-}
-
-/** The way down to the first key ≥ `from`. */
-function seek(top: TreeNode | undefined, from: string): Place[] {
-  const open: Place[] = []
-  for (let node = top; node !== undefined;) {
-    const place = placeIn(node, lowerBound(node.keys, from))
-    open.push(place)
-    if (place.keys[place.at] === from) break
-    node = node.children[place.at]
-  }
-  return open
-}
-
-function placeIn({ content: { keys, values }, children }: TreeNode, at: number): Place {
-  return { keys, values, children, at }
+  const start = from > prefix ? from : prefix
+  return tree instanceof Layered ? tree.entries(prefix, start) : entriesIn(tree.top, prefix, start, tree.hold)
 }
 
 interface OpenNode {

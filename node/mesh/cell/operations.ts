@@ -148,7 +148,9 @@ function agreedName(state: CellState | undefined, peerId: string): string {
   }
 }
 
-function documentOf({ status, stateRoot }: CellService, nameOf: Names): CellDocument {
+async function documentOf(cell: CellService, nameOf: Names): Promise<CellDocument> {
+  const stateRoot = await cell.stateRoot()
+  const { status } = cell
   const { leader, voters, learners } = status
   const peers = [...(leader === null ? [] : [leader]), ...voters, ...learners]
   return { ...status, stateRoot, names: Object.fromEntries(peers.map((peerId) => [peerId, nameOf(peerId)])) }

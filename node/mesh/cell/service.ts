@@ -248,8 +248,8 @@ export class NodeCell implements CellService {
     await (this.#stores as CellStores | undefined)?.close()
   }
 
-  get stateRoot(): string {
-    return rootOf(this.#machine.tree)
+  async stateRoot(): Promise<string> {
+    return rootOf((await this.#machine.folded()).tree)
   }
 
   get status(): CellService['status'] {

@@ -33,8 +33,8 @@ export interface RemovalHooks {
 /** The cell as the rest of the node sees it. */
 export interface CellService extends Service {
   readonly status: Omit<CellStatusDocument, 'stateRoot'>
-  /** Reading the root hashes all that has changed, so it is no part of `status`, which many tasks read. */
-  readonly stateRoot: string
+  /** The root needs a fold of all that has changed, so it is no part of `status`, which many tasks read. */
+  stateRoot(): Promise<string>
   /** The other generations of this cell that are connected. */
   readonly generations: Pick<GenerationWatch, 'list' | 'overrule'>
   /** Linearizable unless `stale`. @throws CodedError E_NO_QUORUM */
@@ -121,6 +121,8 @@ export interface CellState {
 /** Adds the state that the cell last attested to the chain, if this process has applied that entry. */
 export interface AttestingState extends CellState {
   readonly attested: Mark | undefined
+  /** Returns the present state or a later one, whose root can be asked for without holding up the event loop. */
+  folded(): Promise<Mark>
   /** The Raft term and the leader's Raft id, which is 0 while this node knows no leader. */
   readonly leadership: { readonly term: number; readonly leader: number }
 }
@@ -132,7 +134,7 @@ export interface AttestingState extends CellState {
  * stale reads throw E_NO_QUORUM (nothing was changed) or E_OUTCOME_UNKNOWN.
  */
 export interface CellOperations {
-  status(): CellDocument
+  status(): Promise<CellDocument>
   /** The read is linearizable, unless `stale` asks for this node's local state. */
   members(options: { stale: boolean }): Promise<CellMemberRow[]>
   /**

@@ -19,6 +19,7 @@ import {
   attestedOf,
   generationOf,
   memberOf,
+  isBusy,
   isExpelled,
   revocationOf,
   revocations,
@@ -42,6 +43,8 @@ import { listReleased, type Newcomers } from './newcomers.ts'
 export const RETRY_AFTER_EPOCHS = 4
 /** The minimum time between attestations that change only T, because each costs a log entry and signatures. */
 const T_PACE_MS = 900
+/** The same for a cell with many writes, where each attestation also makes every member fold them into its tree. */
+const BUSY_PACE_MS = 5000
 /** With fewer validators of equal power, every one of them is needed for a quorum. */
 const MIN_VALIDATORS_FOR_ONE_FAULT = 4
 
@@ -134,8 +137,9 @@ export class AttestationProposer {
     if (t === undefined || operator === undefined || facts === undefined) return undefined
     const isSilent = state.height - (operator.attested?.epoch ?? 0) >= MAX_SILENCE
     const shared = this.#unattestedChange(operator)
+    const paceMs = isBusy(cell.tree) ? BUSY_PACE_MS : T_PACE_MS
     // The difference can be negative, because a recovery may have moved the chain's time back.
-    const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < T_PACE_MS
+    const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < paceMs
     // A summary carries the cell's T, and every light node receives attestations, so a mere change of T needs none.
     const hasT = hasSummaries(state.policy) ? Boolean(operator.attested?.t) === Boolean(t) : hasAttestedT(operator, t)
     const isSaid = shared === 0 && hasT

@@ -64,7 +64,7 @@ async function agreedState({ cellState }: NodeContext, { stale }: Options): Prom
     const hint = 'with --stale the backup has the state of this node, which may lack the latest writes'
     throw new CodedError('E_NO_QUORUM', messageOf(cause), { hint, cause })
   }
-  if (cell.applied > 0) return { tree: cell.tree, index: cell.applied }
+  if (cell.applied > 0) return cell.folded()
   throw new CodedError('E_NO_QUORUM', 'this node has not received the state of its cell yet', {
     hint: 'make the backup on another full node',
   })

@@ -63,7 +63,7 @@ export function fakeCell(changes: Partial<CellService> & Partial<Pick<FakeCell, 
   const cell: FakeCell = {
     name: 'cell',
     status: WELL,
-    stateRoot: WELL.stateRoot,
+    stateRoot: async () => WELL.stateRoot,
     rows: [memberRow(ALPHA_1, 'alpha-1'), memberRow(ALPHA_2, 'alpha-2'), memberRow(ALPHA_3, 'alpha-3')],
     calls,
     start: async () => undefined,

@@ -35,7 +35,7 @@ describe('the cell as the handlers see it', () => {
       },
     ])
     const names = { [ALPHA_1]: 'alpha-1', [ALPHA_2]: 'alpha-2', [ALPHA_3]: ALPHA_3 }
-    expect(createCellOperations(parts).status().names).to.deep.equal(names)
+    expect((await createCellOperations(parts).status()).names).to.deep.equal(names)
   })
 
   it('takes a member by peer id, known here or not, and by name', async () => {

@@ -1,4 +1,4 @@
-import { unstoredBytes, type State } from '../../../../consensus/cell-state/index.ts'
+import { backlogOf, type State } from '../../../../consensus/cell-state/index.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import type { StateStore } from '../state/state-store.ts'
 
@@ -6,11 +6,13 @@ import type { StateStore } from '../state/state-store.ts'
 const PACE_MS = 1000
 /**
  * A checkpoint writes some fifty times the size of a small put. So `after` this many checkpoints in a short time,
- * minor changes wait this many paces, or until this many keys have changed.
+ * or while each pace brings a `burst` of changes, minor changes wait this many paces, or until this many keys have changed.
  */
-const TRICKLE = { after: 8, paces: 30, changes: 4096 }
+const TRICKLE = { after: 8, burst: 256, paces: 30, changes: 65_536 }
 /** Above this much memory in unwritten nodes a checkpoint begins at once, and above twice as much entries wait. */
 const UNWRITTEN_BYTES = 12_582_912
+/** Recent values may take this many times as much, because the more a fold has, the more of them share a leaf. */
+const RECENT_SHARE = 2
 /** The unwritten nodes are measured each time that this many keys have changed. */
 const MEASURED_EVERY = 256
 
@@ -56,8 +58,9 @@ export class WriteBehind {
     this.#unmeasured += changed
     if (this.#unmeasured < MEASURED_EVERY) return
     this.#unmeasured = 0
-    const bytes = unstoredBytes(state.tree.top)
-    if (bytes > 2 * UNWRITTEN_BYTES) return this.settled()
+    const { nodeBytes, openBytes, sealedBytes } = backlogOf(state.tree)
+    const bytes = nodeBytes + openBytes / RECENT_SHARE
+    if (bytes + sealedBytes / RECENT_SHARE > 2 * UNWRITTEN_BYTES) return this.settled()
     this.#isDue = bytes > UNWRITTEN_BYTES
     if (this.#isDue) this.#pause.end()
   }
@@ -101,9 +104,11 @@ export class WriteBehind {
     const faded = (at - this.#recent.at) / (TRICKLE.paces * this.#paceMs)
     const count = Math.max(0, this.#recent.count - faded) + 1
     this.#recent = { count: Math.min(count, 2 * TRICKLE.after), at }
-    for (let paces = count > TRICKLE.after ? TRICKLE.paces : 1; paces > 0; paces--) {
+    for (let paces = 0; paces < TRICKLE.paces; paces++) {
+      const before = this.#minorChanges
       await this.#pause.for(this.#paceMs)
       if (this.#settling.length > 0 || this.#isDue || this.#minorChanges >= TRICKLE.changes) return
+      if (count <= TRICKLE.after && this.#minorChanges - before < TRICKLE.burst) return
     }
   }
 

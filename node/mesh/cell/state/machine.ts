@@ -11,10 +11,15 @@ import {
   applyEntries,
   configurationOf,
   decidesAccess,
+  get,
   initialState,
+  isAtUnfoldedMark,
+  isRootCheap,
+  layered,
   neededVersion,
   root,
   stateOf,
+  withoutAnnex,
   type Batch,
   type CommandTable,
   type Halt,
@@ -33,8 +38,9 @@ export type Changes = ReadonlyMap<string, Uint8Array | null>
 
 /** A long run of entries is applied in slices of this size, between which memory and the event loop are relieved. */
 const SLICE = { entries: 256, bytes: 131_072, changes: 4096, ms: 20 }
-/** The annex with the users' keys, and the records that every command changes. None of them decides who has access. */
-const MINOR_KEY = /^(~|session|meta\/(applied|sessions)$)/
+/** The annex with the users' keys, the pins, and the records that every command changes. None decides who has access. */
+const MINOR_KEY = /^(~|session|pin\/|seat-pins\/|meta\/(applied|sessions|pins)$)/
+const ATTESTED_KEY = 'meta/attested'
 
 /** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
 export class CellMachine implements StateMachine {
@@ -46,6 +52,9 @@ export class CellMachine implements StateMachine {
   readonly #onDiverged: (message: string) => Promise<CodedError | undefined>
   readonly #commands: CommandTable | undefined
   #state: State
+  #attested: Mark | undefined
+  /** The checkpoint that folds the newest unfolded mark. */
+  #marking: Promise<void> | undefined
   #isInstalling = false
 
   private constructor(init: MachineInit, state: State) {
@@ -56,7 +65,7 @@ export class CellMachine implements StateMachine {
     this.#onReplaced = init.onReplaced
     this.#onDiverged = init.onDiverged ?? (async () => undefined)
     this.#commands = init.commands
-    this.#state = state
+    this.#state = { ...state, tree: layered(state.tree) }
   }
 
   /** @throws {CodedError} E_CELL_STATE_CORRUPT, E_STATE_FORMAT */
@@ -78,19 +87,30 @@ export class CellMachine implements StateMachine {
     return configurationOf(this.#state.tree)
   }
 
-  /** The newest index at which all members compare their states; 0 before the first. */
+  /** The newest index at which all members compare their states, and whose root is known here; 0 before the first. */
   get markedIndex(): number {
-    return this.#state.marks.at(-1)?.index ?? 0
+    return this.#mark?.index ?? 0
   }
 
   /** The state root at `markedIndex`, which must be the same on all members. */
   markedRoot(): Uint8Array {
-    return root(this.#state.marks.at(-1)!.tree).bytes
+    return root(this.#mark!.tree).bytes
   }
 
-  /** The state that the last attestation refers to; undefined if this process did not apply its entry. */
+  get #mark(): Mark | undefined {
+    return this.#state.marks.findLast(({ isUnfolded }) => !isUnfolded)
+  }
+
+  /** The state of the last attestation whose root is known here; undefined if this process did not apply its entry. */
   get attested(): Mark | undefined {
-    return this.#state.attested
+    return this.#attested
+  }
+
+  /** Returns the present state or a later one, whose root can be asked for without holding up the event loop. */
+  async folded(): Promise<Mark> {
+    if (isRootCheap(this.tree)) return { index: this.applied, tree: this.tree }
+    await this.#writer.settled()
+    return { index: this.#store.applied, tree: this.#store.tree! }
   }
 
   async apply(
@@ -107,22 +127,47 @@ export class CellMachine implements StateMachine {
       // A command may have caught the error of a failed read, and its result would then be wrong.
       this.#store.throwIfFailed()
       if (batch.halt !== undefined) throw await this.#halted(batch, batch.halt, slice[batch.applied.length]!)
-      await this.#take(batch)
+      if (batch.applied.length > 0) await this.#take(batch)
       applied.push(...batch.applied)
+      if (batch.awaits === 'core') await this.#store.foldCore(this.#state.tree)
+      if (batch.awaits === 'marks') await this.#marking
     }
     return applied
   }
 
   async #take({ state, changes }: Batch): Promise<void> {
     this.#state = state
+    if (state.attested?.isUnfolded === undefined) this.#attested = state.attested
+    const marked = isAtUnfoldedMark(state) && this.#foldMark(state)
     const room = this.#writer.push(
       state,
       changes.size,
       changes.keys().every((key) => MINOR_KEY.test(key)),
     )
     this.#onChanges(changes)
-    await room
+    await Promise.all([room, marked])
     if (changes.keys().some(decidesAccess)) await this.#writer.settled()
+  }
+
+  /** Folds a mark while later entries are applied. @returns the fold before this one, which entries must wait for */
+  #foldMark({ tree, applied: { index }, attested }: State): Promise<void> | undefined {
+    const before = this.#marking
+    this.#marking = this.#store.save(tree, index).then(() => {
+      const mark = { index, tree: withoutAnnex(tree) }
+      const folded = (one: Mark): Mark => (one.index === index ? mark : one)
+      const state = this.#state
+      this.#state = { ...state, marks: state.marks.map(folded), attested: state.attested && folded(state.attested) }
+      if (attested?.index !== index || index < (this.#attested?.index ?? 0)) return
+      this.#attested = mark
+      this.#onChanges(new Map([[ATTESTED_KEY, get(state.tree, ATTESTED_KEY) ?? null]]))
+    })
+    // The failure is thrown to whoever waits next.
+    this.#marking.catch(() => undefined)
+    return before
+  }
+
+  async #settled(): Promise<void> {
+    await Promise.all([this.#writer.settled(), this.#marking])
   }
 
   /** Keeps the entries before the halt. If the divergence marker is removed, the node resumes past the checkpoint. */
@@ -130,7 +175,7 @@ export class CellMachine implements StateMachine {
     const error = haltOf(halt, entry, batch.state.marks)
     const told = halt === 'E_STATE_DIVERGED' ? await this.#onDiverged(error.message) : undefined
     if (batch.applied.length > 0) await this.#take(batch)
-    await this.#writer.settled()
+    await this.#settled()
     return told ?? error
   }
 
@@ -142,7 +187,7 @@ export class CellMachine implements StateMachine {
 
   /** Ties the latest view to the latest checkpoint, so that an idle cell does not keep the checkpoint before it on disk. */
   async renewView(): Promise<void> {
-    await this.#writer.settled()
+    await this.#settled()
     // During an install, the latest checkpoint is that of another tree.
     if (this.#isInstalling) return
     this.#state = { ...this.#state, tree: this.#store.held(this.#state.tree) }
@@ -150,12 +195,13 @@ export class CellMachine implements StateMachine {
   }
 
   async install({ index, root: bytes }: SnapshotMeta): Promise<void> {
-    await this.#writer.settled()
+    await this.#settled()
     const state = await readSnapshot({ index, root: CID.decode(bytes) }, { state: this.#store, blocks: this.#blocks })
     this.#isInstalling = true
     await this.#keep(state.tree, index)
     this.#isInstalling = false
-    this.#state = { ...state, tree: this.#store.held(state.tree) }
+    this.#state = { ...state, tree: layered(this.#store.held(state.tree)) }
+    this.#attested = undefined
     this.#onReplaced()
   }
 
@@ -165,7 +211,7 @@ export class CellMachine implements StateMachine {
    * @throws the error of a failed write
    */
   async close(): Promise<void> {
-    await this.#writer.settled()
+    await this.#settled()
   }
 
   async #keep(tree: Tree, index: number): Promise<void> {

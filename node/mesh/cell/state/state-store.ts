@@ -1,14 +1,19 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
 import {
   decodeLinks,
   DIVIDER_LAYER,
+  folding,
   stateOf,
   TreeBuilder,
+  unstoredBytes,
+  withHold,
   type Link,
   type NodeRef,
   type Tree,
   type TreeEntry,
+  type TreeNode,
 } from '../../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -20,7 +25,7 @@ import { KEPT_SNAPSHOTS } from './block-store.ts'
 import { readFlatState, removeFlatState, stampRemoval } from './flat-state.ts'
 import { Intake, type IntakePorts } from '../members/intake.ts'
 import { damagedState, NodeStore, type NodeStoreInit, type Part } from './node-store.ts'
-import { ViewHolds } from './view-holds.ts'
+import { ViewHolds, type Period } from './view-holds.ts'
 
 /** The data version of a store that earlier releases must refuse. */
 const STATE_VERSION = 2
@@ -42,6 +47,8 @@ const MAX_PARTS = 65_536
 /** The pauses in which a defragmentation waits for readers of old views: before it answers, and then in the background. */
 const READER_PAUSES_MS = { before: [0, 250, 1500], after: [2000, 10_000, 60_000, 600_000, 3_600_000] }
 const BUILT_AT_ONCE_BYTES = 4_194_304
+/** A fold lets other work run after this much, and stores its nodes when they take this much memory. */
+const FOLD = { ms: 10, changes: 1024, bytes: 3_145_728 }
 
 const bytesOf = (length: number) =>
   z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength === length)
@@ -76,6 +83,8 @@ export class StateStore {
   #flat: { tree: Tree; applied: number } | undefined
   /** Writes of the head take turns. */
   #queue: Promise<unknown> = Promise.resolve()
+  /** Checkpoints take turns too, each with its fold. */
+  #saving: Promise<unknown> = Promise.resolve()
   #sweeping: Promise<void> | undefined
   #swept = { at: -Infinity, entries: 0 }
   #removing: Promise<void> | undefined
@@ -129,7 +138,7 @@ export class StateStore {
 
   /** Ties a view to the latest checkpoint. Call it for the latest view before that view is edited. */
   held(tree: Tree): Tree {
-    return tree.hold === this.#holds.current ? tree : { top: tree.top, hold: this.#holds.current }
+    return tree.hold === this.#holds.current ? tree : withHold(tree, this.#holds.current)
   }
 
   /** @throws the error of the first read that failed */
@@ -152,23 +161,59 @@ export class StateStore {
     return setVersion(this.#init.database, areAllowed ? DATA_VERSION : STATE_VERSION)
   }
 
-  /** Makes the latest view the saved state, atomically and durably. Its stored nodes must be from this store. */
-  async save({ top }: Tree, index: number, { isSnapshot = false } = {}): Promise<void> {
-    this.#holds.checkpoint(top!)
-    await this.#inTurn(async () => {
-      this.throwIfFailed()
-      let head = this.#head
-      await this.#nodes.write([top!], (refOf) => {
-        const state = { ...refOf(top!), index }
-        const snapshots = isSnapshot ? withRoot(head.snapshots, state) : head.snapshots
-        head = { ...head, state, snapshots, offers: head.offers.filter((offer) => offer.index > index) }
-        return this.#headParts(head)
-      })
-      this.#saved(head)
-      this.#flat = undefined
+  /**
+   * Makes the latest view the saved state, atomically and durably. Its stored nodes must be from this store. The view is
+   * folded and hashed afterwards, and later views that derive from it share that work.
+   */
+  async save(tree: Tree, index: number, { isSnapshot = false } = {}): Promise<void> {
+    const [steps, period] = [folding(tree, 'all'), this.#holds.end()]
+    const saved = this.#saving.then(async () => {
+      await this.#fold(steps, period)
+      await this.#inTurn(() => this.#write(tree.top!, index, isSnapshot, period))
     })
+    this.#saving = saved.catch(() => undefined)
+    await saved
     if (this.#fetches === 0) this.#parts = []
     void this.#sweepIfDue()
+  }
+
+  /** Folds the core of the latest view. That does not wait for a checkpoint, whose annex may take seconds. */
+  foldCore(tree: Tree): Promise<void> {
+    return this.#fold(folding(tree, 'core'))
+  }
+
+  async #fold(steps: IteratorObject<TreeNode | undefined>, period?: Period): Promise<void> {
+    let [began, count] = [performance.now(), 0]
+    for (const top of steps) {
+      if (++count < FOLD.changes && performance.now() - began < FOLD.ms) continue
+      await nextTurn()
+      if (unstoredBytes(top) > FOLD.bytes) await this.#inTurn(() => this.#spill(steps, period))
+      count = 0
+      began = performance.now()
+    }
+  }
+
+  /** Takes a new step, because another caller may have finished the fold, and no view holds the nodes of a stale one. */
+  async #spill(steps: Iterator<TreeNode | undefined, unknown>, period?: Period): Promise<void> {
+    const { done, value: top } = steps.next()
+    if (done || top === undefined) return
+    this.#holds.share(top, period)
+    await this.#nodes.write([top])
+  }
+
+  async #write(top: TreeNode, index: number, isSnapshot: boolean, period: Period): Promise<void> {
+    this.throwIfFailed()
+    this.#holds.share(top, period)
+    let head = this.#head
+    await this.#nodes.write([top], (refOf) => {
+      const state = { ...refOf(top), index }
+      const snapshots = isSnapshot ? withRoot(head.snapshots, state) : head.snapshots
+      head = { ...head, state, snapshots, offers: head.offers.filter((offer) => offer.index > index) }
+      return this.#headParts(head)
+    })
+    this.#saved(head)
+    this.#holds.complete(period, top)
+    this.#flat = undefined
   }
 
   /** Replaces the state with entries in ascending order, of which only a few are in memory at a time. */
@@ -285,7 +330,7 @@ export class StateStore {
   async close(): Promise<void> {
     this.#closed.abort(new CodedError('E_STORAGE_CLOSED', 'the database is closed'))
     clearTimeout(this.#served?.timer)
-    await Promise.all([this.#sweeping, this.#removing, this.#freeing, this.#queue])
+    await Promise.all([this.#sweeping, this.#removing, this.#freeing, this.#saving, this.#queue])
   }
 
   #saved(head: Head): void {

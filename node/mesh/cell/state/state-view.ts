@@ -46,6 +46,10 @@ export class StateView implements CellState {
     return this.#init.machine().attested
   }
 
+  folded(): Promise<Mark> {
+    return this.#init.machine().folded()
+  }
+
   get #joining(): Promise<void> | undefined {
     return this.#init.joining?.()
   }

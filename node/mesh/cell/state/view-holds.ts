@@ -1,10 +1,12 @@
 import type { Hold, TreeNode } from '../../../../consensus/cell-state/index.ts'
 
-/** The views that were made between two checkpoints. Each of their stored nodes belongs to one of the two. */
-interface Period {
+/** The views that were made in one stretch of time. Each of their stored nodes belongs to one of `tops`. */
+export interface Period {
   readonly whole: WeakRef<Hold>
   readonly core: WeakRef<Hold>
   readonly tops: TreeNode[]
+  /** What has been stored for the checkpoint that covers this period, before that checkpoint is complete. */
+  readonly written: TreeNode[]
   isOld?: true
 }
 
@@ -16,23 +18,43 @@ export class ViewHolds {
   /** The hold for the views that are made from now on. */
   current!: Hold
   #periods: Period[] = []
+  /** The periods that no complete checkpoint covers yet. Any write may store nodes of their views. */
+  #open: Period[] = []
+  #saved: TreeNode[]
 
   /** @param top - the saved state. Without one the views need a hold too, because the first checkpoint stores their nodes. */
   constructor(top: TreeNode | undefined) {
-    this.#begin(top === undefined ? [] : [top])
+    this.#saved = top === undefined ? [] : [top]
+    this.#begin()
   }
 
-  /** Ends the current period with a checkpoint of the latest view, and begins the next period. */
-  checkpoint(top: TreeNode): void {
-    this.#periods.at(-1)!.tops.push(top)
-    this.#begin([top])
+  /** Begins a checkpoint of the latest view. @returns the last period that it covers */
+  end(): Period {
+    const period = this.#open.at(-1)!
+    this.#begin()
+    return period
   }
 
-  #begin(tops: TreeNode[]): void {
+  /** Must be called before a tree is stored. */
+  share(top: TreeNode, period = this.#open.at(-1)!): void {
+    period.written.push(top)
+    for (const { tops } of this.#open) tops.push(top)
+  }
+
+  /** Completes the checkpoint that ended `period`. Later views need nothing older than its top. */
+  complete(period: Period, top: TreeNode): void {
+    this.#open = this.#open.slice(this.#open.indexOf(period) + 1)
+    this.#saved = [top]
+    this.#begin()
+  }
+
+  #begin(): void {
     const core = {}
     this.current = { core }
-    this.#periods = this.#periods.filter((period) => period.core.deref() !== undefined)
-    this.#periods.push({ whole: new WeakRef(this.current), core: new WeakRef(core), tops })
+    const tops = [...this.#saved, ...this.#open.flatMap(({ written }) => written)]
+    const period = { whole: new WeakRef(this.current), core: new WeakRef(core), tops, written: [] }
+    this.#periods = [...this.#periods.filter((one) => one.core.deref() !== undefined), period]
+    this.#open.push(period)
   }
 
   /** Marks the views from before the latest checkpoint as old. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { MAX_SILENCE } from '../../../../consensus/chain/index.ts'
 import { signedAttestationCodec } from '../../../../consensus/chain/attestation-codec.ts'
-import { root } from '../../../../consensus/cell-state/index.ts'
+import { layered, root, set } from '../../../../consensus/cell-state/index.ts'
 import { RETRY_AFTER_EPOCHS } from '../../../../node/mesh/chain/attestation-proposer.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { AttestingCell, CELL, inOrder, person, settled, type Member, type Report } from './attesting-cell.ts'
@@ -66,6 +66,17 @@ describe('mesh: what a cell says of itself', () => {
     for (const { s } of bodies) expect(s).to.have.length(2)
     await cell.next()
     expect(cell.operator.attested?.epoch).to.equal(1)
+  })
+
+  inFull.it('is said only every five seconds for a new T while the leader has many writes to fold', async () => {
+    cell = await AttestingCell.of(1)
+    await cell.next()
+    const leader = cell.members[0]!
+    const pins = Array.from({ length: 1024 }, (_, at) => `pin/${at}`)
+    const busy = () => pins.reduce((tree, key) => set(tree, key, new Uint8Array()), layered(leader.replica.tree))
+    Object.defineProperty(leader, 'tree', { get: busy })
+    for (let at = 1; at <= 10; at++) await cell.next([says(leader, [at, at])])
+    expect(attests(cell).map(([body]) => 'epoch' in body && body.epoch)).to.deep.equal([1, 6, 11])
   })
 
   inFull.it('is said when there is something new, and else after sixty epochs', async () => {
