@@ -18,7 +18,7 @@ const leaving = (parts: ReturnType<typeof fakeParts>['parts'], drain = true) =>
 describe('the cell as the handlers see it', () => {
   const operationsOf = (cell: CellService | undefined) => createCellOperations(fakeParts(cell).parts)
 
-  it('names people: leader, voters and learners by what the mesh calls them, strangers by their peer id', () => {
+  it('names people: leader, voters and learners by what the mesh calls them, strangers by their peer id', async () => {
     const { parts } = fakeParts(fakeCell({ status: { ...WELL, learners: [ALPHA_3], voters: [ALPHA_1, ALPHA_2] } }))
     expect(cellSummaries(parts)).to.deep.equal([
       {

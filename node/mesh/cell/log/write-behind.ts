@@ -29,6 +29,7 @@ export class WriteBehind {
   #isDue = false
   /** The number of unwritten changes, or Infinity if one of them is not minor. */
   #minorChanges = 0
+  #mayTrickle = true
   /** Rises with each checkpoint, and falls by one in the time that a trickle may wait. */
   #recent = { count: 0, at: 0 }
   readonly #paceMs: number
@@ -47,13 +48,15 @@ export class WriteBehind {
    *
    * @param changed - the number of keys that differ from the previous state
    * @param isMinor - a node that restarts may do without these changes until it has read its log
+   * @param mayTrickle - if false, these minor changes wait only for as long as a burst lasts
    * @throws the error of an earlier failed write
    */
-  async push(state: State, changed: number, isMinor = false): Promise<void> {
+  async push(state: State, changed: number, isMinor = false, mayTrickle = true): Promise<void> {
     this.#rethrow()
     this.#waiting = state
     this.#pushed += 1
     this.#minorChanges += isMinor ? changed : Infinity
+    this.#mayTrickle &&= mayTrickle
     this.#writing ??= this.#run()
     this.#unmeasured += changed
     if (this.#unmeasured < MEASURED_EVERY) return
@@ -85,6 +88,7 @@ export class WriteBehind {
       while (this.#waiting !== undefined) {
         if (this.#settling.length === 0 && !this.#isDue) await this.#gather()
         this.#minorChanges = 0
+        this.#mayTrickle = true
         const [{ tree, applied }, pushed] = [this.#waiting, this.#pushed]
         this.#waiting = undefined
         this.#isDue = false
@@ -105,10 +109,11 @@ export class WriteBehind {
     const count = Math.max(0, this.#recent.count - faded) + 1
     this.#recent = { count: Math.min(count, 2 * TRICKLE.after), at }
     for (let paces = 0; paces < TRICKLE.paces; paces++) {
-      const before = this.#minorChanges
+      const before = paces === 0 ? 0 : this.#minorChanges
       await this.#pause.for(this.#paceMs)
       if (this.#settling.length > 0 || this.#isDue || this.#minorChanges >= TRICKLE.changes) return
-      if (count <= TRICKLE.after && this.#minorChanges - before < TRICKLE.burst) return
+      const isTrickle = count > TRICKLE.after && this.#mayTrickle
+      if (!isTrickle && this.#minorChanges - before < TRICKLE.burst) return
     }
   }
 

@@ -40,6 +40,8 @@ export type Changes = ReadonlyMap<string, Uint8Array | null>
 const SLICE = { entries: 256, bytes: 131_072, changes: 4096, ms: 20 }
 /** The annex with the users' keys, the pins, and the records that every command changes. None decides who has access. */
 const MINOR_KEY = /^(~|session|pin\/|seat-pins\/|meta\/(applied|sessions|pins)$)/
+/** The log stores its commit index with the next entry, so only a checkpoint shows the last pin after a crash without a quorum. */
+const PIN_KEY = /^pin\//
 const ATTESTED_KEY = 'meta/attested'
 
 /** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
@@ -143,6 +145,7 @@ export class CellMachine implements StateMachine {
       state,
       changes.size,
       changes.keys().every((key) => MINOR_KEY.test(key)),
+      !changes.keys().some((key) => PIN_KEY.test(key)),
     )
     this.#onChanges(changes)
     await Promise.all([room, marked])
