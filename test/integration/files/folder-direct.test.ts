@@ -3,14 +3,14 @@ import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { fingerprint } from '../../helpers/content/folder-cell.ts'
-import { freePort } from '../../helpers/ports.ts'
+import { docsOf, setUpLaptops } from '../../helpers/content/laptops.ts'
 import { document, eventually, Stage } from '../../helpers/processes.ts'
 
 describe('two laptops whose desktop is off', function () {
   this.timeout(240_000)
   let stage: Stage
   const running: Record<string, { stop(): Promise<unknown> }> = {}
-  const at = (node: string, path = '') => stage.path(`${node}-docs`, path)
+  const at = (node: string, path = '') => docsOf(stage, node, path)
   const write = (node: string, path: string, content: string | Buffer) => {
     fs.mkdirSync(dirname(at(node, path)), { recursive: true })
     fs.writeFileSync(at(node, path), content)
@@ -30,22 +30,7 @@ describe('two laptops whose desktop is off', function () {
 
   before(async () => {
     stage = await Stage.open()
-    const listen = async () => ['--profile', 'test', '--listen', `/ip4/127.0.0.1/tcp/${await freePort()}`]
-    await stage.did('desk', ['init', '--name', 'desk', '--cell', 'home', ...(await listen())])
-    await start('desk')
-    for (const name of ['report', 'old']) write('desk', name, 'first')
-    const { id } = await stage.json<any>('desk', ['folder', 'add', at('desk'), '--name', 'docs'])
-    // One laptop is a full node that sleeps, and the other a limited member, as the desktop application makes one.
-    for (const [name, flags] of [
-      ['ash', ['--sleeps']],
-      ['bay', ['--role', 'light', '--allow', `folder.sync:${id}`]],
-    ] as const) {
-      const ticket = (await stage.did('desk', ['invite', '-q', ...flags])).trim()
-      await stage.did(name, ['join', ticket, '--name', name, ...(await listen())])
-      await start(name)
-      await folder('desk', 'share', 'docs', name, '--as', 'writer')
-      await folder(name, 'join', 'docs', at(name))
-    }
+    await setUpLaptops(stage, start)
     await allInSync()
   })
   after(() => stage?.close())

@@ -81,6 +81,21 @@ describe('the tray of the desktop application', () => {
     expect(ids(having({ state: 'paused', reason: 'over 100 files' }))).not.to.include('resume')
   })
 
+  it('says with whom a folder is level while its home cell is off, and what waits', () => {
+    const lines = (given: View) => menuOf(given, { startsAtLogin: false, isLowPower: false }).map((item) => item?.text)
+    const away = { state: 'failed' as const, causes: ['home-unreachable'], waitingFor: ['desk'] }
+    expect(lines(having({ ...away, levelWith: ['bay'], waitingChanges: 2 })).slice(0, 3)).to.deep.equal([
+      'Offline',
+      '“photos” is level with bay',
+      '2 changes in “photos” must wait for desk',
+    ])
+    const skipped = [{ reason: 'it waits for bay', awaits: ['bay'] }]
+    expect(lines(having({ state: 'incomplete', causes: ['awaits-device'], skipped })).slice(0, 2)).to.deep.equal([
+      'Syncing',
+      '“photos” has files that wait for another computer',
+    ])
+  })
+
   it('is online with a full node of the cell, or as the only one', () => {
     const [away, light] = [{ role: 'full', connected: false } as const, { role: 'light', connected: true } as const]
     expect([isOnline('full', [light]), isOnline('full', [away]), isOnline('light', [away, light])]).to.eql([

@@ -31,6 +31,16 @@ export function checkFolder(folder: Joined): Finding {
       `folder ${id} is paused`,
       suggest`${look} says why; ${command('folder resume', [id], { if: 'chosen' })} continues`,
     )
+  const awaited = [...new Set(skipped.flatMap(({ awaits = [] }) => awaits))]
+  if (awaited.length > 0)
+    return lasting(
+      warning(
+        CHECK,
+        `folder ${id} has files that wait for ${awaited.join(', ')}`,
+        suggest`${look} names them; ${command('folder resume', [id], { if: 'chosen' })} syncs them now, which may leave a conflict copy`,
+      ),
+      'The files sync when the devices meet, or after seven days.',
+    )
   if (skipped.length > 0)
     return lasting(
       warning(

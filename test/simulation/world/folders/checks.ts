@@ -42,6 +42,12 @@ export async function mendDevice(world: World, folder: Folder, node: Node): Prom
   if (row?.state === 'paused') await folder.type(node, 'resume')
   if (row?.only) await folder.type(node, 'only', '--all')
   const status = await readStatus()
+  // A handed file waits a week for a device that is gone, unless a person ends that.
+  const gone = world.nodes
+    .filter((one) => !folder.devices.includes(one))
+    .flatMap(({ names, peerId }) => [...names, peerId])
+  if (status.skipped?.some(({ awaits }) => awaits?.some((name) => gone.includes(name))))
+    await folder.type(node, 'resume')
   const isReader = status.members?.some(({ peerId, role }) => peerId === node.peerId && role === 'reader')
   if (!isReader && !/kairos folder share|not shared|no longer shared/.test(status.reason)) return { ...row, ...status }
   if (await share()) return readStatus()
