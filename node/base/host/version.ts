@@ -7,11 +7,14 @@ export const PROTOCOL_VERSION = 1
 export const hasOlderFolders = (status: { version: string; heads: Record<string, string> } | undefined): boolean =>
   status !== undefined && (status.heads['folders'] === undefined || /^0\.[0-4]\./.test(status.version))
 
+/** It is read once, because an upgrade replaces the package file under a running node. */
+let running: string | undefined
+
 /** The running version. The package file is two folders up in a checkout, three in a build (`dist/node/base/host`). */
 export function version(): { version: string; protocolVersion: number; node: string; system: string } {
-  const { version } = JSON.parse(readFileSync(packageFile(), 'utf8')) as { version: string }
+  running ??= (JSON.parse(readFileSync(packageFile(), 'utf8')) as { version: string }).version
   return {
-    version,
+    version: running,
     protocolVersion: PROTOCOL_VERSION,
     node: process.versions.node,
     system: `${process.platform} ${process.arch}`,
