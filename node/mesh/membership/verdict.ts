@@ -298,7 +298,10 @@ function requireNoDeparture(hearing: Hearing, { peerId, cell, role }: Member): b
   // A certificate that the cell does not know counts as far as the nearest issuer that it knows.
   const issuer = isChecked && (entry === undefined || isOther) ? issuers.map(find).find(Boolean) : undefined
   if (issuer?.status === 'left') throw refuse('E_MEMBER_LEFT', 'its issuer has left, and the cell does not know it')
-  if (issuer?.status === 'revoked') throw unconfirmed()
+  // A thief may have told this node the entry. A signer that knows of a revocation knows all that was committed before it.
+  const [own, ...ofIssuers] = [peerId, ...issuers].map((one) => hearing.answers.get(`${cell}/${one}`))
+  const isDisowned = own === undefined && ofIssuers.find(Boolean)?.status === 'revoked'
+  if (issuer?.status === 'revoked' || isDisowned) throw unconfirmed()
   return isChecked
 }
 

@@ -115,6 +115,23 @@ describe('admission: the verdict on a table of facts', () => {
       expect([kind, ground ?? error.code, ...(member?.rights ?? [])].join(' ')).to.equal(wanted)
     })
 
+  it('believes a signer that does not know the guest of a revoked inviter, and not an entry that it has learned', () => {
+    const facts = {
+      ...listFacts(),
+      ...entry('invited', 'active'),
+      hasState: () => false,
+      findRevocationTime: () => NOW,
+    }
+    const ask = (told) => {
+      const answers = new Map([
+        [`alpha/${m.alpha.id}`, { status: 'revoked' }],
+        [`alpha/${guest.id}`, told],
+      ])
+      return judge(facts, { peer: guest.peerId, chain: chains.invited, lineage: [], answers }).kind
+    }
+    expect([ask(undefined), ask(facts.findEntry('alpha', guest.id))]).to.eql(['unproven', 'member'])
+  })
+
   it('stops rather than admit a key that the facts call revoked in the meantime', () => {
     let looks = 0
     const facts = { ...listFacts(), isRevoked: () => looks++ > 0 }
