@@ -45,6 +45,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   scrub: async () => (await import('./content/scrub.ts')).benchScrub,
   folders: async () => (await import('./content/folders.ts')).benchFolders,
   bigfolder: async () => (await import('./content/folders.ts')).benchBigFolder,
+  laptops: async () => (await import('./content/laptops.ts')).benchLaptops,
   gateway: async () => (await import('./content/gateway.ts')).benchGateway,
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet/internet.ts')).benchInternet,

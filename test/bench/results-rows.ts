@@ -179,6 +179,21 @@ export const SECTIONS: Record<string, Section> = {
     method:
       'The nodes and small files are those of `folders`. The time is the median of five edits. Memory is the growth of the receiver’s `RssAnon`.',
   },
+  laptops: {
+    rows: [
+      [
+        'without the home cell, a small edit arrives: the first; a later one',
+        ['the first edit after the desktop has stopped arrives', 'a later edit arrives'],
+      ],
+      ['a file of 1 GiB is handed over', ['a file of 1024 MiB is handed over']],
+      [
+        'memory while 128 MiB are handed over; 1 GiB',
+        ['memory while 128 MiB are handed over', 'memory while 1024 MiB are handed over'],
+      ],
+    ],
+    method:
+      'A full node that sleeps and a limited light node sync on loopback after the only voter has stopped. A later edit is the median of seven. Memory is the peak of `RssAnon` on either laptop.',
+  },
   gateway: {
     rows: [
       ['serve a file of 256 MiB', 'gateway: 256 MiB as a file', 'Kubo', 'gateway: 256 MiB as a file, Kubo'],

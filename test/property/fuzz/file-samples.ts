@@ -1,3 +1,4 @@
+import { DIRECT_SYNC, pageCodec } from '../../../protocols/direct-sync/index.ts'
 import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { NAMES } from '../../../protocols/names/exchange.ts'
@@ -11,6 +12,10 @@ const subject = `folder:${id}`
 const head = { cell: 'alpha', subject, version: cid, list: 1, sequence: 2, at: 3 }
 const copy = { subject, host: 'beta', state: 'held', message: '', since: 1, provenAt: 2, fault: null } as const
 
+const state = { cursor: { log: 'a', serial: 1 }, isAway: true, version: cid, waiting: 0 }
+const content = { kind: 'file', hash: id, size: 1, executable: false, mtimeMs: 1 } as const
+const change = { vector: { [id.slice(0, 16)]: 1 }, content }
+
 /** One valid frame of each decoder of folders, hosting, names and readings. */
 export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'request about readings': READINGS.requests.encode({
@@ -21,6 +26,21 @@ export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'answer about readings': answerCodec.encode({ head: { root: cid, nowMs: 1, usedBytes: 2, allowedBytes: null } }),
   'folder request': FOLDERS.requests.encode({ op: 'commit', id, base: null, version: cid, hosts: ['beta'] }),
   'folder answer': folderAnswerCodec.encode({ history: [{ version: cid, at: 1 }] }),
+  'direct sync request': DIRECT_SYNC.requests.encode({ op: 'offers', id, list: id, state, after: state.cursor }),
+  'direct sync page': pageCodec.encode({
+    state,
+    partners: ['ash'],
+    serial: 1,
+    offers: [
+      {
+        path: 'a/b',
+        base: 'absent',
+        revision: { ...change, author: 'ash', past: ['absent'] },
+        isSent: false,
+        commits: [{ ...change, version: cid, sequence: 2, atMs: 3 }],
+      },
+    ],
+  }),
   'host request': HOST.requests.encode({
     op: 'hold',
     subject,
