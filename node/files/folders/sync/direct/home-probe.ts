@@ -37,7 +37,7 @@ export class HomeProbe {
     const asking = this.#ask(anySignal([signal, this.#stop.signal]))
     if (this.#isSlow) return asking
     const late = Promise.withResolvers<undefined>()
-    const timer = setTimeout(late.resolve, PATIENCE_MS)
+    const timer = setTimeout(() => late.resolve(undefined), PATIENCE_MS)
     const head = await Promise.race([asking, late.promise]).finally(() => clearTimeout(timer))
     if (head !== undefined) return head
     this.isAway = true
