@@ -10,6 +10,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { isPending } from '../../../consensus/chain/governance.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
+import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
@@ -139,7 +140,7 @@ function notIncluded(): CodedError {
     'E_OUTCOME_UNKNOWN',
     'it is in no epoch yet: validators with more than a third of the voting power are offline',
     {
-      hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos recover` helps if they are gone for good',
+      hint: suggest`nothing is lost: it goes into the next epoch; \`kairos validators\` shows who is connected, and ${RECOVER} helps if they are gone for good`,
     },
   )
 }

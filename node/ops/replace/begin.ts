@@ -19,6 +19,7 @@ import {
   type RosterEntry,
 } from '../../../consensus/cell-state/index.ts'
 import { parseTicket } from '../../../protocols/admission/index.ts'
+import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../base/cli/text.ts'
@@ -146,7 +147,7 @@ export async function cancel(node: NodeContext, peer: string): Promise<CancelDoc
   const { old, record, row } = await findUnderWay(node, peer)
   if (isRemoved(node, old, record))
     throw new CodedError('E_REPLACEMENT_BEGUN', `${row.name} has already been removed, and is about to be revoked`, {
-      hint: 'keep the successor running; if it is lost, run `kairos recover`',
+      hint: suggest`keep the successor running; if it is lost, run ${RECOVER}`,
     })
   await node.cellState!.submit(requestOf(successorEnd, { old, nonce: record.nonce }))
   const successor = row.successor?.peerId
@@ -163,7 +164,7 @@ async function findOld(node: NodeContext, peer: string): Promise<OldMember> {
   await cell.read().catch((cause: unknown) => {
     if (codeOf(cause) !== 'E_NO_QUORUM') throw cause
     throw new CodedError('E_NO_QUORUM', 'the cell has no quorum, so it cannot agree on a successor', {
-      hint: 'start the voters that are away; if they are lost for good, run `kairos recover` first',
+      hint: suggest`start the voters that are away; if they are lost for good, run ${RECOVER} first`,
       cause,
     })
   })

@@ -1,4 +1,5 @@
 import { hasRoster, sleeps } from '../../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
@@ -74,7 +75,7 @@ export function rejoinCell(io: Io, { yes }: { yes?: true }, moveAway = setAside)
     // A trial gives the stores back if no cell answers.
     if (isAlone && moveAway === setAside)
       throw new CodedError('E_MEMBER_LAST', 'this node is the only member of its cell, so there is no cell to rejoin', {
-        hint: 'if the cell was recovered on another node, start both nodes, and run `kairos recover --keep NODE` here',
+        hint: suggest`if the cell was recovered on another node, start both nodes, and run ${command('recover', ['--keep', 'NODE'], { if: 'chosen' })} here`,
       })
     if (yes === undefined)
       await confirm(

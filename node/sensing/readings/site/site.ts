@@ -1,4 +1,5 @@
 import { hasHandedOver } from '../../../../consensus/cell-state/index.ts'
+import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
@@ -154,7 +155,7 @@ export class Site {
     const { cellState, membership } = this.#ports.node
     if (cellState === undefined || !hasHandedOver(cellState.tree, membership.self.peerId)) return
     throw new CodedError('E_OUTCOME_UNKNOWN', 'this node has been replaced, so the readings may not reach its cell', {
-      hint: 'send them to its successor, which `kairos status` names; if that has failed, run `kairos recover`',
+      hint: suggest`send them to its successor, which \`kairos status\` names; if that has failed, run ${RECOVER}`,
     })
   }
 
