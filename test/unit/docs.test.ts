@@ -12,7 +12,7 @@ const OTHER_FILES = ['*.{json,yml}', '.ci/*', 'bootstrap/**/*']
 const MADE = /(^|\/)(node_modules|generated|fixtures|modules|target)\//
 
 /** A page, then what is cited of it: `§4`, `§1–6`, `P7, P8` or `"A heading"`. */
-const CITATION = /([\w./-]+\.md)((?:,? (?:§\d+(?:–\d+)?|P\d+|"[^"]+"))*)/g
+const CITATION = /([\w./-]+\.md)\b((?:,? (?:§\d+(?:–\d+)?|P\d+|"[^"]+"))*)/g
 const LINK = /\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g
 const MANUAL_PAGE = /(?<![\w-])docs\/[a-z/-]+\.(?:md|png)/g
 const CODE_PATH = /`((?:node|consensus|protocols|wasm|bootstrap|test)\/[\w./-]+)`/g
