@@ -1,11 +1,22 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
 import { realDisk } from '../../../node/files/folders/sync/disk.ts'
 import { GitObjects } from '../../../node/files/folders/sync/git-objects.ts'
+import { MassChange } from '../../../node/files/folders/sync/mass-change.ts'
 import { Merger } from '../../../node/files/folders/sync/merger.ts'
 import { MemoryVersions } from '../../helpers/content/folder-devices.ts'
 
@@ -136,6 +147,29 @@ describe('a Git repository in a folder', function () {
     await accept()
     git('checkout -q -- both')
     assert.equal(await sync(), 'mass change')
+  })
+
+  it('pauses when a forced checkout throws away changes that were never committed', async () => {
+    await start()
+    fill('both', 'changed')
+    await accept()
+    const reflog = at('.git/logs/HEAD')
+    // The commits were made an hour before the changes.
+    const earlier = readFileSync(reflog, 'utf8').replaceAll(/> (\d+) /g, (_, seconds) => `> ${seconds - 3600} `)
+    writeFileSync(reflog, earlier)
+    git('checkout -qf main')
+    assert.equal(await sync(), 'mass change')
+  })
+
+  it('lets no old checkout excuse handed files that the repository never had', async () => {
+    await start()
+    git('checkout -q main')
+    const { folder } = merger!
+    const file = { kind: 'file', hash: 'never committed', size: 1, executable: false, stamp: '' } as const
+    const steps = Array.from({ length: 105 }, (_, n) => ({ do: 'erase', path: `added/${n}` }) as const)
+    const judge = (writtenMs: number) =>
+      new MassChange().judge(steps, folder, signal, { before: () => file, writtenMs: () => writtenMs, isAway: true })
+    assert.deepEqual([await judge(1), await judge(Date.now() + 60_000)], ['ordinary', 'undecided'])
   })
 
   const accidents = {

@@ -64,8 +64,11 @@ export class Neighbourhood {
       nameOf: (peerId) => namesOf(node)(peerId),
       isConnected: (peerId) => this.#isConnected(peerId),
       seek: (peerIds, onLan) => this.#seek(record.id, peerIds, onLan),
-      call: (peerId, request, maxBytes, signal) =>
-        callPeer((opening) => this.#open(peerId, opening), DIRECT_SYNC, request, { signal, maxBytes }),
+      call: async (peerId, request, maxBytes, signal) => {
+        // This device takes the files that it asks for, so the other one needs the same right as a caller.
+        requireRight(node.membership.limitOf(peerId), ['folder.sync'], record.id)
+        return callPeer((opening) => this.#open(peerId, opening), DIRECT_SYNC, request, { signal, maxBytes })
+      },
     }
   }
 

@@ -18,6 +18,9 @@ export class Changed extends Error {
 
 export const stampOf = (facts: Facts): string => [facts.size, facts.ino, facts.mtimeMs, facts.ctimeMs].join(':')
 
+export const timeOfStamp = (stamp: string): number | undefined =>
+  stamp === '' ? undefined : Number(stamp.split(':')[2])
+
 /** A file that was modified just now can change again without getting a new time, so its stamp proves nothing. */
 export const trustedStamp = (facts: Facts, now: number): string =>
   Math.abs(now - facts.mtimeMs) <= RACY_MS ? '' : stampOf(facts)

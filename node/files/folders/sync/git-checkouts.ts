@@ -17,6 +17,8 @@ const LOCK_MS = 120_000
 const ROUNDING_MS = 2000
 /** A line of the reflog. A commit moves HEAD too, but it changes no file. */
 const MOVE = /^(?!0+ )([\da-f]{40,64}) ([\da-f]{40,64}) [^\t]* (\d+) [+-]\d+\t(?!commit)/
+/** A clone writes its line before its files, so that time says nothing about them. */
+const TIME = /> (\d+) [+-]\d+(?:\t(?!clone)|$)/
 
 interface Loss {
   path: string
@@ -27,6 +29,8 @@ interface Loss {
 interface Move {
   from: string
   to: string
+  /** When HEAD came to `from`. A file that was written later may have had changes that no commit has. */
+  sinceMs: number
   endMs: number
 }
 
@@ -102,9 +106,10 @@ async function isLeftByMove(
   { path, stored }: Loss,
   inner: string,
 ): Promise<boolean> {
-  for (const { from, to, endMs } of moves.filter((move) => move.endMs >= (stored?.mtimeMs ?? 0))) {
+  for (const { from, to, sinceMs, endMs } of moves.filter((move) => move.endMs >= (stored?.mtimeMs ?? 0))) {
     const id = await objects.findFile(to, inner)
     if (id === (await objects.findFile(from, inner))) continue
+    if ((stored?.mtimeMs ?? 0) > sinceMs) return false
     // The file must still be as the last move that changed it has left it.
     const facts = await folder.disk.stat(folder.at(path))
     const isGone = facts === undefined || facts.kind === 'directory'
@@ -120,7 +125,8 @@ async function readMoves(disk: Disk, reflog: string): Promise<Move[]> {
   return lines.flatMap((line, at) => {
     const [, from, to, seconds] = MOVE.exec(line) ?? []
     const endMs = at === 0 ? lastMs : Math.min(lastMs, Number(seconds) * 1000 + ROUNDING_MS)
-    return from === undefined || to === undefined ? [] : { from, to, endMs }
+    const sinceMs = Number(TIME.exec(lines[at + 1] ?? '')?.[1] ?? Infinity) * 1000 + ROUNDING_MS
+    return from === undefined || to === undefined ? [] : { from, to, sinceMs, endMs }
   })
 }
 

@@ -26,6 +26,8 @@ interface Loss {
 export interface Replacement {
   /** Returns what the other devices have at the path. */
   before(path: string): BaseEntry | undefined
+  /** Returns when that content was written. It is infinite if that is not known, so that no checkout explains its loss. */
+  writtenMs(path: string): number
   /** Whether the stored content is out of reach. */
   isAway: boolean
 }
@@ -82,7 +84,7 @@ export class MassChange {
       const old = replaced === undefined ? base.get(step.path) : replaced.before(step.path)
       if (old?.kind !== 'file' || (step.do === 'upload' && step.file.hash === old.hash)) continue
       const entry = remote.get(step.path)
-      const unstored = replaced && { ...old, ref: '', mtimeMs: 0 }
+      const unstored = replaced && { ...old, ref: '', mtimeMs: replaced.writtenMs(step.path) }
       const stored = entry?.kind === 'file' && (!unstored || entry.hash === old.hash) ? entry : unstored
       this.#lost.set(step.path, { hash: old.hash, atMs: now, stored, isErased: step.do === 'erase' })
     }

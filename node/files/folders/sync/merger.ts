@@ -80,6 +80,7 @@ export class Merger {
         neighbours: options.neighbours,
         holds: (path) => this.#holds(path),
         wake: onHint,
+        isAccepted: () => this.acceptsMassChange,
         judge: (...call) => this.#judge(...call),
       })
   }

@@ -14,7 +14,7 @@ import { directoryOf, parentOf, same, upFrom, type BaseEntry, type LocalFile } f
 const ORDER = ['remove', 'set aside', 'remove directory', 'make directory', 'download']
 const RECORD_MS = 250
 
-const folded = (path: string): string => path.normalize('NFC').toUpperCase()
+export const folded = (path: string): string => path.normalize('NFC').toUpperCase()
 
 /** What the base holds for a path once the step is done. */
 function outcomeOf(step: LocalStep): BaseEntry | null {

@@ -261,7 +261,9 @@ export class Scanner {
     const stamp = trustedStamp(facts, options.now())
     const hash = await hashOf(readUnchanged(disk, this.#folder.at(path), facts, signal))
     if (facts.kind === 'link') return { kind: 'file', hash, size: facts.size, executable: false, stamp, isLink: true }
-    const executable = keepsModes ? (facts.mode & 0o100) !== 0 : base?.kind === 'file' && base.executable
+    const { taking, revision } = index.handed.get(path) ?? {}
+    const synced = (taking ?? revision)?.content ?? base
+    const executable = keepsModes ? (facts.mode & 0o100) !== 0 : synced?.kind === 'file' && synced.executable
     return { kind: 'file', hash, size: facts.size, executable, stamp, ...closed }
   }
 

@@ -19,6 +19,8 @@ const MAX_STORED_FILES = 10_000
 /** Stored content takes at most this share of the disk. It also leaves this share free, or 5 GiB if that is less. */
 const DISK_SHARE = 0.05
 const MAX_RESERVE_BYTES = 5 * 1024 ** 3
+/** No version has a superseded file, so the smallest ones never leave early. They take at most this share of the disk. */
+const SUPERSEDED_SHARE = 0.01
 /** A trash that is over a limit shrinks to this share of it, so that the history is not searched for every new file. */
 const LOW_WATER = 0.9
 /** A file that was modified this shortly before it came, or later, is hashed again after a start. */
@@ -55,6 +57,13 @@ const stampOf = ({ size, mtimeMs }: Facts): string => `${size}:${mtimeMs}`
 const spareHashOf = ({ storedAs, supersededAs }: Trashed): string | undefined => storedAs ?? supersededAs
 const isDeletable = (file: Trashed): boolean => spareHashOf(file) !== undefined || file.isLitter === true
 const isUnsought = (file: Trashed): boolean => !isDeletable(file) && !file.fault
+
+function withoutSmallSuperseded(files: Trashed[], roomBytes: number): Trashed[] {
+  const superseded = files.filter(({ supersededAs }) => supersededAs !== undefined)
+  const smallest = superseded.sort((a, b) => a.size - b.size || b.atMs - a.atMs).slice(0, MAX_STORED_FILES)
+  const kept = new Set(smallest.filter(({ size }) => (roomBytes -= size) >= 0))
+  return files.filter((file) => !kept.has(file))
+}
 
 export class Trash {
   readonly #disk: Disk
@@ -223,9 +232,10 @@ export class Trash {
 
   /** Returns the oldest files that must leave to bring the trash within its limits. */
   async #excess(neededBytes: number | undefined): Promise<Trashed[]> {
-    const files = this.#deletable()
-    if (files.length === 0) return []
+    const deletable = this.#deletable()
+    if (deletable.length === 0) return []
     const { freeBytes, totalBytes } = await this.#disk.room(this.#directory)
+    const files = withoutSmallSuperseded(deletable, totalBytes * SUPERSEDED_SHARE)
     const shareBytes = totalBytes * DISK_SHARE
     const over = (used: number, limit: number): number =>
       neededBytes === undefined && used > limit ? used - limit * LOW_WATER : 0

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { MAX_ACTORS } from '../../../../protocols/direct-sync/index.ts'
+import { Neighbourhood } from '../../../../node/files/folders/device/neighbourhood.ts'
 import { MAX_HANDED } from '../../../../node/files/folders/sync/direct/handed.ts'
 import { DAY_MS, Household, type Laptop } from '../../../helpers/content/folder-household.ts'
 import { inFull } from '../../../helpers/in-full.ts'
@@ -87,6 +88,26 @@ describe('direct sync', () => {
       expect(Object.values(cob.files).sort()).to.deep.equal(['by ash', 'by bay'])
     })
 
+    it('keeps an edit whose content was in a conflict copy that the person has deleted', async () => {
+      const copy = 'doc.conflict-bay-12345678'
+      await begin({ doc: 'first', [copy]: 'chosen' })
+      await edit(ash, { doc: 'chosen' })
+      ash.remove(copy)
+      cob.write({ doc: 'by cob' })
+      await returnOnly(cob)
+      await returnOnly(bay)
+      await returnOnly(ash, bay, cob)
+      expect(Object.values(cob.files).sort()).to.deep.equal(['by cob', 'chosen'])
+    })
+
+    it('does not promise that an author will answer once it has been removed', async () => {
+      await edit(ash, { draft: 'only here' })
+      home.share(['bay', 'cob'])
+      await returnOnly(bay)
+      expect(home.versions.contents()).not.to.have.property('draft')
+      expect(bay.merger!.skipped[0]!.reason).to.match(/^it came from ash, which may no longer write/)
+    })
+
     it('leaves no conflict copy if the home cell went away in the middle of a commit', async () => {
       ash.reachesHome = true
       ash.disk.before = (call) => {
@@ -115,6 +136,18 @@ describe('direct sync', () => {
       await bay.trash.trim(signal)
       const { handed, notes } = bay.merger!.folder.index
       expect([bay.trash.files, handed.size, notes.partners]).to.deep.equal([[], 0, []])
+    })
+
+    it('keeps the only copy of a superseded file for 30 days on a full disk, unless it is large', async () => {
+      await edit(ash, { doc: 'a day of work', film: 'f'.repeat(20_000) })
+      bay.disk.freeBytes = 0
+      ash.remove('film')
+      await edit(ash, { doc: 'overwritten by mistake' })
+      await edit(ash, { other: 'needs room' })
+      await bay.trash.trim(signal)
+      const superseded = bay.trash.files.filter(({ supersededAs }) => supersededAs)
+      const texts = superseded.map((file) => String(bay.disk.find(bay.trash.placeOf(file))!.data))
+      expect(texts).to.deep.equal(['a day of work'])
     })
 
     it('keeps a superseded file to which a program has written in the trash', async () => {
@@ -163,6 +196,13 @@ describe('direct sync', () => {
       expect(ash.direct.obstacle).to.match(/30 days/)
     })
 
+    it('from a limited member whose right is for another folder', async () => {
+      const node = { membership: { self: { peerId: 'ash' }, limitOf: () => [`folder.sync:${'e'.repeat(64)}`] } }
+      const neighbours = new Neighbourhood(node as never, new Set()).of({ id: 'f'.repeat(64), lists: [] })
+      const refusal = await neighbours.call('bay', {} as never, 0, signal).catch(({ message }) => message)
+      expect(refusal).to.include('folder.sync')
+    })
+
     it('that is not on offer, or lies outside the folder', async () => {
       await edit(ash, { draft: 'new' })
       const { list } = ash.merger!.folder.index.notes.sharing!
@@ -193,6 +233,27 @@ describe('direct sync', () => {
       expect([modes.get('/f/keys'), bay.disk.find('/f/keys/id')!.mode]).to.deep.equal([0o700, 0o600])
     })
 
+    it('to a handed file that was made private after its last edit', async () => {
+      await edit(ash, { env: 'empty' })
+      bay.place = undefined
+      await edit(ash, { env: 'password' })
+      ash.disk.find('/f/env')!.mode = 0o600
+      ash.merger!.scanner.hint('env')
+      await home.settle()
+      bay.place = 'table'
+      await home.settle()
+      expect([bay.files['env'], bay.disk.find('/f/env')!.mode]).to.deep.equal(['password', 0o600])
+    })
+
+    it('to an executable file on a disk that keeps no modes', async () => {
+      bay.merger!.folder.keepsModes = false
+      ash.write({ script: 'run' })
+      ash.disk.find('/f/script')!.mode = 0o755
+      await home.settle()
+      await returnOnly(bay, ash)
+      expect([bay.files['script'], ash.disk.find('/f/script')!.mode]).to.deep.equal(['run', 0o755])
+    })
+
     it('to a file that a program has open, and to a full disk', async () => {
       Object.assign(bay.disk, { writers: async () => new Map([['/f/doc', 'editor']]) })
       bay.disk.before = (call, path) => {
@@ -210,6 +271,17 @@ describe('direct sync', () => {
       expect(await ash.sync()).to.equal('mass change')
       await bay.sync()
       expect(bay.files).to.include(numbered(120, 'new'))
+    })
+
+    inFull.it('to a second mass change, after a person has undone the first one and resumed', async () => {
+      await edit(ash, numbered(120, 'new'))
+      ash.write(numbered(120, 'spoilt'))
+      expect(await ash.sync()).to.equal('mass change')
+      ash.write(numbered(120, 'new'))
+      ash.merger!.acceptsMassChange = true
+      await home.settle()
+      ash.write(numbered(120, 'spoilt again'))
+      expect(await ash.sync()).to.equal('mass change')
     })
 
     inFull.it('to a mass change, which pauses no other device once a person has accepted it', async () => {
@@ -231,6 +303,33 @@ describe('direct sync', () => {
     await home.settle()
     expect(bay.files).to.deep.equal({ doc: 'first' })
     expect(ash.direct.waiting.map(({ path }) => path).sort()).to.deep.equal(['doc', 'report'])
+  })
+
+  for (const isAsleep of [false, true])
+    it(`keeps a handed file that was renamed while the receiver was ${isAsleep ? 'asleep' : 'awake'}`, async () => {
+      await edit(ash, { draft: 'only on two laptops' })
+      if (isAsleep) bay.place = undefined
+      ash.disk.makeDirectories('/f/done')
+      ash.disk.move('/f/draft', '/f/done/report')
+      await ash.sync()
+      bay.place = 'table'
+      // The author's lid is closed as soon as it has made its offers.
+      home.onAnswer = () => void (ash.place = undefined)
+      await bay.sync()
+      expect(bay.files).to.include({ 'done/report': 'only on two laptops' })
+    })
+
+  it('removes the old name of a handed file only after the new one has been written', async () => {
+    await edit(ash, { draft: 'text' })
+    ash.disk.move('/f/draft', '/f/report')
+    bay.disk.before = (call, path) => {
+      if (call === 'write' && path.includes('/new-')) throw diskError('ENOSPC')
+    }
+    await home.settle()
+    expect(bay.files).to.deep.equal({ doc: 'first', draft: 'text' })
+    bay.disk.before = () => {}
+    await home.settle()
+    expect(bay.files).to.deep.equal({ doc: 'first', report: 'text' })
   })
 
   inFull.it('loses no edit when a path has been edited in more runs than a vector holds', async function () {

@@ -22,6 +22,8 @@ export interface DirectInit {
   neighbours: Neighbours
   holds: Holds
   wake(this: void): void
+  /** Whether a person has just accepted a mass change. */
+  isAccepted(): boolean
   /** Applies the rule on mass changes. It returns `undecided` if only the home cell can tell. */
   judge(steps: RemoteStep[], replaced: Replacement, signal: AbortSignal): Promise<Outcome | 'undecided' | undefined>
 }
@@ -62,7 +64,10 @@ export class DirectSync {
   get held(): Map<string, Skipped> {
     const describe = (path: string, peerIds: string[]): [string, Skipped] => {
       const awaits = peerIds.map((peerId) => this.#init.neighbours.nameOf(peerId))
-      const reason = `it waits for ${awaits.join(' and ')}, which may have a later change of it; it syncs anyway after seven days, or after "kairos folder resume"`
+      const why = peerIds.some((peerId) => this.meetings.others.includes(peerId))
+        ? `it waits for ${awaits.join(' and ')}, which may have a later change of it`
+        : `it came from ${awaits.join(' and ')}, which may no longer write to the folder, so check it`
+      const reason = `${why}; it syncs anyway after seven days, or after "kairos folder resume"`
       return [path, { path, reason, awaits }]
     }
     return new Map(Array.from(this.#return.awaited, ([path, peerIds]) => describe(path, peerIds)))
@@ -104,7 +109,9 @@ export class DirectSync {
   /** Call this after the scan of a round that asks the home cell. @returns an outcome if the round must end */
   async beforeHead(signal: AbortSignal): Promise<Outcome | undefined> {
     await this.#recover()
-    const edits = this.#edits.find([])
+    const found = this.#edits.find(this.#edits.findNewNames(this.#edits.find([])))
+    const lasting = this.#edits.findWaiting(found)
+    const edits = found.filter(({ path }) => this.#isHanded(path) || !lasting.has(path))
     const verdict = await this.#judge(edits, false, signal)
     if (verdict !== undefined) return verdict === 'undecided' ? 'mass change' : verdict
     await this.#edits.record(edits, this.#init.neighbours.self)
@@ -190,39 +197,49 @@ export class DirectSync {
     await this.#edits.recover()
   }
 
+  #isHanded(path: string): boolean {
+    return this.#folder.index.handed.get(path)?.revision !== undefined
+  }
+
   #replaced(path: string): ReturnType<Replacement['before']> {
     return baseEntryOf(this.#edits.current(path).content) ?? undefined
   }
 
   #judge(edits: Edit[], isAway: boolean, signal: AbortSignal): ReturnType<DirectInit['judge']> {
     const steps = edits.flatMap(stepsOf).filter((step) => !this.wasJudged(step))
-    if (steps.length === 0) return Promise.resolve(undefined)
-    return this.#init.judge(steps, { before: (path) => this.#replaced(path), isAway }, signal)
+    // A person's consent is used up even if the changes were undone, or else it would cover the next mass change.
+    if (steps.length === 0 && !(isAway && this.#init.isAccepted())) return Promise.resolve(undefined)
+    const writtenMs = (path: string): number => this.#edits.writtenMs(path)
+    return this.#init.judge(steps, { before: (path) => this.#replaced(path), writtenMs, isAway }, signal)
   }
 
   /** Notes the changes on the disk. A path gets its first revision only while another device could take it. */
   async #noteAway(signal: AbortSignal, busy: BusyFiles | undefined): Promise<Outcome | undefined> {
     const { meetings } = this
     const { parts, neighbours } = this.#init
-    const isHanded = (path: string): boolean => this.#folder.index.handed.get(path)?.revision !== undefined
     const edits = this.#edits.find(this.#folder.unsettled)
     this.#folder.unsettled = new Set(edits.map(({ path }) => path))
     const hasCompany = meetings.views.values().some(({ state }) => state.isAway)
-    const verdict = await this.#judge(hasCompany ? edits : edits.filter(({ path }) => isHanded(path)), true, signal)
+    const newNames = this.#edits.findNewNames(edits)
+    const mayPass = (path: string): boolean => hasCompany || this.#isHanded(path) || newNames.has(path)
+    const passing = edits.filter(({ path }) => mayPass(path))
+    const isAccepted = this.#init.isAccepted()
+    const verdict = await this.#judge(passing, true, signal)
     if (verdict !== undefined && verdict !== 'undecided') return verdict
     const lasting = this.#edits.findWaiting(edits)
     const reason = verdict === 'undecided' ? 'very many files of a repository have changed' : undefined
-    const alone = hasCompany ? undefined : 'no other device is there to take it'
     this.#waiting = new Map()
     const due: Edit[] = []
     for (const edit of edits) {
       const { path, content } = edit
-      const why = reason ?? (isHanded(path) ? undefined : (lasting.get(path) ?? alone))
+      const alone = mayPass(path) ? undefined : 'no other device is there to take it'
+      const why = reason ?? (this.#isHanded(path) ? undefined : (lasting.get(path) ?? alone))
       if (why !== undefined) this.#waiting.set(path, why)
       // An editor that saves by renaming leaves the path empty for a moment.
       else if (content.kind !== 'absent' || !parts.scanner.hasHints) due.push(edit)
     }
-    if (hasCompany && verdict === undefined) this.#judged = new Map(edits.map((one) => [one.path, keyOf(one.content)]))
+    if ((hasCompany || isAccepted) && verdict === undefined)
+      this.#judged = new Map(edits.map((one) => [one.path, keyOf(one.content)]))
     const before = { get: (path: string) => this.#replaced(path) }
     busy?.withoutDelayed(due.flatMap(stepsOf), { remote: before })
     await this.#edits.record(

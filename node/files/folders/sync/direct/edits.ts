@@ -1,14 +1,14 @@
 /** Turns the changes on this disk into revisions. */
 import { randomBytes } from 'node:crypto'
 import { MAX_ACTORS, MAX_PATH_CHARS, type Content, type Revision } from '../../../../../protocols/direct-sync/index.ts'
-import { inParallel } from '../content.ts'
+import { inParallel, timeOfStamp } from '../content.ts'
 import { unlessAbsent } from '../disk.ts'
 import type { Folder } from '../folder.ts'
 import { countOf } from '../past.ts'
 import type { RemoteStep } from '../plan.ts'
 import type { Scanner } from '../scanner.ts'
 import type { Holds } from '../selection.ts'
-import { isLink, parentOf, upFrom, type BaseEntry } from '../tree.ts'
+import { isLink, parentOf, upFrom, type AnyEntry, type BaseEntry } from '../tree.ts'
 import { MAX_HANDED, NOT_HANDED, withoutRevision, type HandedUpdates } from './handed.ts'
 import { baseEntryOf, keyOf, raise } from './rules.ts'
 
@@ -79,6 +79,14 @@ export class Edits {
     return { vector, content, author: '', past: [] }
   }
 
+  /** Tells when the content of `current` was written. It is infinite if that is not known. */
+  writtenMs(path: string): number {
+    const { handed, base } = this.#folder.index
+    const [content, entry] = [handed.get(path)?.revision?.content, base.get(path)]
+    if (content?.kind === 'file') return content.mtimeMs
+    return (entry?.kind === 'file' ? timeOfStamp(entry.stamp) : undefined) ?? Infinity
+  }
+
   /** Finishes what an interrupted round has taken, and ends the revisions of paths that this device no longer sees. */
   async recover(): Promise<void> {
     const { index, disk, options } = this.#folder
@@ -112,6 +120,17 @@ export class Edits {
       // What was deleted while it was ignored is not deleted elsewhere.
       return before?.kind === 'ignored' && content.kind === 'absent' ? [] : { path, content }
     })
+  }
+
+  /** Lists the new names of handed files, with their directories. A rename must not reach another device as a deletion alone. */
+  findNewNames(edits: Edit[]): Set<string> {
+    const { index, local, unsettled } = this.#folder
+    const before = edits.map(
+      ({ path, content }) => content.kind === 'absent' && index.handed.get(path)?.revision?.content,
+    )
+    const gone = new Set(before.flatMap((content) => (content && content.kind === 'file' ? content.hash : [])))
+    const hasMoved = (entry: AnyEntry): boolean => entry?.kind === 'file' && entry.size > 0 && gone.has(entry.hash)
+    return new Set([...unsettled].filter((path) => hasMoved(local.get(path))).flatMap((path) => [...upFrom(path)]))
   }
 
   /** @returns why an edit can reach other devices only through the home cell, by its path */

@@ -9,12 +9,14 @@ import {
   type DirectRequest,
   type Offer,
   type Page,
+  type Revision,
 } from '../../../../../protocols/direct-sync/index.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { encode } from '../../../../../protocols/shared/dag-cbor.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { stampOf } from '../content.ts'
 import type { Folder } from '../folder.ts'
+import { isPrivate } from '../permissions.ts'
 import type { Neighbours, Sharing, StoredFile } from '../ports.ts'
 import { parentOf } from '../tree.ts'
 import type { Edits } from './edits.ts'
@@ -210,11 +212,19 @@ export class Meetings {
       if (page.offers.length === MAX_PAGE_OFFERS || bytes > MAX_PAGE_BYTES / 2) return page
       const { revision, sent, commits = [] } = handed.get(path) ?? {}
       const facts = { path, base: keyOf(base.get(path)), isSent: sent !== undefined, commits: [...commits] }
-      page.offers.push({ ...facts, ...(revision && { revision }) })
+      page.offers.push({ ...facts, ...(revision && { revision: this.#withPrivacy(path, revision) }) })
       bytes += encode(page.offers.at(-1)).length
       page.serial = serial
     }
     return { ...page, serial: page.state.cursor.serial }
+  }
+
+  /** A change of permissions alone makes no revision, but a device that takes the content later must keep it private. */
+  #withPrivacy(path: string, revision: Revision): Revision {
+    const { content } = revision
+    const isClosed =
+      (content.kind === 'file' || content.kind === 'directory') && isPrivate(this.#folder.local.get(path))
+    return isClosed ? { ...revision, content: { ...content, isPrivate: true } } : revision
   }
 
   /** Reads only a file that is on offer, and still as the last scan found it. */

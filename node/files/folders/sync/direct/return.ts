@@ -222,7 +222,10 @@ export class Return {
     }
   }
 
-  /** Tells whether another device has already committed this content as a conflict copy of the path. */
+  /**
+   * Tells whether another device has already committed this content as a conflict copy of the path. A copy that this
+   * device has synced before does not count, because a person may have chosen its content and deleted it.
+   */
   #isStoredAsCopy(path: string, { content }: Revision): boolean {
     const { remote, index } = this.#folder
     const [stored, parent] = [keyOf(remote.get(path)), parentOf(path)]
@@ -231,7 +234,8 @@ export class Return {
       .children(parent)
       .entries()
       .some(([name, entry]) => {
-        const copy = keyOf(entry) === keyOf(content) ? conflictOf(childOf(parent, name)) : undefined
+        const isNew = keyOf(entry) === keyOf(content) && index.base.get(childOf(parent, name)) === undefined
+        const copy = isNew ? conflictOf(name) : undefined
         return copy !== undefined && copy.stem + copy.extension === nameOf(path)
       })
   }

@@ -7,6 +7,7 @@ import { faultOfListing, IGNORE_FILE, MAX_DIRECTORY_ENTRIES, MAX_FILES, TOO_MANY
 import { stemOf } from '../open-files.ts'
 import { countOf } from '../past.ts'
 import type { LocalStep } from '../plan.ts'
+import { folded } from '../pull.ts'
 import { faultOfPath } from '../remote.ts'
 import { batches, bytesOf, Transfer, type Parts } from '../transfer.ts'
 import { nameOf, parentOf, type BaseEntry } from '../tree.ts'
@@ -30,6 +31,8 @@ const rankOf = (step: LocalStep): [number, number] =>
 interface Choice {
   peerId: string
   revision: Revision
+  /** The path on this disk from which the file was renamed. */
+  from?: string
 }
 
 export class Taker {
@@ -116,7 +119,27 @@ export class Taker {
         chosen.set(path, { peerId, revision })
     }
     if (joined.size > 0) await index.save({ handed: [...joined] })
+    this.#holdOldNames(offers, chosen)
     return chosen
+  }
+
+  /** No version has a handed file, so one that was renamed keeps its old name until the new one has been written. */
+  #holdOldNames(offers: Array<Choice & { path: string }>, chosen: Map<string, Choice>): void {
+    const { local } = this.#parts.folder
+    const removals = [...chosen.keys()].filter((path) => chosen.get(path)!.revision.content.kind === 'absent')
+    const leaving = Map.groupBy(removals, (path) => keyOf(local.get(path)))
+    for (const { path, revision } of removals.length === 0 ? [] : offers) {
+      const [{ content }, sight] = [revision, this.#edits.look(path)]
+      if (content.kind !== 'file' || content.size === 0 || sight.kind === 'hidden' || sight.kind === 'ignored') continue
+      if (keyOf(local.get(path)) === keyOf(content)) continue
+      // A disk that folds case needs the old name free.
+      for (const from of leaving.get(keyOf(content))?.filter((old) => folded(old) !== folded(path)) ?? []) {
+        chosen.delete(from)
+        this.left.set(from, `it keeps its old name until ${path} can be made`)
+        if (chosen.has(path)) chosen.get(path)!.from = from
+      }
+      leaving.delete(keyOf(content))
+    }
   }
 
   #findObstacle(path: string, { content }: Revision, chosen: ReadonlyMap<string, Choice>): string | undefined {
@@ -185,13 +208,17 @@ export class Taker {
     }
   }
 
-  async #write(step: LocalStep, { peerId, revision }: Choice, transfer: Transfer): Promise<BaseEntry | undefined> {
+  async #write(
+    step: LocalStep,
+    { peerId, revision, from }: Choice,
+    transfer: Transfer,
+  ): Promise<BaseEntry | undefined> {
     const { folder, writer, scanner } = this.#parts
     const { path } = step
     if (step.do === 'download') {
       const old = folder.local.get(path)
       const reader = { read: () => this.#meetings.read(peerId, path, step.file, transfer.signal) }
-      const how = { model: path, reader, onBytes: (bytes: number) => transfer.progress.advance(step, bytes) }
+      const how = { model: from ?? path, reader, onBytes: (bytes: number) => transfer.progress.advance(step, bytes) }
       return this.#reads.run(() =>
         writer.download(path, step.file, old?.kind === 'file' ? old : undefined, transfer.signal, how),
       )
