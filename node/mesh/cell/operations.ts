@@ -149,8 +149,10 @@ function agreedName(state: CellState | undefined, peerId: string): string {
 }
 
 async function documentOf(cell: CellService, nameOf: Names): Promise<CellDocument> {
-  const stateRoot = await cell.stateRoot()
-  const { status } = cell
+  const before = cell.status
+  // Entries go on during the fold, and people compare the roots of members that show the same index.
+  const { stateRoot, appliedIndex } = await cell.stateRoot()
+  const status = { ...before, appliedIndex, commitIndex: Math.max(before.commitIndex, appliedIndex) }
   const { leader, voters, learners } = status
   const peers = [...(leader === null ? [] : [leader]), ...voters, ...learners]
   return { ...status, stateRoot, names: Object.fromEntries(peers.map((peerId) => [peerId, nameOf(peerId)])) }

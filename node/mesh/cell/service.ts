@@ -248,8 +248,9 @@ export class NodeCell implements CellService {
     await (this.#stores as CellStores | undefined)?.close()
   }
 
-  async stateRoot(): Promise<string> {
-    return rootOf((await this.#machine.folded()).tree)
+  async stateRoot(): ReturnType<CellService['stateRoot']> {
+    const { tree, index } = await this.#machine.folded()
+    return { stateRoot: rootOf(tree), appliedIndex: this.#cell === undefined ? 0 : index }
   }
 
   get status(): CellService['status'] {

@@ -34,7 +34,7 @@ export interface RemovalHooks {
 export interface CellService extends Service {
   readonly status: Omit<CellStatusDocument, 'stateRoot'>
   /** The root needs a fold of all that has changed, so it is no part of `status`, which many tasks read. */
-  stateRoot(): Promise<string>
+  stateRoot(): Promise<Pick<CellStatusDocument, 'stateRoot' | 'appliedIndex'>>
   /** The other generations of this cell that are connected. */
   readonly generations: Pick<GenerationWatch, 'list' | 'overrule'>
   /** Linearizable unless `stale`. @throws CodedError E_NO_QUORUM */

@@ -63,7 +63,7 @@ export function fakeCell(changes: Partial<CellService> & Partial<Pick<FakeCell, 
   const cell: FakeCell = {
     name: 'cell',
     status: WELL,
-    stateRoot: async () => WELL.stateRoot,
+    stateRoot: async () => ({ stateRoot: WELL.stateRoot, appliedIndex: cell.status.appliedIndex }),
     rows: [memberRow(ALPHA_1, 'alpha-1'), memberRow(ALPHA_2, 'alpha-2'), memberRow(ALPHA_3, 'alpha-3')],
     calls,
     start: async () => undefined,

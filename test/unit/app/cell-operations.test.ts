@@ -38,6 +38,16 @@ describe('the cell as the handlers see it', () => {
     expect((await createCellOperations(parts).status()).names).to.deep.equal(names)
   })
 
+  it('shows the index that the root belongs to, although entries are applied during the fold', async () => {
+    const cell = fakeCell({
+      async stateRoot() {
+        Object.assign(cell, { status: { ...WELL, commitIndex: 40, appliedIndex: 40 } })
+        return { stateRoot: 'root at 25', appliedIndex: 25 }
+      },
+    })
+    expect(await operationsOf(cell).status()).to.include({ stateRoot: 'root at 25', appliedIndex: 25, commitIndex: 25 })
+  })
+
   it('takes a member by peer id, known here or not, and by name', async () => {
     const cell = fakeCell()
     const operations = operationsOf(cell)
