@@ -15,6 +15,7 @@ import { PushedWaves } from '../helpers/sensing/pushed-waves.ts'
 import { UpdateLoad } from '../helpers/update-load.ts'
 import { buildReleaseOnce, UpdateMesh } from '../helpers/update-mesh.ts'
 import { Meters, METERS, sense, SENSOR } from '../helpers/update-sensors.ts'
+import { describeUpdateToClocks } from './update-to-clocks.ts'
 
 const KEPT_EPOCHS = 16
 const SWITCH = ['validator', 'move', 'policy', 'reference=auto']
@@ -24,6 +25,8 @@ function valuesIn(csv: string): number[] {
   const [, ...rows] = csv.trim().split('\n')
   return rows.map((row) => Number(row.split(',')[2]))
 }
+
+describeUpdateToClocks()
 
 describe('a mesh of release 0ff44b8 with small blocks and series that updates itself to this checkout under load', function () {
   this.timeout(LONG_WORK.timeoutMs)
