@@ -111,12 +111,14 @@ export function cellSummaries(parts: CellParts): CellSummary[] {
 }
 
 /** Returns the reasons why the cell is not working on this node. A node without a cell has none. */
-export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
-  if (cell === undefined) return []
-  const { cell: name, role, leader, problem } = cell.status
+export function cellReasons(parts: Pick<Parts, 'cell' | 'membership'>): string[] {
+  if (parts.cell === undefined) return []
+  const { cell: name, role, leader, problem, hasQuorum, absent } = parts.cell.status
   if (problem !== null) return [`cell ${name}: ${problem.message} (${problem.code})`]
   if (leader !== null) return []
-  return [role === 'none' ? `this node has not joined cell ${name} yet` : `cell ${name} has no leader`]
+  if (role === 'none') return [`this node has not joined cell ${name} yet`]
+  const missing = hasQuorum ? '' : absent.map(namesOf(parts)).join(', ')
+  return [`cell ${name} has no leader${missing && `, because this node is not connected to ${missing}`}`]
 }
 
 /** Whether this node has no connection to another one. */

@@ -11,7 +11,6 @@ import { forgetStartFailure, readStartFailure } from '../../base/host/start-fail
 import { showVersion } from '../../base/http/identity-routes.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
 import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
-import { showStatus } from '../status/index.ts'
 import { define, isInstalled, stopKept, type Place } from './own-service.ts'
 import { supervisorLock } from './supervisor.ts'
 
@@ -128,14 +127,21 @@ async function awaitApi(io: Io, place: Place, running: Running, hasEnded: () => 
   return io.waitFor('the node to start', look())
 }
 
-/** @returns the reasons why the node is still not ready, if any */
-export async function awaitReady(io: Io): Promise<string[]> {
+/**
+ * Waits until the node is ready. A terminal shows each reason that lasts, such as a voter that is off.
+ *
+ * @returns the reasons why the node is still not ready, if any
+ */
+export async function awaitReady(io: Io, loadReasons: () => Promise<string[]>): Promise<string[]> {
   const late = AbortSignal.timeout(LONGEST_READYING_S * 1000)
-  const look = async (): Promise<string[]> => {
-    for (const client = createClient(io); ; await sleep(POLL_MS, io.signal)) {
-      const { reasons } = await client.ask(showStatus)
-      if (reasons.length === 0 || late.aborted) return reasons
-    }
+  let reasons = await loadReasons()
+  // A count that falls, such as that of missing epochs, is no new reason.
+  const essence = (): string => reasons.join().replaceAll(/\d+/g, '')
+  const awaitChange = async (): Promise<void> => {
+    for (const before = essence(); essence() === before && !late.aborted; reasons = await loadReasons())
+      await sleep(POLL_MS, io.signal)
   }
-  return io.waitFor('the node to reach its mesh and catch up', look())
+  while (reasons.length > 0 && !late.aborted)
+    await io.waitFor(`the node to be ready (${reasons.join('; ')})`, awaitChange())
+  return reasons
 }

@@ -7,6 +7,7 @@ import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { showId } from '../../base/http/identity-routes.ts'
 import { setUp, setUpOptions, widestScope, type SetUpFlags } from '../../mesh/membership/index.ts'
+import { showStatus } from '../status/index.ts'
 import { awaitReady, bringUp } from './bring-up.ts'
 import { placeOf } from './own-service.ts'
 import { describeUp, type UpDocument } from './up-text.ts'
@@ -52,8 +53,8 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
   const made = await setUp(io, ticket, flags, typed)
   if (made === undefined) return
   const { advice, ...running } = await bringUp(io, place, flags.service)
-  const reasons = await awaitReady(io)
   const client = createClient(io)
+  const reasons = await awaitReady(io, async () => (await client.ask(showStatus)).reasons)
   const { peerId, name, role, cell, meshId, addresses } = await client.ask(showId)
   const document: UpDocument = {
     ...made,

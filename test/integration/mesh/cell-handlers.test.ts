@@ -100,6 +100,7 @@ describe('the cell on the command line, with real nodes', () => {
       expect(error.hint).to.match(/^ask .*\bone\b/)
     }
     expect((await stage.json<StatusDocument>('light', ['status'])).cells).to.deep.equal([])
+    expect(await stage.did('light', ['recover'])).to.include('To recover the cell, run this command on a full node')
   })
 
   it('revokes a node that is no member of the cell: it is hung up on and can no longer connect', async () => {
@@ -133,7 +134,8 @@ describe('the cell on the command line, with real nodes', () => {
     }
     const { findings } = JSON.parse((await stage.kairos('one', ['doctor', '--json'])).stdout) as { findings: Finding[] }
     const found = findings.find(({ check }) => check === 'cell')!
-    expect(found).to.include({ ok: false, message: 'cell home has no leader', isDiagnosed: true })
+    expect(found).to.include({ ok: false, isDiagnosed: true })
+    expect(found.message).to.match(/^cell home has no leader, because .* connected to (two, three|three, two)$/)
     const giveUp = found.actions!.find(({ args }) => args[0] === '--lost')!
     expect(giveUp).to.include({ verb: 'recover', on: 'here', if: 'lost' })
     expect(giveUp.args).to.have.members(['--lost', 'two', 'three'])

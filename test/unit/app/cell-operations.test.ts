@@ -187,10 +187,13 @@ describe('the cell as the handlers see it', () => {
   })
 
   it('is a reason not to be ready while there is no leader, no membership, or a problem', () => {
-    const reasons = (changes: object) => cellReasons({ cell: fakeCell({ status: { ...WELL, ...changes } }) })
+    const reasons = (changes: object) => cellReasons(fakeParts(fakeCell({ status: { ...WELL, ...changes } })).parts)
     expect(reasons({})).to.deep.equal([])
     expect(reasons({ hasQuorum: false })).to.deep.equal([])
     expect(reasons({ leader: null })).to.deep.equal(['cell alpha has no leader'])
+    expect(reasons({ leader: null, hasQuorum: false, absent: [ALPHA_2] })).to.deep.equal([
+      'cell alpha has no leader, because this node is not connected to alpha-2',
+    ])
     expect(reasons({ leader: null, role: 'none' })).to.deep.equal(['this node has not joined cell alpha yet'])
     const problem = { code: 'E_CELL_LOG_CORRUPT', message: 'the log is damaged' }
     expect(reasons({ problem })).to.deep.equal(['cell alpha: the log is damaged (E_CELL_LOG_CORRUPT)'])
