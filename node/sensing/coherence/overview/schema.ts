@@ -17,6 +17,7 @@ const REASONS = [
   'no-mesh-time',
   'outdated',
   'unheard',
+  'too-few',
   // silent
   'absent',
   'stalled',

@@ -54,7 +54,7 @@ function findOwn({ node, document, omega }: OverviewInit): Site | undefined {
 }
 
 function createJudge(
-  { node, document: { global } }: OverviewInit,
+  { node, document: { global, reference, outlook } }: OverviewInit,
   sites: readonly Site[],
 ): (site: Site) => Pick<SyncRow, 'state' | 'reason'> & Partial<Pick<SyncRow, 'leftS'>> {
   const threshold = node.chain.state.policy.collapseThreshold
@@ -73,6 +73,8 @@ function createJudge(
     if (dot(pointOf(site), pointOf(site)) >= threshold * Q30_ONE)
       return isInGroup(site) ? { state: 'in-step', reason: null } : { state: 'out-of-step', reason: 'angle' }
     if (standing?.state === 'warming') return { state: 'warming', reason: null, leftS: standing.leftS }
+    // T needs two thirds of the weight, so the silence of others makes it 0 at a healthy site too.
+    if (reference === 'mesh' && outlook?.state === 'too-few') return { state: 'unknown', reason: 'too-few' }
     return { state: 'out-of-step', reason: standing ? REASONS[standing.state] : null }
   }
 }

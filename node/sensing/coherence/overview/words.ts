@@ -26,6 +26,7 @@ const SENTENCES = {
   'no-mesh-time': 'it does not know mesh time well enough',
   outdated: 'it needs an upgrade to report its clock',
   unheard: 'no report of it has arrived here',
+  'too-few': 'too few other sites are reporting to compare it with',
   absent: 'it is off, or out of reach',
   stalled: 'its sensor sends nothing, or the node is out of reach',
   alone: 'no other machine is running',

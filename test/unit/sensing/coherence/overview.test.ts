@@ -80,6 +80,12 @@ describe('the state of a signal site', () => {
     })
   })
 
+  it('is unknown while too few sites report, so that a healthy site is not blamed for a silent one', () => {
+    const judgeIf = (state: string) => judge({ a: [0, 0] }, { reference: 'mesh', outlook: { state } }).a
+    expect(judgeIf('too-few')).to.eql(['unknown', 'too-few', 0])
+    expect(judgeIf('apart')).to.eql(['out-of-step', null, 0])
+  })
+
   it('comes from the Emissary on a light node', () => {
     expect(judge({ a: [1, 0] }, { emissary: { t: [1, 0] } }).self).to.eql(['in-step', null, 1])
   })

@@ -27,6 +27,7 @@ export const deSync = {
   'it does not know mesh time well enough': 'er kennt die Mesh-Zeit nicht genau genug',
   'it needs an upgrade to report its clock': 'er braucht ein Upgrade, um seine Uhr zu melden',
   'no report of it has arrived here': 'hier ist keine Meldung von ihm angekommen',
+  'too few other sites are reporting to compare it with': 'für einen Vergleich melden zu wenige andere Standorte',
   'it is off, or out of reach': 'er ist aus oder nicht erreichbar',
   'its sensor sends nothing, or the node is out of reach': 'sein Sensor sendet nichts, oder er ist nicht erreichbar',
   'no other machine is running': 'kein anderer Rechner läuft',
