@@ -68,7 +68,7 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
   if (flags.keyOnly === true) {
     await writeFileDurable(paths.key, await lostKeyOf(backup, paths, config))
     await io.document({ peerId: backup.header.peerId, key: paths.key }, () => `restored ${paths.key}`)
-    return advise(io, 'next: kairos run')
+    return advise(io, 'next: kairos up, or kairos run in this terminal')
   }
   const identity = await identityFor(backup, paths, config, flags.key)
   // Whoever has deleted the blocks and restores a backup has asked for new ones.
@@ -95,7 +95,7 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
   )
   for (const note of notesOn(backup, identity)) advise(io, note)
   for (const fault of await faultsOfConfig({ paths, env })) io.stderr.write(`warning: ${fault}\n`)
-  advise(io, 'next: kairos run')
+  advise(io, 'next: kairos up, or kairos run in this terminal')
   reportIncomplete(io, backup)
   const seal = await sealOf(paths.key)
   if (seal?.with === 'tpm') await (await import('./run-seal.ts')).countRestore(io, paths.key, seal)

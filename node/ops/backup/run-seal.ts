@@ -66,7 +66,10 @@ export function runSeal(io: Io, { backup, force, tpm, pcrs }: SealFlags): Promis
     if (counted !== undefined) await dropCounter(io, counted)
     const document = { peerId: seal.peerId, file: paths.key, sealed: seal.with }
     await io.document(document, () => `${paths.key} is sealed with ${sealText(seal)}`)
-    advise(io, 'The backup holds the key unencrypted, so keep it away from this machine.\nnext: kairos run')
+    advise(
+      io,
+      'The backup holds the key unencrypted, so keep it away from this machine.\nnext: kairos up, or kairos run in this terminal',
+    )
   })
 }
 

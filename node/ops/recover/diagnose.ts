@@ -141,7 +141,7 @@ function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   if (request.backup === undefined)
     return stuck(
       EMPTY,
-      suggest`If the node lies on a drive that is not mounted, mount it. If any member of the cell is left, run ${recoverWith([], { on: 'fellow' })} there. If all are lost, run ${FROM_BACKUP} here.`,
+      suggest`If the node lies on a drive that is not mounted, mount it. If another full node of the cell is left, run ${recoverWith([], { on: 'fellow' })} there. If all are lost, run ${FROM_BACKUP} here.`,
     )
   return emptyDirectoryPlan(facts, request.backup, request)
 }

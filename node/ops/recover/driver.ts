@@ -30,6 +30,10 @@ const UNTIL_MISSED_MS = 3_000
 const TIMEOUT_MS = 45_000
 /** No accident takes more plans than this: four stores, the clock, the cell, the right to invite, the chain and the motions. */
 const MAX_PLANS = 10
+const NOTHING = 'There is nothing to recover.'
+/** A node of another role does not see its cell, whose full nodes may all be lost. */
+const NOTHING_HERE =
+  'There is nothing to recover on this node. To recover the cell, run this command on a full node, or on a new machine if none is left.'
 
 /** What the command prints at its end. The fields of the plan say what is left. */
 interface Report extends Plan {
@@ -44,9 +48,11 @@ interface Report extends Plan {
 export async function recover(io: Io, flags: RecoverFlags, start: Start): Promise<void> {
   const node = new LocalNode(io, start, flags.backup)
   const report: Report = { ...planOf({}), done: [], doneKinds: [], doneLosses: [] }
+  let whenFine = NOTHING
   try {
-    const request = requestOf(await node.facts(), flags)
-    await follow({ io, node, request }, flags, report)
+    const facts = await node.facts()
+    if (facts.cell === null && !('fault' in facts)) whenFine = NOTHING_HERE
+    await follow({ io, node, request: requestOf(facts, flags) }, flags, report)
   } catch (error) {
     if (report.done.length > 0) await print(io, node, { ...report, steps: [], losses: [], outlook: 'stuck' })
     throw error
@@ -54,7 +60,7 @@ export async function recover(io: Io, flags: RecoverFlags, start: Start): Promis
     await node.release()
   }
   if (report.outlook !== 'fine') io.exitCode = EXIT.unhealthy
-  await print(io, node, report)
+  await print(io, node, report, whenFine)
 }
 
 async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report): Promise<void> {
@@ -160,13 +166,19 @@ function planText({ problems, steps, losses }: Plan): string[] {
   ]
 }
 
-function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Report): Promise<void> {
+function print(
+  io: Io,
+  { isLeftStopped }: LocalNode,
+  { outlook, ...report }: Report,
+  whenFine = NOTHING,
+): Promise<void> {
   const { done, problems, line, introduction } = report
   const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
   const next = report.advice.map(toAdvice)
   // What needs a stopped node comes before its start. The map keeps each sentence in its first place.
   const early = next.filter(({ actions }) => actions.some(({ on, needs }) => on === 'here' && needs === 'stop'))
-  const given = canStart ? [...early, suggest`Start this node with ${command('run')}.`, ...next] : next
+  const start = suggest`Start this node with \`kairos up\`, or in this terminal with ${command('run')}.`
+  const given = canStart ? [...early, start, ...next] : next
   const all = [...new Map(given.map((one) => [one.text, one])).values()]
   const [advice, asTyped] = [all.map(({ text }) => text), all.map((one) => asTypedHere(io, one))]
   const actions = [
@@ -176,7 +188,7 @@ function print(io: Io, { isLeftStopped }: LocalNode, { outlook, ...report }: Rep
   ]
   const lines = [
     ...section('Done:', done),
-    ...(problems.length === 0 && done.length === 0 && introduction === null ? ['There is nothing to recover.'] : []),
+    ...(problems.length === 0 && done.length === 0 && introduction === null ? [whenFine] : []),
     ...planText({ ...report, outlook }),
     ...section('What to do next:', asTyped),
     ...section(

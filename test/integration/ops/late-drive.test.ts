@@ -76,7 +76,7 @@ describe('a node on drives that are mounted late', () => {
     expect(await readdir(blocks)).to.deep.equal([])
 
     const said = await stage.did('c', ['recover', '--new-store', 'blocks', '--yes'])
-    expect(said).to.match(/first run .*restore FILE.*Start this node/s)
+    expect(said).to.match(/first run .*restore FILE.*Start this node with `kairos .*up`, or/s)
     node = await stage.run('c')
     await untilNotHeld('c', before)
     const after = await pin('c')

@@ -29,7 +29,7 @@ export function planText(plan: RecoveryPlan): string {
 export function nextStepsText({ cell, generation, leftBehind, revoked }: RecoveryPlan, self: string): string {
   const open = leftBehind.filter(({ peerId }) => !revoked.some((node) => node.peerId === peerId))
   const lines = [
-    'Start this node with `kairos run`, and add members with `kairos invite`.',
+    'Start this node with `kairos up` or `kairos run`, and add members with `kairos invite`.',
     open.length > 0 && 'Revoke each old member that is lost for good with `kairos member rm NAME`.',
     open.length > 0 && 'To bring an old member back, run `cell rejoin` there before you start it.',
     'If the mesh has other operators, they must accept the new generation by a motion:',
