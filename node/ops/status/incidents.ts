@@ -58,7 +58,9 @@ export function describeAlert(
   { id, text, action, actions = [] }: Pick<Alert, 'id' | 'text' | 'action' | 'actions'>,
   findings: readonly Finding[],
 ): Finding {
-  const own = findings.filter(({ check }) => id === check.replaceAll(' ', '-') && text.startsWith(`${check}: `))
+  const own = findings.filter(({ check }) =>
+    id === 'no-quorum' ? check === 'cell' : id === check.replaceAll(' ', '-') && text.startsWith(`${check}: `),
+  )
   const hasPassed = own.length > 0 && own.every((one) => !isProblem(one) && one.isUnknown !== true)
   if (!hasPassed) return warning(`alert ${id}`, text, phrase(action, ...actions))
   const remedy = 'Wait a few minutes. The alert ends by itself, unless its cause returns.'

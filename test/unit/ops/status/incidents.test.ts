@@ -13,6 +13,12 @@ describe('an alert among the problems of a node', () => {
     expect(isProblem(told)).to.equal(true)
   })
 
+  it('does not deny the quorum of a cell that has a leader again', () => {
+    const lost = { id: 'no-quorum', text: 'the cell has no quorum', action: 'start the other voters' }
+    expect(describeAlert(lost, [good('cell', 'led by desk')]).message).to.match(/^its cause has passed/)
+    expect(describeAlert(lost, [well]).message).to.equal(lost.text)
+  })
+
   it('keeps its text while no check knows better', () => {
     for (const findings of [[], [asUnknown(well)], [good('record', 'at epoch 5')]])
       expect(describeAlert(alert, findings)).to.include({ message: alert.text, remedy: alert.action })
