@@ -100,9 +100,11 @@ export function recall(found: readonly Placed[], time: number, peer?: string): M
     const note = later.map((one) => noteOf(one.entry)).find((text) => text !== undefined)
     return { ...documentOf(index, entry, note), ...(origin !== undefined && { origin }) }
   }
-  const since = last === undefined && next !== undefined ? `begins ${iso(next.entry.t)}, and ` : ''
-  throw new CodedError('E_JOURNAL_EMPTY', `nothing was noted of the coherence before ${iso(time)}`, {
-    hint: `the journal ${since}has the coherence while memory.coherence_history is on`,
+  const isTooEarly = last === undefined && next !== undefined
+  throw new CodedError('E_JOURNAL_EMPTY', `the journal has no T_sync or T_global from ${iso(time)} or before`, {
+    hint: isTooEarly
+      ? `ask about a later time, because the journal begins at ${iso(next.entry.t)}`
+      : 'a node records them only while the setting memory.coherence_history is on',
   })
 }
 

@@ -37,7 +37,9 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
     [hasSensors ? 'clocks' : 'T_global', clocks && formatClocks(clocks)],
     [
       'epoch',
-      height && hasPeers ? `${height}; \`kairos epoch show ${height}\` has the T of each peer` : height?.toString(),
+      height && hasPeers
+        ? `${height}; \`kairos epoch show ${height}\` has the T_sync of each node`
+        : height?.toString(),
     ],
     ['entry', index !== undefined && `${index} of the journal`],
     ['journal', origin],

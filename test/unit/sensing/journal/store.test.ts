@@ -55,6 +55,8 @@ describe('the journal on the disk', () => {
       if (before === undefined) expect(found).to.equal('E_JOURNAL_EMPTY')
       else expect(found).to.include({ time: new Date(before.t).toISOString() })
     }
+    const { hint } = await memoryAt(store, first - 1).catch((error) => error)
+    expect(hint).to.equal(`ask about a later time, because the journal begins at ${new Date(first).toISOString()}`)
     const all = joined(entries.map(summaryOf))
     const summaries = []
     for await (const summary of store.summaries(first, last, 3)) summaries.push(summary)
