@@ -16,6 +16,7 @@ import { dirname, join } from 'node:path'
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
 import { realDisk } from '../../../node/files/folders/sync/disk.ts'
 import { GitObjects } from '../../../node/files/folders/sync/git-objects.ts'
+import { markFolder, unmarkFolder } from '../../../node/files/folders/sync/marker.ts'
 import { MassChange } from '../../../node/files/folders/sync/mass-change.ts'
 import { Merger } from '../../../node/files/folders/sync/merger.ts'
 import { MemoryVersions } from '../../helpers/content/folder-devices.ts'
@@ -170,6 +171,20 @@ describe('a Git repository in a folder', function () {
     const judge = (writtenMs: number) =>
       new MassChange().judge(steps, folder, signal, { before: () => file, writtenMs: () => writtenMs, isAway: true })
     assert.deepEqual([await judge(1), await judge(Date.now() + 60_000)], ['ordinary', 'undecided'])
+  })
+
+  it('keeps the marker and the trash out of a commit, a stash and a cleaning, and leaves nothing behind', async () => {
+    const marker = await markFolder(at(''))
+    write('.kairos-folder/trash/1', 'deleted')
+    write('file', 'text')
+    git('init -q')
+    commit('.')
+    git('stash -qu')
+    git('clean -qfd')
+    assert.equal(git('ls-files'), 'file')
+    remove('.kairos-folder/trash/1')
+    await unmarkFolder(at(''), marker)
+    assert.deepEqual(readdirSync(at('')).sort(), ['.git', 'file'])
   })
 
   const accidents = {

@@ -1,4 +1,5 @@
 import type { Folder } from './folder.ts'
+import { hideFromGit } from './marker.ts'
 import { TRASH_DIRECTORY } from './names.ts'
 import { Rereader } from './rereader.ts'
 
@@ -37,6 +38,8 @@ export class Chores {
     this.#watchTrash()
     this.#after('hourly', this.#sweepMs, async (signal) => {
       this.#sweepMs = HOUR_MS
+      // Releases before 0.8.0 did not do this when they marked the folder.
+      await hideFromGit(this.#folder.at(''))
       await trash.load()
       await trash.noteChanges(signal)
       trash.retry()

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, rmdir, unlink } from 'node:fs/promises'
+import { mkdir, readdir, rm, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
 import { Stoppage } from './causes.ts'
@@ -7,6 +7,17 @@ import { readText, realDisk, type Disk, type Facts } from './disk.ts'
 import { OWN_DIRECTORY, TRASH_DIRECTORY } from './names.ts'
 
 const markerFile = (directory: string): string => join(directory, OWN_DIRECTORY, 'id')
+const GIT_RULES = '.gitignore'
+
+/**
+ * In a repository, `git add` would otherwise publish the trash, and `git clean` and `git stash -u` would remove it with
+ * the marker. A disk that cannot take the file still syncs.
+ */
+export async function hideFromGit(directory: string): Promise<void> {
+  const file = join(directory, OWN_DIRECTORY, GIT_RULES)
+  if ((await realDisk.stat(file).catch(() => undefined)) === undefined)
+    await writeFileDurable(file, '*\n').catch(() => undefined)
+}
 
 /** Creates the directory if it is missing, and gives it a new marker. @returns the marker's id */
 export async function markFolder(directory: string): Promise<string> {
@@ -14,6 +25,7 @@ export async function markFolder(directory: string): Promise<string> {
   await mkdir(directory, { recursive: true })
   await mkdir(join(directory, OWN_DIRECTORY), { recursive: true, mode: 0o700 })
   await writeFileDurable(markerFile(directory), marker)
+  await hideFromGit(directory)
   await syncDirectory(directory)
   return marker
 }
@@ -22,7 +34,10 @@ export async function markFolder(directory: string): Promise<string> {
 export async function unmarkFolder(directory: string, marker: string): Promise<void> {
   if ((await readText(realDisk, markerFile(directory)).catch(() => undefined)) !== marker) return
   await unlink(markerFile(directory))
-  for (const name of [TRASH_DIRECTORY, '']) await rmdir(join(directory, OWN_DIRECTORY, name)).catch(() => undefined)
+  const own = join(directory, OWN_DIRECTORY)
+  await rmdir(join(own, TRASH_DIRECTORY)).catch(() => undefined)
+  if ((await readdir(own)).every((name) => name === GIT_RULES))
+    await rm(own, { recursive: true }).catch(() => undefined)
 }
 
 /** An unmounted disk looks like an empty folder. Only the marker tells the two apart. */
