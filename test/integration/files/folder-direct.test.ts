@@ -63,10 +63,14 @@ describe('two laptops whose desktop is off', function () {
     await eventually('bay knows of the deletion', async () => (await row('bay'))?.waitingChanges === 1)
     const { code, stdout } = await stage.kairos('ash', ['folder', 'status', 'docs'])
     assert.equal(code, 5)
-    assert.match(stdout, /state: +waiting for desk/)
-    assert.match(stdout, /direct sync: +level with bay; no stored version has 4 changes yet/)
+    assert.match(stdout, /state: +waiting for desk; this device syncs directly with bay until/)
+    assert.match(stdout, /direct sync: +level with bay; the home cell has yet to store 4 changes/)
     assert.match(stdout, /Changes that wait:\n {2}old: it was deleted or renamed here/)
     assert.doesNotMatch(stdout, /in sync/)
+    assert.match(
+      (await stage.kairos('ash', ['doctor'])).stdout,
+      /waiting for desk, and syncs directly with bay meanwhile/,
+    )
     const { state, levelWith } = await row('bay')
     assert.deepEqual([state, levelWith, read('bay', 'old')], ['failed', ['ash'], 'first'])
   })
@@ -79,6 +83,7 @@ describe('two laptops whose desktop is off', function () {
     for (const node of ['ash', 'bay']) {
       const { files } = await stage.json<any>(node, ['folder', 'trash', 'ls', 'docs'])
       assert.ok(files.some(({ superseded }) => superseded))
+      assert.match(await folder(node, 'trash', 'ls', 'docs'), /A superseded file was changed or deleted/)
       assert.deepEqual(
         files.filter(({ stored, superseded }) => !stored && !superseded),
         [],
@@ -88,6 +93,7 @@ describe('two laptops whose desktop is off', function () {
 
   it('hand nothing over once an owner has turned that off', async () => {
     assert.match((await stage.kairos('ash', ['folder', 'direct', 'docs', 'off'])).stderr, /only an owner/)
+    assert.match((await stage.kairos('desk', ['folder', 'unshare', 'docs', 'lost'])).stderr, /"kairos folder status"/)
     await folder('desk', 'direct', 'docs', 'off')
     await eventually('all know it', async () => {
       const statuses = await Promise.all(['ash', 'bay'].map((node) => document<any>(stage.path(node), 'folders/docs')))
@@ -101,5 +107,10 @@ describe('two laptops whose desktop is off', function () {
         /direct sync: +off, because/,
       )
     assert.equal(read('bay', 'report'), 'fifth')
+  })
+
+  it('do not report that they cannot sync while they only wait', async () => {
+    const { devices } = await document<any>(stage.path('ash'), 'folders/docs')
+    assert.notEqual(devices.find(({ name }) => name === 'bay').progress.state, 'failed')
   })
 })

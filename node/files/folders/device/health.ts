@@ -4,6 +4,7 @@ import { counted } from '../../../base/cli/text.ts'
 import { bad, good, lasting, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Folders } from './folders.ts'
 import type { Joined } from './joined.ts'
+import { neighboursOf } from './waiting.ts'
 
 const CHECK = 'folders'
 const BY_HAND = 'A person must decide about each of these files.'
@@ -15,10 +16,11 @@ export function checkFolder(folder: Joined): Finding {
   const look = command('folder status', [id])
   const { waitingFor } = folder.row()
   const names = waitingFor?.join(', ')
+  const neighbours = names === undefined ? '' : neighboursOf(folder.directStatus()).join(', ')
   if (names !== undefined)
     return warning(
       CHECK,
-      `folder ${id} is waiting for ${names}`,
+      `folder ${id} is waiting for ${names}${neighbours && `, and syncs directly with ${neighbours} meanwhile`}`,
       phrase(
         `start ${names}, or check the connection; if a full node is gone for good, its cell must be recovered, as the manual says under Recovery`,
         command('run', [], onNodes(...waitingFor!)),

@@ -20,7 +20,7 @@ import type { Neighbourhood } from './neighbourhood.ts'
 import { Reporter } from './other-devices.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
-import { summariseDirect, waitingOf } from './waiting.ts'
+import { neighboursOf, summariseDirect, waitingOf } from './waiting.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
 
 const record = z.strictObject({
@@ -185,11 +185,12 @@ export class Joined {
     const { state, reason, version, files, bytes, pending, conflicts } = status
     const { id, cell, name, directory, only } = this.record
     const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
-    const waiting = waitingOf(this.#device.node, cell, status)
+    const directStatus = reason === undefined ? undefined : this.directStatus()
+    const waiting = waitingOf(this.#device.node, cell, status, neighboursOf(directStatus))
     const cause = waiting !== undefined || status.code === 'E_PEER_UNREACHABLE' ? 'home-unreachable' : status.cause
     const causes = [...new Set([cause ?? [], status.skipCauses ?? []].flat())]
     const why = { reason: reason ?? null, ...((reason !== undefined || status.skipped.length > 0) && { causes }) }
-    const direct = cause === 'home-unreachable' && summariseDirect(this.directStatus())
+    const direct = cause === 'home-unreachable' && summariseDirect(directStatus)
     return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting, ...direct }
   }
 
@@ -198,7 +199,10 @@ export class Joined {
   }
 
   #report(): void {
-    this.reporter.note(this.status(), this.record.only !== undefined)
+    const status = this.status()
+    // Nothing is wrong with a device that waits for the home cell, and others would read "cannot sync" for days.
+    if (waitingOf(this.#device.node, this.record.cell, status) === undefined)
+      this.reporter.note(status, this.record.only !== undefined)
   }
 
   /** Events reach the journal, so they hold only the id, and mark trouble and its end rather than every save. */

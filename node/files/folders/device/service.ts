@@ -55,14 +55,16 @@ function reading(folders: Folders): Handler[] {
       if (params.verify === true) await folder.verify(signal)
       const waits = params.wait === true || params.verify === true
       const status = await folder.scanned(waits ? signal : briefly(signal), { mayDelay: !waits })
-      const [copies, devices] = await Promise.all([
-        home.copies(folder.vault.address, briefly(signal)).catch(() => null),
+      // The scan has just waited for the home cell in vain.
+      const isAway = folder.row(status).waitingFor !== undefined
+      const [copies, devices, access] = await Promise.all([
+        isAway ? null : home.copies(folder.vault.address, briefly(signal)).catch(() => null),
         otherDevices(folders.device, folder.vault, briefly(signal)),
+        accessStatus(folders.device, folder.vault, signal),
         folder.reporter.settled(),
       ])
       const { conflicts, skipped, delayed } = status
       const direct = folder.directStatus()
-      const access = await accessStatus(folders.device, folder.vault, signal)
       return {
         ...folder.row(status),
         conflicts,

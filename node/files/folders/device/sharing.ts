@@ -54,7 +54,10 @@ export function peerIdFor(node: NodeContext, given: string, mayBeRemoved = false
   if (choices.size === 1) return known[0]!.peerId
   const problem = choices.size === 0 ? 'no known node is' : 'several nodes are'
   throw new CodedError('E_INVALID_INPUT', `${problem} called "${given}"`, {
-    hint: ['give the peer id that "kairos id" prints on that node', ...choices.values()].join('; '),
+    hint: [
+      'give the peer id that "kairos id" prints on that node, or that "kairos folder status" shows for a removed one',
+      ...choices.values(),
+    ].join('; '),
   })
 }
 

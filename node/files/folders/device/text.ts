@@ -131,7 +131,7 @@ function directText({ direct, levelWith }: FolderStatus): string | undefined {
   const level = levelWith.length === 0 ? 'level with no other device' : `level with ${levelWith.join(', ')}`
   return direct.uncommitted === 0
     ? level
-    : `${level}; no stored version has ${counted(direct.uncommitted, 'change')} yet`
+    : `${level}; the home cell has yet to store ${counted(direct.uncommitted, 'change')}`
 }
 
 function waitingLines({ direct }: FolderStatus): string[] {

@@ -26,7 +26,7 @@ const FAULTS = {
 const briefly = (signal: AbortSignal): AbortSignal => anySignal([signal, AbortSignal.timeout(SEARCH_MS)])
 
 function whyUnstored({ fault, supersededAs }: Trashed): string {
-  if (supersededAs !== undefined) return 'an edit on another device replaced it before any version had it'
+  if (supersededAs !== undefined) return 'it was changed or deleted on another device before any version had it'
   return fault === undefined ? 'the home cell has not confirmed a copy of it yet; try again later' : FAULTS[fault]
 }
 

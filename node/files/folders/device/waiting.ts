@@ -12,11 +12,16 @@ export function summariseDirect(direct: DirectStatus | undefined): Pick<FolderRo
   return { levelWith: level.map(({ name }) => name).sort(), waitingChanges }
 }
 
+/** Names the writers that exchange files with this device now. */
+export const neighboursOf = (direct: DirectStatus | undefined): string[] =>
+  (direct?.devices ?? []).flatMap(({ name, state }) => (state === 'absent' ? [] : name)).sort()
+
 /** Programs that were written before `causes` know this situation by the state `failed` and the words "can be reached". */
 export function waitingOf(
   node: NodeContext,
   cell: string,
   { state, code = '' }: SyncStatus,
+  neighbours: string[] = [],
 ): Pick<FolderRow, 'reason' | 'waitingFor'> | undefined {
   if (state !== 'failed' || !UNANSWERED.test(code)) return undefined
   const { membership, network } = node
@@ -28,6 +33,9 @@ export function waitingOf(
   const away = others.filter((peerId) => network.status(peerId) === undefined)
   const names = (away.length > 0 ? away : others).flatMap((peerId) => membership.member(peerId)?.name ?? []).sort()
   const waitingFor = names.length > 0 ? names : [cell]
-  const reason = `waiting for ${waitingFor.join(', ')}; syncing continues when the home cell ${cell} can be reached`
-  return { reason, waitingFor }
+  const outlook =
+    neighbours.length === 0
+      ? 'syncing continues when'
+      : `this device syncs directly with ${neighbours.join(', ')} until`
+  return { reason: `waiting for ${waitingFor.join(', ')}; ${outlook} the home cell ${cell} can be reached`, waitingFor }
 }

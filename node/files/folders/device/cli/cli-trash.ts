@@ -9,6 +9,8 @@ import { amount, skippedLines } from '../text.ts'
 
 const KEPT =
   'A kept file may be the only copy. "kairos folder trash restore" brings it back, and "empty" without --stored deletes it.'
+const SUPERSEDED =
+  'A superseded file was changed or deleted on another device while the home cell was off, so no version has it. It stays for up to 30 days.'
 
 const rowOf = ({ id, at, size, stored, litter, superseded, path }: routes.TrashedFile): string[] => [
   id,
@@ -22,6 +24,7 @@ function listText(files: routes.TrashedFile[]): string {
   const reasons = files.flatMap(({ id, reason, superseded }) =>
     reason === undefined || superseded ? [] : `${id} is not stored: ${reason}`,
   )
+  if (files.some(({ superseded }) => superseded)) reasons.push(SUPERSEDED)
   const rows = table(['ID', 'TIME', 'SIZE', 'STORED', 'PATH'], files.map(rowOf))
   return reasons.length === 0 ? rows : [rows.trimEnd(), '', ...reasons].join('\n')
 }
