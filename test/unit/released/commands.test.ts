@@ -28,7 +28,7 @@ describe('the agreed commands of the frozen versions', () => {
       registerFeatures(features)
       const error = await loadCommands().catch((thrown) => thrown)
       expect(error.code).to.equal('E_COMMAND_VERSION')
-      expect(error.message).to.match(/has \d+ agreed commands of version \d, but \d+ were released/)
+      expect(error.message).to.match(/has \d+ agreed commands of version \d+, but \d+ were released/)
     })
 })
 
