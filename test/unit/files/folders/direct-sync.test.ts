@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { MAX_ACTORS } from '../../../../protocols/direct-sync/index.ts'
+import { MAX_ACTORS, pageCodec } from '../../../../protocols/direct-sync/index.ts'
 import { Neighbourhood } from '../../../../node/files/folders/device/neighbourhood.ts'
 import { MAX_HANDED } from '../../../../node/files/folders/sync/direct/handed.ts'
 import { DAY_MS, Household, type Laptop } from '../../../helpers/content/folder-household.ts'
@@ -211,6 +211,51 @@ describe('direct sync', () => {
         const asked = ash.merger!.direct!.meetings.answer({ op: 'read', id: '', list, path, hash, offset: 0 }, 'bay')
         expect(await asked.catch(({ code }) => code)).to.equal('E_FOLDER_DENIED')
       }
+    })
+  })
+
+  describe('bounds what another writer', () => {
+    const vector = Object.fromEntries(Array.from({ length: MAX_ACTORS }, (_, at) => [`${at}`.padStart(16, '0'), 1]))
+    /** Has ash answer every request with a page of 30 new long paths. A log ends after so many pages. */
+    function flood(pagesPerLog: number): () => number {
+      let pages = 0
+      const commits = [{ vector, content: { kind: 'absent' as const }, version: 'v1', sequence: 1, atMs: bay.disk.now }]
+      bay.neighbours!.call = async (_, request: any) => {
+        const log = `${Math.floor(pages / pagesPerLog)}`
+        const serial = (log === request.after.log ? request.after.serial : 0) + 1
+        const paths = Array.from({ length: 30 }, (__, at) => `${pages}-${at}`.padEnd(4000, 'x'))
+        pages++
+        return pageCodec.encode({
+          state: { cursor: { log, serial: pagesPerLog }, isAway: true, version: '', waiting: 0 },
+          partners: [],
+          offers: paths.map((path) => ({ path, base: 'absent', isSent: false, commits })),
+          serial,
+        })
+      }
+      return () => pages
+    }
+
+    inFull.it('makes it keep in memory', async function () {
+      this.timeout(120_000)
+      const count = flood(300)
+      await bay.merger!.direct!.meetings.meet(signal)
+      expect(count()).to.be.below(200)
+      expect(bay.merger!.direct!.meetings.refusals.get('ash')).to.equal('it offers too many paths')
+    })
+
+    inFull.it('makes it write into its index', async function () {
+      this.timeout(120_000)
+      flood(50)
+      for (let round = 0; round < 3; round++) await bay.round()
+      expect(bay.merger!.folder.index.handed.size).to.be.within(1000, 2500)
+    })
+
+    it('sends after its removal has become known', async () => {
+      await edit(ash, { draft: 'new' })
+      bay.list = 'a newer list'
+      const file = { ...(ash.merger!.folder.local.get('draft') as any), ref: '' }
+      const read = Array.fromAsync(bay.merger!.direct!.meetings.read('ash', 'draft', file, signal))
+      expect(await read.catch(({ message }) => message)).to.match(/since the access changed/)
     })
   })
 

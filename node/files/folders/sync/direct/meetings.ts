@@ -32,11 +32,15 @@ const SILENCE_MS = 20_000
 /** A log has the handed paths, those with only commits, and those that have ended. */
 const MAX_OFFERS = 3 * MAX_HANDED
 const MAX_PAGES = 1000
+/** That many ordinary offers take less than half of this. */
+const MAX_VIEW_BYTES = 32 * 1_048_576
 
 /** What another device has last said. */
 export interface View {
   state: DeviceState
   offers: Map<string, Offer>
+  /** The size of the pages that these offers came from. */
+  bytes: number
 }
 
 const refuse = (message: string): CodedError => new CodedError('E_FOLDER_DENIED', message)
@@ -132,6 +136,7 @@ export class Meetings {
   /** Yields a file of another device in slices. The caller checks its size and hash. */
   async *read(peerId: string, path: string, file: StoredFile, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     for (let offset = 0, failures = 0; offset < file.size;) {
+      if (this.obstacle !== undefined) throw new Error(this.obstacle)
       const request = { op: 'read', ...this.#address(), path, hash: file.hash, offset } as const
       // A relay ends a connection after some time, and the next slice dials again.
       const slice = await this.#neighbours.call(peerId, request, SLICE_BYTES, signal).catch((error: unknown) => {
@@ -178,13 +183,17 @@ export class Meetings {
   }
 
   async #ask(peerId: string, ended: AbortSignal): Promise<void> {
-    const known = this.views.get(peerId)
+    // Offers replace each other, so only a fresh reading shows how large a view has really become.
+    const known = (this.views.get(peerId)?.bytes ?? 0) < MAX_VIEW_BYTES / 2 ? this.views.get(peerId) : undefined
+    let bytes = known?.bytes ?? 0
     let [after, offers] = [known?.state.cursor ?? { log: '', serial: 0 }, known?.offers ?? new Map<string, Offer>()]
-    for (let pages = 0; pages < MAX_PAGES && offers.size <= MAX_OFFERS; pages++) {
+    for (let pages = 0; pages < MAX_PAGES && offers.size <= MAX_OFFERS && bytes <= MAX_VIEW_BYTES; pages++) {
       const request = { op: 'offers', ...this.#address(), state: this.#state(), after } as const
       const signal = anySignal([ended, AbortSignal.timeout(PAGE_MS)])
-      const { state, ...page } = pageCodec.decode(await this.#neighbours.call(peerId, request, MAX_PAGE_BYTES, signal))
-      if (state.cursor.log !== after.log) offers = new Map()
+      const answer = await this.#neighbours.call(peerId, request, MAX_PAGE_BYTES, signal)
+      const { state, ...page } = pageCodec.decode(answer)
+      if (state.cursor.log !== after.log) [offers, bytes] = [new Map(), 0]
+      bytes += answer.length
       for (const offer of page.offers)
         if (offer.revision === undefined && offer.commits.length === 0) offers.delete(offer.path)
         else offers.set(offer.path, offer)
@@ -192,7 +201,7 @@ export class Meetings {
       if (page.serial < state.cursor.serial) continue
       const takesPart = (state.isAway && this.isAway) || offers.values().some(({ revision }) => revision)
       if (takesPart) await this.#notePartners([peerId, ...page.partners])
-      return void this.views.set(peerId, { state, offers })
+      return void this.views.set(peerId, { state, offers, bytes })
     }
     throw refuse('it offers too many paths')
   }

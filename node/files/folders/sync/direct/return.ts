@@ -15,8 +15,13 @@ import { baseEntryOf, covers, findAwaited, follows, keyOf, withCommit } from './
 const WAIT_MS = 7 * 86_400_000
 /** A device that was away for longer than this takes no part before it has reached the home cell. */
 const COMMIT_MS = 30 * 86_400_000
+/** The commits of 20,000 ordinary paths take less than this in the index. */
+const MAX_LEARNED_BYTES = 16 * 1_048_576
 const CHANGES_DISK = new Set(['download', 'remove', 'set aside', 'make directory', 'remove directory'])
 const CHANGES_VERSION = new Set(['upload', 'add directory', 'erase'])
+
+const estimateBytes = (path: string, commits: readonly Commit[]): number =>
+  commits.reduce((sum, { vector }) => sum + path.length + 300 + 32 * Object.keys(vector).length, 0)
 
 export class Return {
   /** The paths that wait, each with the devices that it waits for. */
@@ -49,6 +54,9 @@ export class Return {
   async learn(): Promise<void> {
     const { index, options } = this.#folder
     const [updates, now] = [new Map<string, Handed>(), options.clock.now()]
+    let room = index.handed
+      .entries()
+      .reduce((left, [path, one]) => left - estimateBytes(path, one.commits), MAX_LEARNED_BYTES)
     for (const { offers } of this.#meetings.views.values())
       for (const { path, commits } of offers.values()) {
         const known = updates.get(path) ?? index.handed.get(path)
@@ -56,7 +64,10 @@ export class Return {
         const handed = known ?? NOT_HANDED
         const recent = commits.filter(({ atMs }) => Math.abs(now - atMs) < COMMIT_MS)
         const merged = recent.reduce(withCommit, handed.commits)
-        if (merged !== handed.commits) updates.set(path, { ...handed, commits: merged })
+        const growth = estimateBytes(path, merged) - estimateBytes(path, handed.commits)
+        if (merged === handed.commits || growth > Math.max(room, 0)) continue
+        room -= growth
+        updates.set(path, { ...handed, commits: merged })
       }
     if (updates.size > 0) await index.save({ handed: [...updates] })
   }
