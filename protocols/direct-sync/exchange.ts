@@ -42,8 +42,11 @@ export type Content = z.infer<typeof content>
 const revision = z.object({ vector, content, author: word, past: z.array(z.string().max(12)).max(MAX_PAST) })
 export type Revision = z.infer<typeof revision>
 
-/** Says that a revision was committed in this version, or before it. `sequence` is the sum of the version's counters. */
-const commit = z.object({ vector, content, version: word, sequence: count, atMs: count })
+/**
+ * Says that a revision was committed in this version, or before it. `sequence` is the sum of the version's counters.
+ * With `isRevert`, the revision only equalled the base of one device, and may still be a change for another.
+ */
+const commit = z.object({ vector, content, version: word, sequence: count, atMs: count, isRevert: mark })
 export type Commit = z.infer<typeof commit>
 
 const offer = z.object({

@@ -100,6 +100,41 @@ describe('direct sync', () => {
       expect(Object.values(cob.files).sort()).to.deep.equal(['by cob', 'chosen'])
     })
 
+    it('does not bring back an edit that its author had reverted before a version deleted the file', async () => {
+      await edit(ash, { doc: 'mistake' })
+      bay.place = undefined
+      await edit(ash, { doc: 'first' })
+      cob.remove('doc')
+      await returnOnly(cob, ash)
+      await returnOnly(ash, bay, cob)
+      expect([bay.files, home.versions.contents()]).to.deep.equal([{}, {}])
+    })
+
+    it('keeps a file that was made anew with the content that a sleeping device still had', async () => {
+      ash.remove('doc')
+      await returnOnly(ash)
+      home.setHome(false)
+      bay.place = 'table'
+      await edit(ash, { doc: 'first' })
+      await returnOnly(bay)
+      await returnOnly(ash, bay)
+      expect([ash.files, bay.files]).to.deep.equal([{ doc: 'first' }, { doc: 'first' }])
+    })
+
+    it('comes to rest if a handed file has the name of a directory that was committed and is ignored', async () => {
+      await edit(ash, { 'out/file': 'built' })
+      ash.place = undefined
+      bay.remove('out')
+      await home.settle()
+      await edit(bay, { out: 'a file' })
+      ash.place = 'elsewhere'
+      ash.reachesHome = true
+      await home.settle()
+      await edit(bay, { '.kairosignore': 'out/' })
+      await returnOnly(ash, bay)
+      expect(bay.merger!.skipped).to.deep.equal([{ path: 'out', reason: 'an ignored entry has the same name' }])
+    })
+
     it('does not promise that an author will answer once it has been removed', async () => {
       await edit(ash, { draft: 'only here' })
       home.share(['bay', 'cob'])

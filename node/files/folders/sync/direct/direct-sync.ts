@@ -133,7 +133,7 @@ export class DirectSync {
     if (meetings.isCalled || this.#return.isDue) await meetings.meet(signal)
     else meetings.views.clear()
     await this.#return.learn()
-    await this.#return.rebase(head, signal)
+    await this.#return.rebase(head, this.#init.parts.scanner.ignores, signal)
     if (await this.taker.take(signal)) return true
     await this.#return.findWaiting(head, neighbours.self, signal)
     neighbours.seek(this.isPossible ? [...new Set([...this.#return.awaited.values()].flat())] : [], false)

@@ -1,5 +1,6 @@
 /** Prepares the handed paths for the ordinary merge, once the home cell answers again, and notes what that has committed. */
 import type { Commit, Revision } from '../../../../../protocols/direct-sync/index.ts'
+import type { Ignores } from '../../../../base/storage/ignore.ts'
 import type { Folder } from '../folder.ts'
 import { conflictOf, IGNORE_FILE } from '../names.ts'
 import { countOf, tracesOf } from '../past.ts'
@@ -76,16 +77,16 @@ export class Return {
    * Moves each base to the newest content that both this disk and the history have had, so that the merge sees edits in
    * turn and no conflict.
    */
-  async rebase(head: Version, signal: AbortSignal): Promise<void> {
+  async rebase(head: Version, ignores: Ignores, signal: AbortSignal): Promise<void> {
     const { index } = this.#folder
     await this.#confirm(head, signal)
     const [entries, updates] = [[] as Entries, [] as HandedUpdates]
     for (const [path, revision, handed] of index.handed.revisions()) {
       const { content, vector } = revision
       if (content.kind === 'ignored') continue
-      const commits = this.#confirmedOf(handed)
+      const commits = this.#confirmedOf(handed).filter((one) => !one.isRevert || keyOf(one.content) !== keyOf(content))
       const later = commits.find((commit) => covers(commit.vector, vector)) ?? this.#findStoredSuccessor(path, revision)
-      const earlier = commits.find((commit) => covers(vector, commit.vector))
+      const earlier = commits.find((commit) => !commit.isRevert && covers(vector, commit.vector))
       if (later !== undefined || this.#isStoredAsCopy(path, revision)) {
         const isReplaced = later !== undefined && content.kind === 'file' && keyOf(later.content) !== keyOf(content)
         const isInBase = keyOf(content) === keyOf(index.base.get(path))
@@ -94,6 +95,9 @@ export class Return {
           path,
           withoutRevision({ ...handed, superseded: isReplaced && !isInBase ? content.hash : undefined }),
         ])
+      } else if (earlier?.content.kind === 'directory' && ignores(path, true)) {
+        // The merge would drop this base again in every round.
+        continue
       } else if (earlier !== undefined && this.#isAfterBase(path, earlier, handed)) {
         entries.push([path, baseEntryOf(earlier.content)])
         updates.push([path, { ...handed, sequence: Math.max(earlier.sequence, handed.sequence ?? 0) }])
@@ -150,7 +154,7 @@ export class Return {
     for (const { path, do: kind } of steps) {
       const handed = index.handed.get(path)
       if (handed?.revision === undefined) continue
-      if (CHANGES_DISK.has(kind)) updates.set(path, withoutRevision(handed))
+      if (CHANGES_DISK.has(kind)) updates.set(path, withoutRevision(this.#withRevert(path, handed)))
       else if (CHANGES_VERSION.has(kind) && !updates.has(path) && handed.sent !== handed.revision)
         updates.set(path, { ...handed, sent: handed.revision })
     }
@@ -159,7 +163,7 @@ export class Return {
 
   /** Notes the revisions that this device has committed. The base shows that, also after a crash. */
   async noteCommits(): Promise<void> {
-    const { index, options } = this.#folder
+    const { index } = this.#folder
     const { version, counters, offers } = index.notes
     const updates: HandedUpdates = []
     for (const [path, revision, { sent, ...handed }] of index.handed.revisions()) {
@@ -168,16 +172,9 @@ export class Return {
         if (offers.length === 0) updates.push([path, handed])
         continue
       }
-      const [sequence, atMs] = [countOf(counters), Math.floor(options.clock.now())]
-      const commits = withCommit(handed.commits, {
-        vector: sent.vector,
-        content: sent.content,
-        version,
-        sequence,
-        atMs,
-      })
+      const commits = withCommit(handed.commits, this.#commitOf(sent, version))
       const isLatest = covers(sent.vector, revision.vector)
-      updates.push([path, isLatest ? { commits } : { ...handed, commits, sequence }])
+      updates.push([path, isLatest ? { commits } : { ...handed, commits, sequence: countOf(counters) }])
     }
     if (updates.length > 0) await index.save({ handed: updates })
   }
@@ -199,6 +196,19 @@ export class Return {
     if (index.handed.revisions().next().done !== true) return
     this.#released = new Set()
     if (index.notes.partners.length > 0) await index.save({ partners: [] })
+  }
+
+  #commitOf({ vector, content }: Revision, version: string): Commit {
+    const { index, options } = this.#folder
+    return { vector, content, version, sequence: countOf(index.notes.counters), atMs: Math.floor(options.clock.now()) }
+  }
+
+  /** A revert needed no commit, but it is kept like one, or else another device would commit what was reverted. */
+  #withRevert(path: string, handed: Handed): Handed {
+    const { base, notes } = this.#folder.index
+    const { revision, commits } = handed
+    if (notes.version === null || keyOf(revision!.content) !== keyOf(base.get(path))) return handed
+    return { ...handed, commits: withCommit(commits, { ...this.#commitOf(revision!, notes.version), isRevert: true }) }
   }
 
   /** Finds a later revision whose content the newest version has, whoever has committed it. */
