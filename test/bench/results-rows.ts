@@ -18,6 +18,7 @@ const beside = (task: string, peer: string, figure: string, ourPrefix = ''): Row
 const fed = (role: string): string[] =>
   ['CPU', 'peak RSS', 'traffic', 'connections'].map((what) => `fed: a ${role} among 10000 nodes, ${what}`)
 const MEMORY_PARTS = ['young heap', 'old heap', 'compiled code', 'wasm', 'buffers', 'the rest']
+const LIVE_PARTS = ['live objects', 'live code', 'live buffers']
 const listTreeRows = (files: number): Row[] =>
   Object.entries({ add: ['syncing Kubo', 'Kubo'], pin: ['syncing Kubo', 'Kubo'], get: ['Kubo'] }).flatMap(
     ([step, peers]) =>
@@ -59,11 +60,13 @@ export const SECTIONS: Record<string, Section> = {
   soak: {
     rows: [
       [
-        'private memory under a mixed load: median; at the end; slope',
-        ['private memory, median', 'private memory at the end', 'private memory, slope'],
+        'private memory under a mixed load: median; at the end; slope; slope for an hour of the run',
+        ['private memory, median', 'private memory at the end', 'private memory, slope', 'private memory, slope for *'],
       ],
       [`its parts: ${MEMORY_PARTS.join('; ')}`, MEMORY_PARTS.map((part) => `${part}, median`)],
       ['their slopes', MEMORY_PARTS.map((part) => `${part}, slope`)],
+      [`after a full collection: ${LIVE_PARTS.join('; ')}`, LIVE_PARTS.map((part) => `${part}, median`)],
+      ['the slopes of these', LIVE_PARTS.map((part) => `${part}, slope`)],
       ['disk: at the end; slope; bytes written', ['disk at the end', 'disk, slope', 'written']],
       ['requests answered: puts; reads; pins', ['answered, * puts *', 'answered, * reads', 'answered, * pins *']],
     ],
