@@ -121,6 +121,8 @@ export interface CellState {
 /** Adds the state that the cell last attested to the chain, if this process has applied that entry. */
 export interface AttestingState extends CellState {
   readonly attested: Mark | undefined
+  /** Like `attested`, but it does not wait for the fold, so nobody may ask for its root. */
+  readonly newestAttested: Mark | undefined
   /** Returns the present state or a later one, whose root can be asked for without holding up the event loop. */
   folded(): Promise<Mark>
   /** The Raft term and the leader's Raft id, which is 0 while this node knows no leader. */

@@ -38,8 +38,10 @@ export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
 function pendingOf({ cellState, membership, chain: { state } }: NodeContext): Pick<Chain, 'pending'> {
   const own = state.operators.find(({ cell }) => cell === membership.self.cell)
   if (cellState === undefined || own === undefined) return {}
-  const [attested, landed] = [cellState.attested?.index ?? 0, own.attested?.index ?? 0]
-  const trees = attested > landed ? [cellState.attested!.tree, cellState.tree] : [cellState.tree]
+  const [attested, landed] = [cellState.newestAttested?.index ?? 0, own.attested?.index ?? 0]
+  // While the newest attestation is being folded, the one before it can still reach the chain.
+  const marks = new Set([cellState.attested, cellState.newestAttested])
+  const trees = [...marks.values().flatMap((mark) => (mark && mark.index > landed ? [mark.tree] : [])), cellState.tree]
   const sets = trees
     .flatMap((tree) => factsOf(own.cell, tree, state) ?? [])
     .map(({ validators }) => powersOf(state.operators.map((one) => (one === own ? { ...one, validators } : one))))

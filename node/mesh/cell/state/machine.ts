@@ -108,6 +108,11 @@ export class CellMachine implements StateMachine {
     return this.#attested
   }
 
+  /** Like `attested`, but it does not wait for the fold, so nobody may ask for its root. */
+  get newestAttested(): Mark | undefined {
+    return this.#state.attested
+  }
+
   /** Returns the present state or a later one, whose root can be asked for without holding up the event loop. */
   async folded(): Promise<Mark> {
     if (isRootCheap(this.tree)) return { index: this.applied, tree: this.tree }

@@ -46,6 +46,10 @@ export class StateView implements CellState {
     return this.#init.machine().attested
   }
 
+  get newestAttested(): Mark | undefined {
+    return this.#init.machine().newestAttested
+  }
+
   folded(): Promise<Mark> {
     return this.#init.machine().folded()
   }

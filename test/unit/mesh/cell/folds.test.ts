@@ -25,6 +25,8 @@ import { openDatabase, type Database } from '../../../../node/base/storage/datab
 import type { SnapshotBlocks } from '../../../../node/mesh/cell/state/block-store.ts'
 import { CellMachine } from '../../../../node/mesh/cell/state/machine.ts'
 import { STATE_DATABASE, StateStore } from '../../../../node/mesh/cell/state/state-store.ts'
+import { StateView } from '../../../../node/mesh/cell/state/state-view.ts'
+import { nodeSource } from '../../../../node/ops/maintenance/node-source.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { newSeeds, rounds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
@@ -247,6 +249,24 @@ describe('cell: folding recent values into the stored state', () => {
   inFull.describe('with snapshots, sweeps, old views and crashes in the middle of folds', function () {
     this.timeout(300_000)
     for (const seed of newSeeds(rounds(2))) it(`gives the states of the plain tree, with seed ${seed}`, () => run(seed))
+  })
+
+  it('tells a hand-over of an attestation whose root is not known yet', async () => {
+    const model = new Model()
+    const member = new Member(join(cell.root, 'state'), model)
+    await member.start()
+    const node = {
+      cellState: new StateView({ machine: () => member.machine } as never),
+      membership: { self: { cell: 'home' } },
+      clock: {},
+      chain: { state: { operators: [{ cell: 'home', generation: 1 }] }, validators: async () => ({}) },
+    }
+    model.add({ type: 'scatter', table: '~k', seed: 1, count: 100, bytes: 10 })
+    model.add({ type: 'epoch-attest', epoch: 1, t: null })
+    await member.catchUp()
+    const [folded, validators] = [member.machine.attested, nodeSource(node as never, AbortSignal.any([])).validators()]
+    await member.stop()
+    expect([folded, (await validators).pending?.attested]).to.deep.equal([undefined, model.last])
   })
 
   inFull.it('lets other work run, whoever asks for the root or the nodes', async () => {
