@@ -1,4 +1,5 @@
 /** A home cell that is merely off is no fault. The device names the nodes that it waits for, and suggests no remedy. */
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import { UNANSWERED } from '../sync/causes.ts'
@@ -24,14 +25,17 @@ export function waitingOf(
   neighbours: string[] = [],
 ): Pick<FolderRow, 'reason' | 'waitingFor'> | undefined {
   if (state !== 'failed' || !UNANSWERED.test(code)) return undefined
-  const { membership, network } = node
+  const { chain, membership, network } = node
   const others = fullNodesOf(node, cell)
     .map(String)
     .filter((peerId) => peerId !== membership.self.peerId)
   if (others.length === 0 && membership.self.role === 'full' && membership.self.cell === cell) return undefined
+  // The chain lists no member that sleeps, and no cell waits for one.
+  const listed = chain.state.operators.find((operator) => operator.cell === cell)?.members.map(peerIdOf) ?? []
+  const alwaysOn = others.filter((peerId) => listed.includes(peerId))
   // A connection outlives a machine that was switched off.
-  const away = others.filter((peerId) => network.status(peerId) === undefined)
-  const names = (away.length > 0 ? away : others).flatMap((peerId) => membership.member(peerId)?.name ?? []).sort()
+  const away = alwaysOn.filter((peerId) => network.status(peerId) === undefined)
+  const names = (away.length > 0 ? away : alwaysOn).flatMap((peerId) => membership.member(peerId)?.name ?? []).sort()
   const waitingFor = names.length > 0 ? names : [cell]
   const outlook =
     neighbours.length === 0
