@@ -121,17 +121,18 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
 }
 
 /** Finds pins for which the cell has too few members, whatever these hold. */
-function checkHolders({ agreed, short: { count, looked, first }, away }: CellPinHealth): Finding | undefined {
-  const isPart = looked < agreed
+function checkHolders({ agreed, short, shortMemory, away }: CellPinHealth): Finding | undefined {
+  const first = short.first ?? shortMemory?.first
   if (first === undefined) return undefined
-  const of = isPart ? `the first ${looked} pins` : counted(agreed)
+  const of = short.looked < agreed ? `the first ${short.looked} pins` : counted(agreed)
+  const which = short.first === undefined ? 'the memory of the mesh' : `${short.count} of ${of}`
   const uncounted = first.has === 0 ? ' on the connected members that are always on' : ''
   const start =
     away.length === 0 ? '' : phrase('start the members that are offline, ', command('run', [], onNodes(...away)))
   const gone = away.length === 0 ? '' : ` (away: ${away.join(', ')})`
   return bad(
     'pin copies',
-    `${count} of ${of} cannot have min copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}${uncounted}`,
+    `${which} cannot have enough copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}${uncounted}`,
     suggest`${start}add a member with ${command('invite', ['--role', 'full'], first.has + away.length < first.wants ? {} : { if: 'chosen' })}, or ask for fewer copies with ${command('pin add', [first.cid, '--rmin', 'N'], { if: 'chosen' })}`,
   )
 }

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import {
   hasNoRoom,
+  isMemoryPin,
   pinCount,
   pins,
   seats,
@@ -35,8 +36,10 @@ export interface TrackedHealth {
 
 /** The health of a cell's pinset, as one of its nodes sees it. */
 export interface CellPinHealth {
+  /** Like `status`, this count and `short` leave out the pins of memory. */
   agreed: number
   short: PinShortage
+  shortMemory?: PinShortage
   /** How many of the pins that were looked at have a copy that failed its proof. */
   unproven: number
   /** Names of members that are not connected. */
@@ -84,17 +87,20 @@ export async function cellHealth({ cell, mesh, proofs, isRepairing }: CellHealth
   const isThere = (peerId: string): boolean => peerId === mesh.self || mesh.isConnected(peerId)
   const looked = pins(tree).take(MAX_LOOKED_AT)
   let unproven = 0
+  const memory: AgreedPin[] = []
   const watched = (function* () {
     for (const pin of looked) {
       if (proofs.badCopies(pin.cid).length > 0) unproven += 1
-      yield pin
+      if (isMemoryPin(pin)) memory.push(pin)
+      else yield pin
     }
   })()
   const short = await findShort(tree, watched, isThere)
   const away = seats(tree).filter(({ peerId, sleeps }) => !sleeps && !isThere(peerId))
   return {
-    agreed: pinCount(tree),
+    agreed: pinCount(tree) - memory.length,
     short,
+    shortMemory: await findShort(tree, memory, isThere),
     unproven,
     away: away.map(({ peerId }) => mesh.nameOf(peerId)),
     isRepairing,

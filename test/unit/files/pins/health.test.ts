@@ -73,6 +73,26 @@ describe('the health of pins', () => {
     expect(health).to.deep.include({ agreed: 2, unproven: 1, away: ['carol'], isRepairing: false, isSpaceKnown: true })
   })
 
+  it('counts the pins that `status` counts, and names the memory only if nothing else lacks copies', async () => {
+    const replica = cellOf('ABC')
+    const describeCopies = async (): Promise<string> => {
+      const cell = await cellHealth({
+        cell: { tree: replica.tree, isLeader: true },
+        mesh: { self: peer('A'), nameOf: () => 'carol', isConnected: (peerId) => peerId !== peer('C') },
+        proofs: { provenAt: () => undefined, badCopies: () => [] },
+        isRepairing: true,
+      })
+      const health: PinHealth = { ...trackedHealth(trackerOf()), cell }
+      const findings = await checkPins({ pins: { health: async () => health } } as never)
+      return findings.find(({ check }) => check === 'pin copies')!.message
+    }
+    pin(replica, 1, { min: 3, max: 3, name: 'kairos-memory:snapshot', metadata: { kind: 'memory' } })
+    expect(await describeCopies()).to.match(/^the memory of the mesh cannot have enough copies/)
+    pin(replica, 2, { min: 3, max: 3, name: 'films' })
+    pin(replica, 3, { min: 1, max: 1 })
+    expect(await describeCopies()).to.match(/^1 of 2 pins cannot have enough copies \(away: carol\); films wants 3/)
+  })
+
   it('asks once whether a member is connected, however many pins it holds', async () => {
     const replica = cellOf('ABC')
     for (let n = 1; n <= 20; n++) pin(replica, n, { min: 3, max: 3 })
@@ -138,7 +158,7 @@ describe('doctor on pins', () => {
       'pin copies',
       {},
       { agreed: 50_000, short: { looked: 20_000, count: 7, first }, away: ['bob'] },
-      /^7 of the first 20000 pins cannot have min copies \(away: bob\); films wants 3 and has 1$/,
+      /^7 of the first 20000 pins cannot have enough copies \(away: bob\); films wants 3 and has 1$/,
       /start the members that are offline/,
     ],
     [
