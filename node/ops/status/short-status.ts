@@ -70,7 +70,7 @@ function formatNodes(status: StatusDocument, { peers, sync, members }: MeshView,
   others.sort((a, b) => ROLE_ORDER.indexOf(a.role!) - ROLE_ORDER.indexOf(b.role!) || a.name.localeCompare(b.name))
   const nodes = [
     { ...status, address: 'this machine', seen: '' },
-    ...others.map((peer) => ({ ...peer, address: formatAddress(peer), seen: formatSeen(peer) })),
+    ...others.map((peer) => ({ ...peer, name: nameOf(peer), address: formatAddress(peer), seen: formatSeen(peer) })),
   ]
   const columns: [title: string, isShown: boolean, text: (node: (typeof nodes)[number]) => string][] = [
     ['NODE', true, ({ name }) => name],
@@ -88,6 +88,11 @@ function formatNodes(status: StatusDocument, { peers, sync, members }: MeshView,
   // `-l` gives the long status, and not a wider table.
   const table = text.split('\n').slice(0, rows.length + 1)
   return `${[...table, ...describeRest(peers)].join('\n')}\n`
+}
+
+/** The chain lists voters by their keys, and a node learns a name only when it meets the voter after its own start. */
+function nameOf({ name, peerId }: { name: string; peerId: string }): string {
+  return name === peerId ? `not met yet (…${peerId.slice(-6)})` : name
 }
 
 function describeRest(peers: MeshView['peers']): string[] {

@@ -4,7 +4,14 @@ import { judgeHealth } from '../../../../node/ops/status/health.ts'
 import { formatShortStatus } from '../../../../node/ops/status/short-status.ts'
 
 const STATUS = { name: 'desk', peerId: 'desk', role: 'full', cell: 'home', ready: true, pins: null, warnings: [] }
-const peer = (name: string) => ({ name, peerId: name, role: 'light', cell: 'home', connected: true, addresses: [] })
+const peer = (name: string) => ({
+  name,
+  peerId: `id-${name}`,
+  role: 'light',
+  cell: 'home',
+  connected: true,
+  addresses: [],
+})
 const shown = (view, status = {}) => formatShortStatus({ ...STATUS, ...status } as never, view, 80)
 
 describe('the verdict on a node', () => {
@@ -30,6 +37,12 @@ describe('the status on a terminal', () => {
   it('claims neither health nor a mesh of one where it may not look', () => {
     expect(shown({})).to.match(/ready; its health cannot be checked from here[^]*cannot be listed from here/)
     expect(shown({}, { ready: false, reasons: ['no peer'] })).to.match(/: not ready\n {2}no peer/)
+  })
+
+  it('does not give a peer id as the name of a node that it has not met', () => {
+    const peerId = '12D3KooWK91BZUkf8szn9YC5ZtQx28nGKD2X125ya3g8xX4WKAar'
+    const peers = { peers: [{ ...peer(peerId), peerId }], total: 1, cells: [] }
+    expect(shown({ peers })).to.match(/^not met yet \(…4WKAar\) +light/m)
   })
 
   it('prints the names of peers as text', () => {
