@@ -35,14 +35,20 @@ export function listIncidents(node: NodeContext, findings: readonly Finding[]): 
       cause === null &&
       !told.some(({ check }) => text.startsWith(`${check}: `)),
   )
+  const connected = firing.length === 0 ? [] : connectedFellows(node)
   return [
     ...reasons.map((reason) =>
       warning('not ready', reason, 'Wait a moment. If this lasts, look at `kairos log tail`.'),
     ),
-    ...firing.map((alert) => describeAlert(alert, findings)),
+    ...firing.map((alert) => describeAlert(alert, findings, connected)),
     // A full node has checks of its own for this.
     ...(node.cell === undefined ? describeSilence(node.overviewNow('clocks')) : []),
   ]
+}
+
+function connectedFellows({ network, membership }: NodeContext): string[] {
+  const members = network.libp2p.getPeers().flatMap((peer) => membership.member(peer) ?? [])
+  return members.filter(({ cell }) => cell === membership.self.cell).map(({ name }) => name)
 }
 
 /** A node without a seat does not see the quorum of its cell, but it hears which voters have fallen silent. */
@@ -53,15 +59,21 @@ export function describeSilence({ self, nodes }: Pick<SyncOverview, 'self' | 'no
   return [asUnknown(warning('silent voters', message, 'Start them, and run `kairos doctor` on a full node.'))]
 }
 
-/** An alert outlasts its cause for a while, and its text would then contradict the rest of the screen. */
+/**
+ * An alert outlasts its cause for a while, and its text would then contradict the rest of the screen.
+ *
+ * @param connected - the names of the connected nodes of this cell
+ */
 export function describeAlert(
   { id, text, action, actions = [] }: Pick<Alert, 'id' | 'text' | 'action' | 'actions'>,
   findings: readonly Finding[],
+  connected: readonly string[] = [],
 ): Finding {
   const own = findings.filter(({ check }) =>
     id === 'no-quorum' ? check === 'cell' : id === check.replaceAll(' ', '-') && text.startsWith(`${check}: `),
   )
-  const hasPassed = own.length > 0 && own.every((one) => !isProblem(one) && one.isUnknown !== true)
+  const isBack = connected.some((name) => id === `member-down/${name.toLowerCase()}`)
+  const hasPassed = isBack || (own.length > 0 && own.every((one) => !isProblem(one) && one.isUnknown !== true))
   if (!hasPassed) return warning(`alert ${id}`, text, phrase(action, ...actions))
   const remedy = 'Wait a few minutes. The alert ends by itself, unless its cause returns.'
   return warning(`alert ${id}`, `its cause has passed, and it ends soon (it was: ${text})`, remedy)

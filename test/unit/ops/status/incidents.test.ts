@@ -19,6 +19,12 @@ describe('an alert among the problems of a node', () => {
     expect(describeAlert(lost, [well]).message).to.equal(lost.text)
   })
 
+  it('does not call a member absent that is connected again', () => {
+    const down = { id: 'member-down/desk', text: 'the member desk is not connected', action: 'start it' }
+    expect(describeAlert(down, [], ['bay', 'desk']).message).to.match(/^its cause has passed/)
+    expect(describeAlert(down, [], ['bay']).message).to.equal(down.text)
+  })
+
   it('keeps its text while no check knows better', () => {
     for (const findings of [[], [asUnknown(well)], [good('record', 'at epoch 5')]])
       expect(describeAlert(alert, findings)).to.include({ message: alert.text, remedy: alert.action })
