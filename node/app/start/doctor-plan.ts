@@ -32,7 +32,12 @@ export async function withPlan(findings: Finding[], loadDiagnosis?: () => Promis
 /** A cell without a leader would refuse these commands. */
 function postponeAgreed(one: Finding): Finding {
   if (!one.actions?.some(changesCell)) return one
-  const text = `once the cell has a leader again, ${one.remedy!}`
-  const actions = one.actions.filter((action) => !changesCell(action))
+  // The leader may return only when these nodes run, so their start cannot wait for it.
+  const starts = one.actions.filter(({ verb, names = [] }) => verb === 'run' && names.length > 0)
+  const text =
+    starts.length > 0
+      ? `start ${starts.flatMap(({ names }) => names).join(', ')}, and then run \`kairos doctor\` again`
+      : `once the cell has a leader again, ${one.remedy!.replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase())}`
+  const actions = starts.length > 0 ? starts : one.actions.filter((action) => !changesCell(action))
   return lasting(withRemedy(one, { text, actions }), 'the cell has no leader')
 }
