@@ -270,7 +270,7 @@ export class Merger {
           `${IGNORE_FILE} could not be received: ${[...transfer.failures.values()][0]}`,
         )
       if (hasRules) return { hasMore: true, failures: transfer.failures, causes: transfer.causes }
-      const push = new Push(transfer, pushes)
+      const push = new Push(transfer, pushes, async (sent) => this.direct?.noteSending(sent))
       const skipped = steps
         .filter((step) => step.do === 'skip' && this.#mayHoldFiles(step.path))
         .map(({ path }) => path)

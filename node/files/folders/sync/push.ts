@@ -24,6 +24,7 @@ const outcomeOf = (step: RemoteStep): BaseEntry | null =>
   step.do === 'upload' ? step.file : step.do === 'add directory' ? step.directory : null
 
 type Upload = RemoteStep & { do: 'upload' }
+type BeforeCommit = (steps: RemoteStep[]) => Promise<void>
 
 interface Obstacles {
   /** The paths on the disk that the plan could not look at or send. */
@@ -45,9 +46,11 @@ export class Push {
   readonly #twins: Map<string, string>
   /** The uploads whose content this push has stored. */
   readonly #written = new Set<string>()
+  readonly #beforeCommit: BeforeCommit | undefined
   #room: Room | undefined
 
-  constructor(transfer: Transfer, steps: RemoteStep[]) {
+  constructor(transfer: Transfer, steps: RemoteStep[], beforeCommit?: BeforeCommit) {
+    this.#beforeCommit = beforeCommit
     this.#transfer = transfer
     this.#parts = transfer.parts
     this.#signal = transfer.signal
@@ -122,6 +125,7 @@ export class Push {
   async #commit(parent: Version, steps: RemoteStep[], changes: Change[]): Promise<Version | undefined> {
     const { folder, uploaded, memory, oversized } = this.#parts
     await folder.check()
+    await this.#beforeCommit?.(steps)
     const entries: Entries = steps
       .filter((step) => step.do !== 'copy aside')
       .map((step) => [step.path, outcomeOf(step)])

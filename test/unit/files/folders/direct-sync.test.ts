@@ -135,6 +135,15 @@ describe('direct sync', () => {
       expect(bay.merger!.skipped).to.deep.equal([{ path: 'out', reason: 'an ignored entry has the same name' }])
     })
 
+    it('comes to rest while a deletion waits for the other half of a move', async () => {
+      await edit(ash, { doc: 'second' })
+      await edit(ash, { draft: 'first' })
+      bay.remove('doc')
+      await home.settle()
+      await returnOnly(bay)
+      expect(bay.merger!.skipped.map(({ reason }) => reason).join()).to.match(/its deletion waits/)
+    })
+
     it('does not promise that an author will answer once it has been removed', async () => {
       await edit(ash, { draft: 'only here' })
       home.share(['bay', 'cob'])

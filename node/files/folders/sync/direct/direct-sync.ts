@@ -145,6 +145,10 @@ export class DirectSync {
     return this.#return.notePlan(steps)
   }
 
+  noteSending(steps: readonly Step[]): Promise<void> {
+    return this.#return.noteSending(steps)
+  }
+
   /** @param isLast - whether the round has sent all that it could */
   async afterMerge(isLast: boolean, signal: AbortSignal): Promise<void> {
     const { meetings } = this

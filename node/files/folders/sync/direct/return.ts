@@ -153,12 +153,22 @@ export class Return {
     const updates = new Map<string, Handed | null>()
     for (const { path, do: kind } of steps) {
       const handed = index.handed.get(path)
-      if (handed?.revision === undefined) continue
-      if (CHANGES_DISK.has(kind)) updates.set(path, withoutRevision(this.#withRevert(path, handed)))
-      else if (CHANGES_VERSION.has(kind) && !updates.has(path) && handed.sent !== handed.revision)
-        updates.set(path, { ...handed, sent: handed.revision })
+      if (handed?.revision !== undefined && CHANGES_DISK.has(kind))
+        updates.set(path, withoutRevision(this.#withRevert(path, handed)))
     }
     if (updates.size > 0) await index.save({ handed: [...updates] })
+  }
+
+  /** Call this before each commit. A step that is held back must not be marked, because each mark calls the other devices. */
+  async noteSending(steps: readonly Step[]): Promise<void> {
+    const { index } = this.#folder
+    const updates: HandedUpdates = []
+    for (const { path, do: kind } of steps) {
+      const handed = index.handed.get(path)
+      if (handed?.revision !== undefined && CHANGES_VERSION.has(kind) && handed.sent !== handed.revision)
+        updates.push([path, { ...handed, sent: handed.revision }])
+    }
+    if (updates.length > 0) await index.save({ handed: updates })
   }
 
   /** Notes the revisions that this device has committed. The base shows that, also after a crash. */
