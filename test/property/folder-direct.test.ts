@@ -32,6 +32,9 @@ describe('direct sync in a simulation', function () {
     for (let seed = SEED; seed < SEED + rounds(25, 1); seed++) await play(AtOnce, seed)
   })
 
+  it('makes no conflict copy of an outdated file whose content another device has written anew', () =>
+    play(InTurn, 6405))
+
   for (const [defect, [Kind, owner, method, plant]] of Object.entries(DEFECTS)) {
     inFull.it(`notices when ${defect}`, async () => {
       const original = owner[method]

@@ -218,7 +218,7 @@ export class AtOnce extends Story {
   /** The end lifts all rules and removals, because an ignored file or a reader's edit rightly stays on one disk. */
   async check(): Promise<void> {
     const { versions, devices } = this.home
-    this.home.share(WRITERS)
+    this.home.share(WRITERS, true)
     for (let pass = 0; pass < 3; pass++) {
       await this.home.settle()
       for (const device of this.writers)

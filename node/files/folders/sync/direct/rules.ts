@@ -42,9 +42,12 @@ export function raise(before: Revision, actor: string, change: Pick<Revision, 'c
   return { ...change, vector: { ...kept, [actor]: (before.vector[actor] ?? 0) + 1 }, past }
 }
 
-/** Makes one revision of two that have the same content, so that an edit of it follows both. */
-export function join(mine: Revision, theirs: Revision): Revision | undefined {
-  if (covers(theirs.vector, mine.vector)) return theirs
+/**
+ * Makes one revision of two that have the same content, so that an edit of it follows both. A revision that a commit has
+ * replaced is left out, because the other device's next edit would not cover it.
+ */
+export function join(mine: Revision, theirs: Revision, commits: readonly Commit[]): Revision | undefined {
+  if ([theirs, ...commits].some(({ vector }) => covers(vector, mine.vector))) return theirs
   const vector = { ...mine.vector }
   for (const [actor, count] of Object.entries(theirs.vector)) vector[actor] = Math.max(count, vector[actor] ?? 0)
   if (Object.keys(vector).length > MAX_ACTORS) return undefined

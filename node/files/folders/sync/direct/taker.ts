@@ -113,7 +113,7 @@ export class Taker {
                 : verdict === 'take' && this.#findObstacle(path, revision, chosen)
       if (reason) this.left.set(path, reason)
       else if (verdict === 'join') {
-        const both = chosen.has(path) ? undefined : join(mine, revision)
+        const both = chosen.has(path) ? undefined : join(mine, revision, this.#recordOf(path).commits)
         if (both !== undefined) joined.set(path, { ...this.#recordOf(path), revision: both })
       } else if (!chosen.has(path) || follows(revision.vector, chosen.get(path)!.revision.vector))
         chosen.set(path, { peerId, revision })
