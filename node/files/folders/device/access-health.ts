@@ -1,6 +1,7 @@
 /** Reports what an owner should change about who has a folder: older devices, and keys of removed nodes. */
 import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
 import { roleOf } from '../format/index.ts'
 import { WHY_UPGRADE } from '../home/releases.ts'
 import type { Folders } from './folders.ts'
@@ -22,6 +23,22 @@ function checkKeys({ opened, address }: Vault): Finding[] {
         'folder keys',
         `a removed node issued the recovery key ${key}, which still opens folder ${id}`,
         suggest`run ${command('folder key revoke', [id, key], { on: 'nodes', if: 'chosen' })} on a device that owns it`,
+      ),
+    )
+}
+
+/** Only an owner is told, because nobody else can make a new key. */
+function checkRemoved(node: NodeContext, vault: Vault): Finding[] {
+  const { membership } = node
+  const [members, id] = [membersOf(node, vault), vault.address.id.slice(0, 12)]
+  if (!members.some(({ peerId, role }) => peerId === membership.self.peerId && role === 'owner')) return []
+  return members
+    .filter(({ peerId }) => peerId !== membership.self.peerId && membership.isRevoked(peerId, undefined))
+    .map(({ peerId, name }) =>
+      warning(
+        'folder keys',
+        `${name ?? peerId} was removed from the mesh, but still has the key of folder ${id}`,
+        suggest`run ${command('folder unshare', [id, peerId], { if: 'chosen' })}, which makes a new key for later changes`,
       ),
     )
 }
@@ -58,7 +75,8 @@ export async function checkAccess({ device: { node, home }, joined }: Folders): 
     await home.releases.contact(devices, AbortSignal.timeout(1000), CONTACT_AGAIN_MS)
     // A full node names the older devices of all folders of its own cell anyway.
     const isHome = node.cellState !== undefined && vault.address.cell === node.membership.self.cell
-    return [...(isHome ? [] : home.releases.check(vault.address.id, devices)), ...checkKeys(vault)]
+    const older = isHome ? [] : home.releases.check(vault.address.id, devices)
+    return [...older, ...checkKeys(vault), ...checkRemoved(node, vault)]
   }
   return (await Promise.all(Array.from(joined, check))).flat()
 }
