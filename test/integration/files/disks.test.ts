@@ -59,9 +59,10 @@ describe('a cell with a disk that half works', function () {
   })
 
   it('repairs the blocks that nobody reads when their directories or the whole store have gone', async () => {
-    const pins = [await pinAt('a', 'b'), await pinAt('a', 'b')]
+    // With a node to spare, the cell's short grace could move the pins before b has made its store anew.
+    const pins = [await pinAt('a', 'b', 'c'), await pinAt('a', 'b', 'c')]
     for (const gone of [pins.map(({ file }) => dirname(file)), [cell.stage.path('b', 'blocks')]]) {
-      for (const { cid } of pins) await nodes.held('a', cid, 2)
+      for (const { cid } of pins) await nodes.held('a', cid, 3)
       for (const [at, path] of [...new Set(gone)].entries())
         await rename(path, cell.stage.path(`gone-${gone.length}-${at}`))
       assert.deepEqual(await nodes.rows('a', `query?what=block&peer=b&cid=${pins[0].cid}`), [])
