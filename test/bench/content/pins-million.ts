@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { quantile, type Figure } from '../figure.ts'
 import { plantPins } from './pins-planted.ts'
@@ -24,6 +25,8 @@ export async function millionFigures(): Promise<Figure[]> {
     await cell.call('a', 'repo/gc', { body: {}, timeoutMs: LONGEST_MS })
     const compared = (performance.now() - began) / 1000
     const { highest } = await memoryOf(cell, 'a')
+    // The planted pins have no blocks, and a store with few blocks is compared with all pins before the node is ready.
+    await cell.stage.did('a', ['add', '-', '--pin', '--wait', '--chunker', 'size-256'], { input: randomBytes(2 ** 20) })
     await cell.end('a')
     const afterStop = await restartFigures(cell, 'a clean stop')
     await cell.kill('a')
