@@ -47,7 +47,7 @@ describe('a journal that is changed while its node is off', () => {
 
   it('is whole before, on each role, and each observation covers the last', async () => {
     for (const node of Object.keys(running)) expect((await status(node)).problems).to.eql([])
-    const first = await eventually('an observation is recorded', async () => (await status('one')).observation)
+    const first = await eventually('an observation is recorded', async () => (await status('one')).observation ?? false)
     for (let count = 0; count < 64; count++) await call('one', 'kairos:journal')
     await eventually('another one is recorded', async () => (await status('one')).observation.index > first.index)
     const rows = (await stage.did('one', ['journal', 'ls', '--kind', 'event', '--limit', '1000', '--json'])).trim()
