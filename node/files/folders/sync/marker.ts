@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rm, rmdir, unlink } from 'node:fs/promises'
+import { mkdir, readdir, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
 import { Stoppage } from './causes.ts'
@@ -36,8 +36,10 @@ export async function unmarkFolder(directory: string, marker: string): Promise<v
   await unlink(markerFile(directory))
   const own = join(directory, OWN_DIRECTORY)
   await rmdir(join(own, TRASH_DIRECTORY)).catch(() => undefined)
-  if ((await readdir(own)).every((name) => name === GIT_RULES))
-    await rm(own, { recursive: true }).catch(() => undefined)
+  // The rules stay for as long as they hide a trash.
+  if ((await readdir(own)).some((name) => name !== GIT_RULES)) return
+  await unlink(join(own, GIT_RULES)).catch(() => undefined)
+  await rmdir(own).catch(() => undefined)
 }
 
 /** An unmounted disk looks like an empty folder. Only the marker tells the two apart. */
