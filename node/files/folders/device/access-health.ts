@@ -27,13 +27,16 @@ function checkKeys({ opened, address }: Vault): Finding[] {
     )
 }
 
+const removedOf = ({ membership }: NodeContext, members: FolderStatus['members']): FolderStatus['members'] =>
+  members.filter(({ peerId }) => membership.isRevoked(peerId, undefined))
+
 /** Only an owner is told, because nobody else can make a new key. */
 function checkRemoved(node: NodeContext, vault: Vault): Finding[] {
   const { membership } = node
   const [members, id] = [membersOf(node, vault), vault.address.id.slice(0, 12)]
   if (!members.some(({ peerId, role }) => peerId === membership.self.peerId && role === 'owner')) return []
-  return members
-    .filter(({ peerId }) => peerId !== membership.self.peerId && membership.isRevoked(peerId, undefined))
+  return removedOf(node, members)
+    .filter(({ peerId }) => peerId !== membership.self.peerId)
     .map(({ peerId, name }) =>
       warning(
         'folder keys',
@@ -53,7 +56,7 @@ export async function accessStatus(
     members.map(({ peerId }) => peerId),
     signal,
   )
-  const removed = members.filter(({ peerId }) => node.membership.isRevoked(peerId, undefined))
+  const removed = removedOf(node, members)
   const olderDevices = members.filter((one) => !removed.includes(one) && home.releases.of(one.peerId) === 'older')
   const adviceOn = (peerId: string): string =>
     members.some((one) => one.role === 'owner' && !removed.includes(one))
