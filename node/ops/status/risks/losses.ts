@@ -47,13 +47,14 @@ export function founding(holders: readonly string[], next: string | undefined): 
  */
 export function quorum(voters: number, isVoter: boolean, hasSleeper = false, away: readonly string[] = []): Finding {
   const check = 'cell quorum'
-  if (isVoter && voters >= 3 && 2 * (voters - 1 - away.length) <= voters)
+  const couldGoOn = !isVoter || voters >= 3
+  if (couldGoOn && 2 * (voters - Number(isVoter) - away.length) <= voters)
     return warning(
       check,
       `the cell would have no quorum, because these voters are away: ${away.join(', ')}`,
       BRING_BACK,
     )
-  if (!isVoter || voters >= 3)
+  if (couldGoOn)
     return good(
       check,
       'the other voters are a majority, so the cell would go on if they can reach each other without this node',

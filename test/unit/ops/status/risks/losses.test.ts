@@ -32,4 +32,9 @@ describe('what the loss of this machine would cost', () => {
     expect(quorum(5, true, false, ['two']).remedy).to.equal(undefined)
     expect(quorum(5, true, false, ['two', 'three']).message).to.include('away: two, three')
   })
+
+  it('is the cell also for a member without a vote, whose voters are away', () => {
+    expect(quorum(3, false, true, ['two']).remedy).to.equal(undefined)
+    expect(quorum(1, false, true, ['desk']).message).to.include('no quorum, because these voters are away: desk')
+  })
 })
