@@ -303,12 +303,12 @@ describe('the application of a member', () => {
   it('starts at login if asked to', async () => {
     const entry = join(desk.home, '.config/autostart/Kairos.desktop')
     assert.equal(existsSync(entry), false)
-    await desk.choose('Start at login')
+    await desk.toggle('Start at login')
     await eventually(
       'the entry',
       () => existsSync(entry) && /kairos-desktop.? --hidden/.test(readFileSync(entry, 'utf8')),
     )
-    await desk.choose('Start at login')
+    await desk.toggle('Start at login')
     await eventually('its removal', () => !existsSync(entry))
   })
 

@@ -92,10 +92,20 @@ export class Session {
     })
   }
 
-  async choose(text: string): Promise<void> {
-    await this.tray(text)
-    const { owner, items } = await this.#menu()
+  /** @returns the id of the item, which lasts until the menu is drawn again */
+  async choose(text: string): Promise<number> {
+    const { owner, items } = await eventually(`${text} in the tray`, async () => {
+      const menu = await this.#menu()
+      return menu.items.has(text) && menu
+    })
     await this.#tell(owner, ...MENU, 'Event', 'isvu', items.get(text), 'clicked', '', 0)
+    return items.get(text)!
+  }
+
+  /** Chooses an item with a check mark, and waits for the new menu, because a click on the old one would be lost. */
+  async toggle(text: string): Promise<void> {
+    const old = await this.choose(text)
+    await eventually('the new menu', async () => ((await this.#menu()).items.get(text) ?? old) !== old)
   }
 
   /** Waits until the window has this text, and returns its element. */
