@@ -71,15 +71,21 @@ async function extracted(world: World, node: string, command: string[]): Promise
   return files
 }
 
-/** A file that only the trash has was rescued, unless a person gave it up or the history that had it is gone. */
+/**
+ * A file that only the trash has was rescued, unless a person gave it up or the history that had it is gone. Direct sync
+ * marks a file as superseded if a person replaced it before any version had it, and the oracle finds a wrong mark as a loss.
+ */
 export async function checkTrash(world: World, device: string): Promise<void> {
   if (world.isReleased) return
   // A file also counts as not stored while the search for it goes on.
   await eventually(`the trash of ${device} has rescued nothing`, async () => {
     const { files } = await world.insist(device, `folder trash ls ${world.folder}`)
     const rescued = files.filter(
-      ({ stored, path, reason }) =>
-        !stored && !world.oracle.mayBeUnstored(path) && !(world.oracle.hasDamage && /damaged/.test(reason)),
+      ({ stored, superseded, path, reason }) =>
+        !stored &&
+        !superseded &&
+        !world.oracle.mayBeUnstored(path) &&
+        !(world.oracle.hasDamage && /damaged/.test(reason)),
     )
     world.note(`the trash of ${device} has rescued ${JSON.stringify(rescued)}`)
     return rescued.length === 0
