@@ -107,6 +107,8 @@ export const HARMLESS: Record<string, Action> = {
       await during(world, dice, owner, `folder symlinks ${world.folder} off`)
     })
   },
+  'turn direct sync off and on': (world, dice) =>
+    during(world, dice, dice.pick(OWNERS)!, `folder direct ${world.folder} off`, `folder direct ${world.folder} on`),
   pause: (world, dice, device) =>
     during(world, dice, device, `folder pause ${world.folder}`, `folder resume ${world.folder}`),
   async look(world, dice, device) {
