@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { expect } from 'chai'
 import { mulberry32 } from '../../node/sensing/coherence/index.ts'
 import { fieldValue, parsePoints } from '../../node/sensing/signals/line-protocol.ts'
+import { GO_ENV } from './go.ts'
 
 /** Reads a list of batches, and writes what the parser of InfluxDB's server makes of each. */
 const ORACLE = `package main
@@ -108,7 +109,7 @@ describe('line protocol beside the parser of InfluxDB', function () {
     folder = await mkdtemp(join(tmpdir(), 'kairos-influx-'))
     await writeFile(join(folder, 'go.mod'), 'module oracle\ngo 1.22\nrequire github.com/influxdata/influxdb v1.11.8\n')
     await writeFile(join(folder, 'main.go'), ORACLE)
-    await promisify(execFile)('go', ['build', '-mod=mod', '-o', 'oracle'], { cwd: folder })
+    await promisify(execFile)('go', ['build', '-mod=mod', '-o', 'oracle'], { cwd: folder, env: GO_ENV })
   })
   after(() => rm(folder, { recursive: true, force: true }))
 
