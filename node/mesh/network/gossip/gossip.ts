@@ -127,7 +127,8 @@ function configuredGossip(init: GossipInit, tickMs: number): (components: Gossip
       // A mesh on one machine or behind one NAT would graylist itself.
       IPColocationFactorWhitelist: new AddressRangeSet(init.trusted),
       behaviourPenaltyWeight: -10,
-      behaviourPenaltyThreshold: 2,
+      // A peer that restarts forgets its backoffs, and its first grafts then cost up to two points for each topic.
+      behaviourPenaltyThreshold: 2 + 2 * init.topics.length,
       behaviourPenaltyDecay: 0.9,
       decayInterval: tickMs,
       decayToZero: 0.01,
