@@ -130,7 +130,7 @@ export interface Participation {
   readonly refused: readonly { readonly id: string; readonly atMs: number }[]
   readonly refusal: string | undefined
   readonly lags: { readonly replay?: Lag; readonly recovery?: Lag }
-  /** For full nodes of this cell: the height of their last recovery, and the height here that their epochs did not continue. */
+  /** For full nodes of this cell: the height of the last shared recovery, and the height here that their epochs did not continue. */
   readonly fellows: Readonly<Record<string, { readonly recoveredAt: number; readonly divergedAt?: number }>>
 }
 
@@ -141,7 +141,7 @@ export type Hint =
   /** A peer's status names this height. */
   | { readonly type: 'status'; readonly height: number }
   | { readonly type: 'connected' }
-  /** A full node of this cell names the height of its last recovery, or 0. */
+  /** This is the height of the last recovery that a full node of this cell shares with this node, or 0. */
   | { readonly type: 'fellow'; readonly id: string; readonly recoveredAt: number }
   /** The epochs of such a node did not continue this height. */
   | { readonly type: 'diverged'; readonly id: string; readonly height: number }

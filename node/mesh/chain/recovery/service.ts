@@ -26,6 +26,7 @@ import {
 } from '../../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
 import type { Contacts } from '../../../../consensus/chain/participation/types.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
@@ -212,7 +213,12 @@ export class ChainRecovery {
     if (member?.role !== 'full' && member?.role !== 'witness') return
     const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }
     this.recoverer.hear({ key: strictKeyOf(peer), cell: member.cell }, told)
-    const [id, recoveredAt] = [peer.toString(), standing.followed.at(-1)?.height ?? 0]
+    // Two histories of a cell can each recover the chain, even at the same height.
+    const { recoveries } = this.#init.localChain
+    const shared = standing.followed.findLast(({ value }) =>
+      recoveries.some(({ statement }) => equalBytes(statement.block.value, value)),
+    )
+    const [id, recoveredAt] = [peer.toString(), shared?.height ?? 0]
     if (this.isFellow(id)) this.#init.participant.hint({ type: 'fellow', id, recoveredAt })
     this.splits.check().catch(this.#init.onFatal)
     this.wake()
