@@ -450,9 +450,10 @@ describe('a mesh of release 1d45bbe that updates itself to this checkout under l
     await mesh.apply('a', '--trial', '1h')
     await mesh.worksWith(`${version().version} on trial`)
     await mesh.editsArrive()
-    await eventually('the sensor in the pipe is read', async () =>
-      /^a .* running/m.test((await stage.kairos('a', ['signal', 'default'])).stdout),
-    )
+    await eventually('the sensor in the pipe is read', async () => {
+      const { stdout } = await stage.kairos('a', ['signal', 'default', '--json'])
+      return stdout !== '' && JSON.parse(stdout).sites.some(({ name, state }) => name === 'a' && state === 'running')
+    })
     await mesh.installed('a', 'update', 'rollback')
     await mesh.worksWith('0.1.0')
   })
