@@ -315,7 +315,7 @@ export class RecoveryOperations {
     if (without === undefined) return []
     // The others are not to blame if this node cannot reach their epoch without a person's help.
     const stuck = findHindrance(participant.state, this.#facts) === 'stuck' && explainHindrance(participant)
-    // Nor are they if they do not take part, because the missing epochs may already have the change that this node asks for.
+    // An operator may stay out because the missing epochs already have the removal or generation that this node asks for.
     const isBehind = stuck && obstacles.some(({ kind }) => kind === 'operator')
     const all = isBehind ? [{ kind: 'catching-up' } as const, ...obstacles] : obstacles
     return all.map((obstacle) => {

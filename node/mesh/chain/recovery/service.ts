@@ -213,7 +213,7 @@ export class ChainRecovery {
     if (member?.role !== 'full' && member?.role !== 'witness') return
     const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }
     this.recoverer.hear({ key: strictKeyOf(peer), cell: member.cell }, told)
-    // Two histories of a cell can each recover the chain, even at the same height.
+    // Two histories of a cell can each recover the chain at the same height, so only the value identifies a recovery.
     const { recoveries } = this.#init.localChain
     const shared = standing.followed.findLast(({ value }) =>
       recoveries.some(({ statement }) => equalBytes(statement.block.value, value)),
