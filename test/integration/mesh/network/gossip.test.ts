@@ -112,6 +112,30 @@ describe('network: gossip', () => {
     expect(verdicts).to.deep.equal(['ignore', 'ignore', 'ignore'])
     expect((await author.peers()).map(({ score }) => score >= 0)).to.deep.equal([true])
   })
+
+  it('lets a peer graft every topic once during its backoff, as after a restart, and bans one that goes on', async () => {
+    mesh = await TestMesh.create(['full', 'full'])
+    const topics = [TOPIC, '/a', '/b', '/c', '/d', '/e'].map(openTopic)
+    const [target, peer] = [await mesh.start(0, { topics }), await mesh.start(1, { topics: [openTopic(TOPIC)] })]
+    await peer.connect(addressOf(target), patience())
+    await untilLinked(TOPIC, target, peer)
+    const stream = await peer.libp2p.dialProtocol(target.libp2p.peerId, '/meshsub/1.2.0')
+    const send = (control) => {
+      const rpc = RPC.encode({ subscriptions: [], messages: [], control })
+      stream.send(Buffer.concat([varint.encode(rpc.length), rpc]))
+    }
+    const all = topics.map(({ topic }) => ({ topicID: topic }))
+    const id = mesh.seat(1).peerId
+    send({ prune: all })
+    send({ graft: all })
+    const readPenalty = () => target.pubsub.dumpPeerScoreStats()[id].behaviourPenalty
+    await until(() => readPenalty() > all.length)
+    // Gossipsub caches a score for one heartbeat, so the score includes the penalty once that has decayed twice.
+    await until(() => readPenalty() < 2 * all.length * 0.85)
+    expect((await target.peers()).map(({ score }) => score >= 0)).to.deep.equal([true])
+    for (let round = 0; round < 2; round++) send({ graft: all })
+    await until(() => target.libp2p.getConnections(peer.libp2p.peerId).length === 0)
+  })
 })
 
 describe('network: topic validator', () => {
