@@ -8,8 +8,9 @@ describe('a folder under random operations and faults', function () {
 
   describe('on the release 1d45bbe', () => {
     let release: Checkout | undefined
+    // The run ends at the first fault, and about one round in ten hits the moment in which a move is half done.
     const repeat = (action: string) =>
-      runSeed(SEED, { bin: release!.bin, rounds: Array.from({ length: 30 }, () => [action]) })
+      runSeed(SEED, { bin: release!.bin, rounds: Array.from({ length: 100 }, () => [action]) })
 
     before(async function () {
       release = (await Checkout.of('1d45bbe')) ?? this.skip()

@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Operators } from '../../helpers/chain/operators.ts'
 import type { RunOptions } from '../../helpers/kairos.ts'
+import { eventually } from '../../helpers/processes.ts'
 import { Dice } from '../../simulation/dice.ts'
 import { DISTURBING, EXCLUSIVE, HARMLESS } from './actions.ts'
 import { checkHost, checkRound } from './checks.ts'
@@ -40,6 +41,12 @@ async function play(world: World, dice: Dice, rounds: string[][]): Promise<void>
   await world.found()
   world.edit('desk', dice, (person) => person.addAlbum())
   await world.addFolder()
+  // A release may lose files if it shares them during this upload, and would then fail before its first round.
+  if (world.isReleased)
+    await eventually('the first upload', async () => {
+      const { folders } = await world.insist('desk', 'folder ls')
+      return folders[0].state === 'in sync'
+    })
   let version = await checkRound(world, undefined, dice.fork())
   await checkHost(world)
   const begin = async (name: string, own: Dice) => {
