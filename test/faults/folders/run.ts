@@ -47,7 +47,10 @@ async function play(world: World, dice: Dice, rounds: string[][]): Promise<void>
       const { folders } = await world.insist('desk', 'folder ls')
       return folders[0].state === 'in sync'
     })
-  let version = await checkRound(world, undefined, dice.fork())
+  // A test that expects a fault of the rounds must not accept one of the setup.
+  let version = await checkRound(world, undefined, dice.fork()).catch((cause: unknown) => {
+    throw new Error('the run failed before its first round', { cause })
+  })
   await checkHost(world)
   const begin = async (name: string, own: Dice) => {
     await delay(own.between(0, 1000))
