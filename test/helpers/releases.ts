@@ -4,7 +4,16 @@ import { fileURLToPath } from 'node:url'
 const FIXTURES = new URL('../fixtures/released/', import.meta.url)
 
 /** The commits that were released, oldest first. What each of them offered and stored works for good. */
-export const RELEASES: readonly string[] = ['6a3f853', '5d40c5f', '754b92c', '1d45bbe', '0d9f658', '0ff44b8', '69ccb81']
+export const RELEASES: readonly string[] = [
+  '6a3f853',
+  '5d40c5f',
+  '754b92c',
+  '1d45bbe',
+  '0d9f658',
+  '0ff44b8',
+  '69ccb81',
+  '0b7743f',
+]
 
 export const isSince = (release: string, first: string): boolean => RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 

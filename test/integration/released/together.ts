@@ -64,16 +64,17 @@ export function testTogether(release: string): void {
         expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
       })
 
-    it('list the tickets that the new one has made, and void none before the old one is upgraded', async () => {
-      const { id } = await read<{ id: string }>('new', 'invite', '--role', 'light')
-      const { tickets, gaps } = await read<{ tickets: { id: string }[]; gaps: unknown[] }>('new', 'invite', 'ls')
-      expect([tickets.some((ticket) => ticket.id === id), gaps]).to.deep.equal([
-        true,
-        [{ name: 'old', reason: 'outdated' }],
-      ])
-      const { stderr } = await stage.kairos('new', ['invite', 'rm', id])
-      expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
-    })
+    if (!isSince(release, '0b7743f'))
+      it('list the tickets that the new one has made, and void none before the old one is upgraded', async () => {
+        const { id } = await read<{ id: string }>('new', 'invite', '--role', 'light')
+        const { tickets, gaps } = await read<{ tickets: { id: string }[]; gaps: unknown[] }>('new', 'invite', 'ls')
+        expect([tickets.some((ticket) => ticket.id === id), gaps]).to.deep.equal([
+          true,
+          [{ name: 'old', reason: 'outdated' }],
+        ])
+        const { stderr } = await stage.kairos('new', ['invite', 'rm', id])
+        expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
+      })
 
     if (!knowsVersion5)
       it('have no mesh clock while the validator is the old one, and say so', async () => {
