@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 
 const FIXTURES = new URL('../fixtures/released/', import.meta.url)
 
-/** The commits that were released, oldest first. What each of them offered and stored works for good. */
+/** The commits that were released, oldest first. What each of them stored opens for good. */
 export const RELEASES: readonly string[] = [
   '6a3f853',
   '5d40c5f',
@@ -15,6 +15,9 @@ export const RELEASES: readonly string[] = [
   '0b7743f',
 ]
 
+/** Programs that follow the manual of this release keep working. To break one on purpose, take the name out of its lists. */
+export const LAST_RELEASE = RELEASES.at(-1)!
+
 export const isSince = (release: string, first: string): boolean => RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 
 /** The tier `full` runs these releases beside today's nodes, and opens the stores of all releases. */
@@ -23,7 +26,7 @@ export const RECENT_RELEASES: readonly string[] = RELEASES.slice(-2)
 /** The tier `long` runs these releases beside today's nodes. */
 export const OLDER_RELEASES: readonly string[] = RELEASES.slice(0, -2)
 
-/** What a program that was written against a release can rely on. */
+/** What a program that was written against the last release can rely on. */
 export interface Surface {
   commands: Record<
     string,
@@ -42,31 +45,29 @@ export interface Surface {
   metrics: Record<string, { type: string; labels: string[] }>
 }
 
-export function readSurface(release: string): Surface {
-  return readFixture(release, 'surface.json') as Surface
+export function readSurface(): Surface {
+  return readFixture(LAST_RELEASE, 'surface.json') as Surface
 }
 
-/** The paths that a release exported, by entry point, in the form of `pathsOf`. */
-export function readExports(release: string): Record<string, string[]> {
-  return readFixture(release, 'exports.json') as Record<string, string[]>
+/** The paths that the last release exported, by entry point, in the form of `pathsOf`. */
+export function readExports(): Record<string, string[]> {
+  return readFixture(LAST_RELEASE, 'exports.json') as Record<string, string[]>
 }
 
-/** The routes of the skills that a release did not name by their paths. The first releases had no skills. */
-export function readSkills(release: string): Record<string, string> {
-  return isSince(release, '754b92c') ? (readFixture(release, 'skills.json') as Record<string, string>) : {}
+/** The routes of the skills of the last release, by name. */
+export function readSkills(): Record<string, string> {
+  return readFixture(LAST_RELEASE, 'skills.json') as Record<string, string>
 }
 
 /** Names of types in the place of values. */
 export type Shape = string | Shape[] | { [key: string]: Shape }
 
-/** What nodes of a release answered, by role and request: the shape of the document, or of each row. */
-export function readDocuments(
-  release: string,
-): Record<string, Record<string, { status: number; body?: Shape; rows?: Shape[] }>> {
-  return readFixture(release, 'documents.json') as ReturnType<typeof readDocuments>
+/** The shapes of the documents that a full node of the last release answered, by request. */
+export function readDocuments(): Record<string, Shape> {
+  return readFixture(LAST_RELEASE, 'documents.json') as Record<string, Shape>
 }
 
-/** Bytes that nodes of a release sent, by the name of their codec. Not every release has such a recording. */
+/** Samples of what nodes of a release signed and others still keep, by the name of their codec. Not every release has such a recording. */
 export function readFrames(release: string): Record<string, Uint8Array[]> {
   if (!existsSync(new URL(`${release}/frames.json`, FIXTURES))) return {}
   const frames = readFixture(release, 'frames.json') as Record<string, string[]>

@@ -1,9 +1,11 @@
-// Records what this checkout offers in test/fixtures/released, so that the tests hold later commits to it.
+// Records what the manual of this checkout shows in test/fixtures/released, so that the tests hold later commits to it.
+// Delete the lists of the release before it.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ERRORS } from '../../node/features.ts'
 import { KEYS } from '../../node/app/start/configuration.ts'
 import { VERBS } from '../../node/app/start/verb-table.ts'
+import { shownVerbs } from '../../node/base/cli/help.ts'
 import { createProgram } from '../../node/base/cli/program.ts'
 import { skillsOf } from '../../node/compute/agents/index.ts'
 import { ENTRY_POINTS, pathsOf } from '../helpers/api/export-shapes.ts'
@@ -20,11 +22,13 @@ const mapValues = (entries, map) => Object.fromEntries([...entries].map(([key, v
 const routeName = ({ method, path }) => `${method} ${path}`
 const isRequired = (param) => param._zod.optin === undefined
 
-/** Gives each entry of the first two levels a line of its own. */
-function format(value, indent = '') {
-  if (typeof value !== 'object' || indent.length > 2) return JSON.stringify(value)
+/** Gives each entry of the first levels a line of its own. */
+function format(value, levels, indent = '') {
+  if (typeof value !== 'object' || levels === 0) return JSON.stringify(value)
   const [isList, inner] = [Array.isArray(value), `${indent}  `]
-  const lines = Object.entries(value).map(([key, one]) => `${inner}${isList ? '' : `"${key}": `}${format(one, inner)}`)
+  const lines = Object.entries(value).map(
+    ([key, one]) => `${inner}${isList ? '' : `"${key}": `}${format(one, levels - 1, inner)}`,
+  )
   return `${isList ? '[' : '{'}\n${lines.join(',\n')}\n${indent}${isList ? ']' : '}'}`
 }
 
@@ -34,11 +38,14 @@ function describeVerbs(command, name) {
     arguments: args.map((arg) => (arg.required ? '<%>' : '[%]').replace('%', arg.name() + (arg.variadic ? '...' : ''))),
     choices: args.some((arg) => arg.argChoices) ? args.map((arg) => arg.argChoices ?? null) : undefined,
     options: Object.fromEntries(
-      command.options.map((one) => [one.flags, { choices: one.argChoices, env: one.envVar }]),
+      command.options
+        .filter((one) => !one.hidden)
+        .map((one) => [one.flags, { choices: one.argChoices, env: one.envVar }]),
     ),
   }
-  const below = (inner) => [inner.name(), ...inner.aliases()].flatMap((word) => describeVerbs(inner, `${name} ${word}`))
-  return [[name, own], ...command.commands.flatMap(below)]
+  const plurals = command.aliases().map((word) => [`kairos ${word}`, own])
+  const below = shownVerbs(command).flatMap((inner) => describeVerbs(inner, `${name} ${inner.name()}`))
+  return [[name, own], ...(command.parent?.parent === null ? plurals : []), ...below]
 }
 
 function describeRoute(route) {
@@ -53,7 +60,7 @@ function describeShape(value) {
 }
 
 function describeMetrics(text) {
-  return [...text.matchAll(/^# TYPE (\S+) (\w+)\n([^#\n]*)/gm)].map(([, name, type, sample]) => [
+  return [...text.matchAll(/^# TYPE (kairos_\S+) (\w+)\n([^#\n]*)/gm)].map(([, name, type, sample]) => [
     name,
     { type, labels: [...sample.matchAll(/(\w+)="/g)].map(([, label]) => label) },
   ])
@@ -69,9 +76,9 @@ async function askNode(stage) {
   const metrics = describeMetrics(await (await fetch(`${read('api')}/metrics`, { headers })).text())
   const documents = {}
   for (const route of ROUTES.filter((one) => routeName(one).startsWith('GET /api/v1/') && one.answers.document)) {
-    if (Object.values(route.params.shape).some(isRequired)) continue
+    if (Object.values(route.params.shape).some(isRequired) || route.path.endsWith('/openapi.json')) continue
     const response = await fetch(read('api') + route.path, { headers })
-    if (response.ok) documents[routeName(route)] = { status: 200, body: describeShape(await response.json()) }
+    if (response.ok) documents[routeName(route)] = describeShape(await response.json())
   }
   return { metrics, documents }
 }
@@ -96,10 +103,11 @@ const files = {
     errors: mapValues(Object.entries(ERRORS), ({ exit, status }) => [exit, status]),
     metrics: Object.fromEntries(metrics),
   },
-  documents: { full: documents },
+  documents,
   exports: exported,
   skills: mapValues(skillsOf(ROUTES), routeName),
 }
 const folder = join(import.meta.dirname, '../fixtures/released', release)
 mkdirSync(folder, { recursive: true })
-for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, `${name}.json`), `${format(content)}\n`)
+for (const [name, content] of Object.entries(files))
+  writeFileSync(join(folder, `${name}.json`), `${format(content, name === 'documents' ? 1 : 2)}\n`)

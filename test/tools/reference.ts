@@ -17,7 +17,7 @@ import { ERRORS } from '../../node/features.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 /** The name of a metric and its help, as the arguments of `counter` and `gauge` or the fields of a histogram. */
-const METRIC = /'(kairos_[a-z0-9_]+)',\s*(?:help:\s*)?'([^']* [^']*)'/g
+const METRIC = /'(kairos_[a-z0-9_]+)',\s*(?:help:\s*)?'((?!kairos_)[^']+)'/g
 
 /** Returns the text of each generated page, by its path from the root of the project. */
 export async function referencePages(): Promise<Record<string, string>> {

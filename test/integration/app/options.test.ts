@@ -33,7 +33,7 @@ const SAMPLES = [
   'k=1 k=2',
   'a=1 b=2',
 ]
-const RELEASED = JSON.parse(readFileSync('test/fixtures/released/69ccb81/surface.json', 'utf8')).commands
+const RELEASED = JSON.parse(readFileSync('test/fixtures/released/0b7743f/surface.json', 'utf8')).commands
 const SAYS_IT_DELETES = /^(remove|delete|discard|revoke|erase|abandon|forget)s? /i
 
 const listVerbs = (group) => group.commands.flatMap((one) => [...(one._actionHandler ? [one] : []), ...listVerbs(one)])

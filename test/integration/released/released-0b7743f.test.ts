@@ -72,7 +72,7 @@ for (const source of ['store', 'backup'])
     it('has every metric that it had, of the same type', async () => {
       const headers = { authorization: `Bearer ${read(node, 'api.token').trim()}` }
       const text = await (await fetch(`${read(node, 'api').trim()}/metrics`, { headers })).text()
-      for (const [name, { type }] of Object.entries(readSurface(release).metrics))
+      for (const [name, { type }] of Object.entries(readSurface().metrics))
         expect(text).to.include(`# TYPE ${name} ${type}\n`)
     })
   })

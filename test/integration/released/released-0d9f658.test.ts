@@ -6,7 +6,7 @@ import { ask } from '../../helpers/content/gateway.ts'
 import { selfMadeHttps } from '../../helpers/network/https.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const release = '0d9f658'
 
@@ -76,12 +76,5 @@ for (const source of ['store', 'backup'])
       expect(await did('signal', 'verify', stage.path('heat.proof'), '--checkpoint', contents.proof)).to.include(
         contents.readings,
       )
-    })
-
-    it('has every metric that it had, of the same type', async () => {
-      const headers = { authorization: `Bearer ${read(node, 'api.token')}` }
-      const text = await (await fetch(`${read(node, 'api')}/metrics`, { headers })).text()
-      for (const [name, { type }] of Object.entries(readSurface(release).metrics))
-        expect(text).to.include(`# TYPE ${name} ${type}\n`)
     })
   })

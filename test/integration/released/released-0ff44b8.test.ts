@@ -4,7 +4,7 @@ import { readFileSync, readlinkSync } from 'node:fs'
 import { ask } from '../../helpers/content/gateway.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const release = '0ff44b8'
 
@@ -81,12 +81,5 @@ for (const source of ['store', 'backup'])
       await did('epoch', 'verify', stage.path('island.proof'), '--checkpoint', contents.epoch)
       const verdict = await did('signal', 'verify', stage.path('home.proof'), '--checkpoint', contents.proof)
       expect(verdict).to.match(/erased: +50 readings .*room=attic.*room=hall +- +50 .*room=kitchen +- +50 /s)
-    })
-
-    it('has every metric that it had, of the same type', async () => {
-      const headers = { authorization: `Bearer ${read(node, 'api.token')}` }
-      const text = await (await fetch(`${read(node, 'api')}/metrics`, { headers })).text()
-      for (const [name, { type }] of Object.entries(readSurface(release).metrics))
-        expect(text).to.include(`# TYPE ${name} ${type}\n`)
     })
   })

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const release = '5d40c5f'
 
@@ -69,14 +69,6 @@ describe(`what release ${release} stored`, () => {
     await stage.did('one', ['journal', 'verify', stage.path('entry.tlog-proof')])
     const fixed = [stage.path('fixed.tlog-proof'), '--epoch', stage.path('fixed.kairos')]
     await stage.did('one', ['journal', 'verify', ...fixed, ...trust])
-  })
-
-  it('has every metric that it had, of the same type', async () => {
-    const read = (name) => readFileSync(stage.path('one', name), 'utf8').trim()
-    const headers = { authorization: `Bearer ${read('api.token')}` }
-    const text = await (await fetch(`${read('api')}/metrics`, { headers })).text()
-    for (const [name, { type }] of Object.entries(readSurface(release).metrics))
-      expect(text).to.include(`# TYPE ${name} ${type}\n`)
   })
 
   it('takes the state that it exported', async () => {

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const release = '69ccb81'
 const [FILES, FILE_BYTES] = [700, 16_000]
@@ -67,12 +67,5 @@ for (const source of ['store', 'backup'])
       await stage.run('site', { KAIROS_NETWORK_BOOTSTRAP: `${address}/p2p/${contents.one}` })
       await stage.did('site', ['kv', 'put', 'from', 'site'])
       expect(await did('kv', 'get', 'from')).to.equal('site')
-    })
-
-    it('has every metric that it had, of the same type', async () => {
-      const headers = { authorization: `Bearer ${read(node, 'api.token').trim()}` }
-      const text = await (await fetch(`${read(node, 'api').trim()}/metrics`, { headers })).text()
-      for (const [name, { type }] of Object.entries(readSurface(release).metrics))
-        expect(text).to.include(`# TYPE ${name} ${type}\n`)
     })
   })

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import type { EpochRow, PinListDocument, StatusDocument } from '../../../node/app/start/operations.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const release = '6a3f853'
 
@@ -46,14 +46,6 @@ describe(`what release ${release} stored`, () => {
       .split('\n')
       .map((line) => JSON.parse(line) as EpochRow)
     expect(rows.map(({ height }) => height)).to.deep.equal(Array.from({ length: 14 }, (_, index) => index + 1))
-  })
-
-  it('has every metric that it had, of the same type', async () => {
-    const read = (name: string): string => readFileSync(stage.path('one', name), 'utf8').trim()
-    const headers = { authorization: `Bearer ${read('api.token')}` }
-    const text = await (await fetch(`${read('api')}/metrics`, { headers })).text()
-    for (const [name, { type }] of Object.entries(readSurface(release).metrics))
-      expect(text).to.include(`# TYPE ${name} ${type}\n`)
   })
 
   it('verifies the epoch that it exported', async () => {

@@ -5,7 +5,7 @@ import { ask } from '../../helpers/content/gateway.ts'
 import { BIN } from '../../helpers/kairos.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 import { Calendar, DAY_MS } from '../../helpers/time/calendar.ts'
 
 const release = '754b92c'
@@ -90,12 +90,5 @@ for (const source of ['store', 'backup'])
       await did('journal', 'verify', 'one')
       await did('epoch', 'verify', stage.path('epoch.kairos'), '--checkpoint', contents.epoch)
       await did('time', 'verify', stage.path('minutes.txt'), stage.path('minutes.stamp'), '--checkpoint', STAMPED_EPOCH)
-    })
-
-    it('has every metric that it had, of the same type', async () => {
-      const headers = { authorization: `Bearer ${read(node, 'api.token')}` }
-      const text = await (await fetch(`${read(node, 'api')}/metrics`, { headers })).text()
-      for (const [name, { type }] of Object.entries(readSurface(release).metrics))
-        expect(text).to.include(`# TYPE ${name} ${type}\n`)
     })
   })

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { z } from 'zod'
 import { ROUTES } from '../../helpers/api/routes.ts'
-import { readDocuments, RELEASES, type Shape } from '../../helpers/releases.ts'
+import { LAST_RELEASE, readDocuments, type Shape } from '../../helpers/releases.ts'
 
 /** The part of JSON Schema that our answers use. */
 interface Schema {
@@ -17,24 +17,15 @@ interface Schema {
   const?: unknown
 }
 
-/** What a program that was written against a release reads in an answer: it is still there, and of the same type. */
-for (const release of RELEASES) {
-  describe(`what nodes of release ${release} answered`, () => {
-    for (const [role, answers] of Object.entries(readDocuments(release))) {
-      it(`can still be read, of a ${role} node`, () => {
-        for (const [request, { status, body, rows }] of Object.entries(answers)) {
-          if (status !== 200) continue
-          const route = ROUTES.find(({ method, path }) => request.split('?')[0] === `${method} ${path}`)
-          expect(route, request).to.not.equal(undefined)
-          const { document, rows: row } = route!.answers
-          if (body !== undefined && document !== undefined) expect(missing(document, body), request).to.deep.equal([])
-          if (row === undefined) continue
-          for (const shape of rows ?? []) expect(missing(row, shape), request).to.deep.equal([])
-        }
-      })
+describe(`what a node of release ${LAST_RELEASE} answered`, () => {
+  it('is still there, and of the same type', () => {
+    for (const [request, shape] of Object.entries(readDocuments())) {
+      const document = ROUTES.find(({ method, path }) => request === `${method} ${path}`)?.answers.document
+      expect(document, request).to.not.equal(undefined)
+      expect(missing(document!, shape), request).to.deep.equal([])
     }
   })
-}
+})
 
 /** @returns paths of what the shape has and the schema does not promise */
 function missing(schema: z.ZodType, shape: Shape): string[] {

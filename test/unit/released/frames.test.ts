@@ -3,7 +3,7 @@ import { RELEASES, readFrames } from '../../helpers/releases.ts'
 import { DECODERS } from '../../property/fuzz/decoders.ts'
 
 for (const release of RELEASES) {
-  describe(`bytes that nodes of release ${release} sent`, () => {
+  describe(`bytes that nodes of release ${release} signed`, () => {
     for (const [name, frames] of Object.entries(readFrames(release))) {
       it(`are read: ${name}`, () => {
         const decoder = DECODERS.find((one) => one.name === name)

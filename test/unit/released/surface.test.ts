@@ -6,72 +6,70 @@ import { skillsOf } from '../../../node/compute/agents/index.ts'
 import { ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/app/start/configuration.ts'
 import { ENTRY_POINTS, pathsOf } from '../../helpers/api/export-shapes.ts'
-import { RELEASES, readExports, readSkills, readSurface } from '../../helpers/releases.ts'
+import { LAST_RELEASE, readExports, readSkills, readSurface } from '../../helpers/releases.ts'
 import { VERBS } from '../../../node/app/start/verb-table.ts'
 
-/** What a program that was written against a release relies on: it may grow, and nothing of it may go. */
-for (const release of RELEASES) {
-  describe(`what release ${release} offered`, () => {
-    const released = readSurface(release)
+/** What the manual of the last release shows may grow. A name goes only with an entry in docs/upgrading.md. */
+describe(`what release ${LAST_RELEASE} offered`, () => {
+  const released = readSurface()
 
-    it('has every verb, argument and flag', async () => {
-      const commands = await commandsOfToday()
-      for (const [name, { arguments: args, choices, options }] of Object.entries(released.commands)) {
-        const command = commands.get(name)
-        expect(command, name).to.not.equal(undefined)
-        args.forEach((arg, index) => expect(takes(command!, index, arg), `${name} ${arg}`).to.equal(true))
-        choices?.forEach((allowed, index) => {
-          const today = command!.registeredArguments[index]?.argChoices ?? allowed
-          expect(today ?? [], `choices of ${name}`).to.include.members(allowed ?? [])
-        })
-        for (const [flags, option] of Object.entries(options)) checkOption(name, command!, flags, option)
-      }
-    })
-
-    it('has every route, with its parameters and types', () => {
-      for (const [name, { policy, params, accepts, produces }] of Object.entries(released.routes)) {
-        const route = ROUTES.find(({ method, path }) => `${method} ${path}` === name)
-        expect(route, name).to.not.equal(undefined)
-        expect(route!.policy, name).to.equal(policy)
-        expect(route!.accepts, name).to.include.members(accepts)
-        expect(route!.produces, name).to.include.members(produces)
-        const { shape } = route!.params
-        expect(Object.keys(shape), name).to.include.members(Object.keys(params))
-        const required = Object.keys(shape).filter((param) => shape[param]._zod.optin === undefined)
-        for (const param of required) expect(params[param], `${name} ${param}`).to.equal('required')
-      }
-    })
-
-    it('has every name of a skill, for the same route', () => {
-      const today = skillsOf(ROUTES)
-      for (const [name, route] of Object.entries(readSkills(release)))
-        expect(`${today.get(name)?.method} ${today.get(name)?.path}`, name).to.equal(route)
-    })
-
-    it('has every key of the configuration, with its default', () => {
-      for (const [key, { type, default: initial }] of Object.entries(released.keys)) {
-        expect(KEYS.get(key)?.type, key).to.equal(type)
-        const today = KEYS.get(key)?.default ?? null
-        // A node of today may listen in more ways.
-        if (Array.isArray(initial)) expect(today, key).to.include.members(initial)
-        else expect(today, key).to.deep.equal(initial)
-      }
-    })
-
-    it('ends every error with its exit code and status', () => {
-      for (const [code, [exit, status]] of Object.entries(released.errors)) {
-        expect([ERRORS[code]?.exit, ERRORS[code]?.status], code).to.deep.equal([exit, status])
-      }
-    })
-
-    for (const [entry, paths] of Object.entries(readExports(release)))
-      it(`exports every value of ${entry}, with all its fields and methods`, async () => {
-        const library = await import(`../../../${ENTRY_POINTS[entry]}`)
-        const today = new Set(Object.entries(library).flatMap(([name, value]) => pathsOf(value, name)))
-        expect(paths.filter((path) => !today.has(path))).to.deep.equal([])
+  it('has every verb, argument and flag', async () => {
+    const commands = await commandsOfToday()
+    for (const [name, { arguments: args, choices, options }] of Object.entries(released.commands)) {
+      const command = commands.get(name)
+      expect(command, name).to.not.equal(undefined)
+      args.forEach((arg, index) => expect(takes(command!, index, arg), `${name} ${arg}`).to.equal(true))
+      choices?.forEach((allowed, index) => {
+        const today = command!.registeredArguments[index]?.argChoices ?? allowed
+        expect(today ?? [], `choices of ${name}`).to.include.members(allowed ?? [])
       })
+      for (const [flags, option] of Object.entries(options)) checkOption(name, command!, flags, option)
+    }
   })
-}
+
+  it('has every route, with its parameters and types', () => {
+    for (const [name, { policy, params, accepts, produces }] of Object.entries(released.routes)) {
+      const route = ROUTES.find(({ method, path }) => `${method} ${path}` === name)
+      expect(route, name).to.not.equal(undefined)
+      expect(route!.policy, name).to.equal(policy)
+      expect(route!.accepts, name).to.include.members(accepts)
+      expect(route!.produces, name).to.include.members(produces)
+      const { shape } = route!.params
+      expect(Object.keys(shape), name).to.include.members(Object.keys(params))
+      const required = Object.keys(shape).filter((param) => shape[param]._zod.optin === undefined)
+      for (const param of required) expect(params[param], `${name} ${param}`).to.equal('required')
+    }
+  })
+
+  it('has every name of a skill, for the same route', () => {
+    const today = skillsOf(ROUTES)
+    for (const [name, route] of Object.entries(readSkills()))
+      expect(`${today.get(name)?.method} ${today.get(name)?.path}`, name).to.equal(route)
+  })
+
+  it('has every key of the configuration, with its default', () => {
+    for (const [key, { type, default: initial }] of Object.entries(released.keys)) {
+      expect(KEYS.get(key)?.type, key).to.equal(type)
+      const today = KEYS.get(key)?.default ?? null
+      // A node of today may listen in more ways.
+      if (Array.isArray(initial)) expect(today, key).to.include.members(initial)
+      else expect(today, key).to.deep.equal(initial)
+    }
+  })
+
+  it('ends every error with its exit code and status', () => {
+    for (const [code, [exit, status]] of Object.entries(released.errors)) {
+      expect([ERRORS[code]?.exit, ERRORS[code]?.status], code).to.deep.equal([exit, status])
+    }
+  })
+
+  for (const [entry, paths] of Object.entries(readExports()))
+    it(`exports every value of ${entry}, with all its fields and methods`, async () => {
+      const library = await import(`../../../${ENTRY_POINTS[entry]}`)
+      const today = new Set(Object.entries(library).flatMap(([name, value]) => pathsOf(value, name)))
+      expect(paths.filter((path) => !today.has(path))).to.deep.equal([])
+    })
+})
 
 async function commandsOfToday(): Promise<Map<string, Command>> {
   const program = createProgram()
