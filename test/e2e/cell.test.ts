@@ -176,7 +176,7 @@ describe('a cell of three containers whose clients write and read all the time',
     await isSound()
   })
 
-  it('goes on while it is upgraded from the first release, and back', async () => {
+  it('goes on while it is upgraded from the last release, and back', async () => {
     buildReleased()
     await open(RELEASED)
     for (const image of [TODAY, RELEASED]) for (const name of cell.names) await replace(name, image)

@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ROOT } from '../helpers/kairos.ts'
+import { LAST_RELEASE } from '../helpers/releases.ts'
 import { getContainerRuntimeClient } from './testcontainers.ts'
 
 /** What is ours among the containers, networks and volumes of an engine that others may use, too. */
 export const LABELS = { 'mesh.kairos.e2e': 'true' }
 export const TODAY = 'kairos-mesh:e2e'
-/** The first release: what it wrote and said must go on working. */
-export const RELEASED = 'kairos-mesh:6a3f853'
+export const RELEASED = `kairos-mesh:${LAST_RELEASE}`
 /** Of the mesh that `docker-compose.yml` makes. */
 export const PROJECT = 'kairos-e2e'
 const OURS = [Object.keys(LABELS)[0], `com.docker.compose.project=${PROJECT}`]
@@ -46,24 +46,25 @@ export function cleanUp(): void {
 }
 
 export function buildImage(): void {
-  build(TODAY, 'bootstrap/Dockerfile', ROOT)
+  build(TODAY, ROOT)
 }
 
-/** Builds the first release with its own packages, unless an earlier run has done so. */
+/** Builds the image of the last release, unless an earlier run has done so. */
 export function buildReleased(): void {
   if (succeeds('docker', 'image', 'inspect', RELEASED)) return
   const folder = mkdtempSync(join(tmpdir(), 'kairos-released-'))
   try {
-    const archive = execFileSync('git', ['archive', RELEASED.split(':')[1]!], { cwd: ROOT, maxBuffer: 2 ** 28 })
+    const archive = execFileSync('git', ['archive', LAST_RELEASE], { cwd: ROOT, maxBuffer: 2 ** 28 })
     execFileSync('tar', ['-x', '-C', folder], { input: archive })
-    build(RELEASED, 'test/e2e/released.Dockerfile', folder)
+    build(RELEASED, folder)
   } finally {
     rmSync(folder, { recursive: true })
   }
 }
 
-function build(tag: string, dockerfile: string, folder: string): void {
-  const args = ['build', '-q', '-f', join(ROOT, dockerfile), '--build-arg', `BASE=${baseImage()}`, '-t', tag, folder]
+function build(tag: string, folder: string): void {
+  const dockerfile = join(folder, 'bootstrap/Dockerfile')
+  const args = ['build', '-q', '-f', dockerfile, '--build-arg', `BASE=${baseImage()}`, '-t', tag, folder]
   // The classic builder is there with every engine.
   execFileSync('docker', args, { env: { ...process.env, DOCKER_BUILDKIT: '0' }, stdio: ['ignore', 'ignore', 'pipe'] })
 }

@@ -10,11 +10,8 @@ import { ROOT } from './kairos.ts'
 import { CACHE, installOnce } from './npm-cache.ts'
 
 const SOURCES = ['node', 'protocols', 'consensus', 'wasm', 'package.json']
-/** Releases keep their bundler in one of these files. The first release has none, and starts from its sources. */
-const BUNDLERS = ['bootstrap/build/bundle.js', 'bootstrap/bundle.js']
 
 function unpack(commit: string, folder: string): void {
-  // The lock files of some releases link to a package in `bootstrap`.
   const names = [...SOURCES, 'package-lock.json', 'bootstrap']
   const input = execFileSync('git', ['archive', commit, ...names], { cwd: ROOT, maxBuffer: 2 ** 28 })
   execFileSync('tar', ['-x', '-C', folder], { input })
@@ -22,23 +19,20 @@ function unpack(commit: string, folder: string): void {
 
 /** Runs the release's own bundler, as its `npm install` did. It borrows today's esbuild, which is a development tool. */
 async function bundleRelease(folder: string): Promise<void> {
-  const bundler = BUNDLERS.map((name) => join(folder, name)).find(existsSync)
-  if (bundler === undefined) return
+  const bundler = join(folder, 'bootstrap/build/bundle.js')
   const esbuild = join(folder, 'node_modules/esbuild')
   const borrows = !existsSync(esbuild)
   if (borrows) await symlink(join(ROOT, 'node_modules/esbuild'), esbuild, 'junction')
   const script = `await (await import(${JSON.stringify(pathToFileURL(bundler))})).bundle()`
   await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], { cwd: folder })
   if (borrows) await rm(esbuild)
-  // The bundlers do nothing, and do not say so, if they cannot load esbuild.
+  // The bundler does nothing, and does not say so, if it cannot load esbuild.
   if (!existsSync(join(folder, 'node_modules/.cache/kairos/made-of.json'))) throw new Error(`${bundler} made no bundle`)
 }
 
 /** The folder appears only when it is bundled, so several test files may ask for it at once. */
 async function installRelease(commit: string, folder: string): Promise<void> {
-  // The first lock file lacks the development tools' binaries for other systems, which only `npm ci` refuses.
-  const args = [commit === '6a3f853' ? 'install' : 'ci', '--omit=dev']
-  const work = await installOnce(`${commit}-${randomUUID()}`, args, (empty) => unpack(commit, empty))
+  const work = await installOnce(`${commit}-${randomUUID()}`, ['ci', '--omit=dev'], (empty) => unpack(commit, empty))
   try {
     await bundleRelease(work)
     await rename(work, folder).catch((error) => existsSync(folder) || Promise.reject(error))

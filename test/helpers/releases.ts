@@ -15,16 +15,11 @@ export const RELEASES: readonly string[] = [
   '0b7743f',
 ]
 
-/** Programs that follow the manual of this release keep working. To break one on purpose, take the name out of its lists. */
+/**
+ * Only this release shares a cell and a chain with today's nodes. Programs that follow its manual keep working. To break one on
+ * purpose, take the name out of its lists.
+ */
 export const LAST_RELEASE = RELEASES.at(-1)!
-
-export const isSince = (release: string, first: string): boolean => RELEASES.indexOf(release) >= RELEASES.indexOf(first)
-
-/** The tier `full` runs these releases beside today's nodes, and opens the stores of all releases. */
-export const RECENT_RELEASES: readonly string[] = RELEASES.slice(-2)
-
-/** The tier `long` runs these releases beside today's nodes. */
-export const OLDER_RELEASES: readonly string[] = RELEASES.slice(0, -2)
 
 /** What a program that was written against the last release can rely on. */
 export interface Surface {

@@ -1,8 +1,5 @@
 import { expect } from 'chai'
-import type { RecoveryPlan } from '../../node/mesh/cell/recovery/recovery-plan.ts'
 import type { CellDocument, ValidatorsDocument } from '../../node/app/start/operations.ts'
-import { RealCell } from '../helpers/cell/cell.ts'
-import { Checkout } from '../helpers/checkout.ts'
 import { Operators } from '../helpers/chain/operators.ts'
 import { document, eventually } from '../helpers/processes.ts'
 import { newSeeds } from '../helpers/seeds.ts'
@@ -91,40 +88,5 @@ describe('a cell beside another operator, for long', function () {
     await mesh.run('two')
     await named(2)
     await acceptsGuestOf('three')
-  })
-})
-
-describe('a recovery beside a node of a released version', function () {
-  this.timeout(0)
-
-  it('names that node as needing an upgrade, and lets it back in only after one', async function () {
-    const checkout = await Checkout.of('5d40c5f')
-    if (checkout === undefined) return this.skip()
-    const cell = await RealCell.open({ apart: true })
-    try {
-      const released = { bin: checkout.bin }
-      await cell.found('a', {}, '--arithmetic', 'reports')
-      await cell.enter('old', await cell.ticket('a'))
-      await cell.run('old', released)
-      await cell.voters(2)
-      const { stderr } = await cell.stage.kairos('a', ['members', 'grant', 'old', 'issue'])
-      expect(stderr).to.include('E_MEMBER_OUTDATED')
-      for (const name of ['a', 'old']) await cell.end(name)
-      const plan = await cell.stage.json<RecoveryPlan>('a', ['cell', 'recover', '--yes'])
-      expect(plan.needUpgrade.map(({ name }) => name)).to.deep.equal(['old'])
-      await cell.run('a')
-      await cell.stage.did('old', ['cell', 'rejoin', '--yes'])
-      await cell.run('old', released)
-      await eventually('it is told', async () =>
-        (await cell.status('old')).problem?.message.includes('needs an upgrade'),
-      )
-      expect((await cell.stage.kairos('a', ['doctor'])).stdout).to.include('old needs an upgrade')
-      await cell.end('old')
-      await cell.run('old')
-      await cell.voters(2)
-    } finally {
-      await cell.close()
-      await checkout.remove()
-    }
   })
 })

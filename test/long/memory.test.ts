@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { readFile, rename, rm } from 'node:fs/promises'
 import { openDatabase } from '../../node/base/storage/database.ts'
 import { JournalStore, ready } from '../../node/sensing/journal/store.ts'
-import { Checkout } from '../helpers/checkout.ts'
 import { needs } from '../helpers/systems.ts'
 import { pidOf } from '../helpers/processes.ts'
 import { useMemories } from '../helpers/sensing/memories.ts'
@@ -10,7 +9,7 @@ import { entriesFrom } from '../unit/sensing/journal/entries.ts'
 
 describe('memory on real disks', function () {
   this.timeout(600_000)
-  const { mesh, ran, did, json, says, snapshot, recalls, addVoter } = useMemories()
+  const { mesh, did, json, says } = useMemories()
 
   it('takes under 5 MB of writes for a day with a signal, whose history is the same from every source', async function () {
     needs(this, 'Linux')
@@ -53,24 +52,5 @@ describe('memory on real disks', function () {
       assert.ok(count > 3000 && Math.abs((await countValues()) - count) < 5)
       assert.equal((await json('one', `memory ${to}`)).index, index)
     }
-  })
-
-  it('waits for a member of 0.6.0, and seals what that member wrote once it is upgraded', async function () {
-    const checkout = await Checkout.of('0ff44b8')
-    if (checkout === undefined) return this.skip()
-    mesh().programs.set('old', checkout.bin)
-    await mesh().found('old')
-    await addVoter('new', 'old')
-    const taken = await snapshot('new', 'mixed')
-    assert.match(taken.reason, /old needs an upgrade/)
-    assert.match((await ran('new', 'memory keep')).stderr, /E_MEMBER_OUTDATED.*old/)
-    await says('new', `memory ${taken.time} --peer old`, /epoch/)
-    assert.match(await mesh().stage.did('old', ['journal', 'ls', '--from', '1h']), /phase/)
-    await says('new', 'member replace old --dry-run', /earlier journals.*keep its disk/)
-    await mesh().end('old')
-    mesh().programs.delete('old')
-    await mesh().run('old')
-    await says('old', 'memory keep', / open/)
-    await recalls('old', taken, 'new')
   })
 })

@@ -1,21 +1,15 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Household } from '../helpers/cell/household.ts'
-import { Checkout } from '../helpers/checkout.ts'
 import { document, eventually } from '../helpers/processes.ts'
 
 describe('the replacement of a member beside other nodes', function () {
   this.timeout(600_000)
   let mesh: Household
-  let checkout: Checkout | undefined
   beforeEach(async () => {
     mesh = await Household.open()
   })
-  afterEach(async () => {
-    await mesh.close()
-    await checkout?.remove()
-    checkout = undefined
-  })
+  afterEach(() => mesh.close())
 
   const underWay = async (at: string) => (await document(mesh.stage.path(at), 'replacements'))?.replacements
   async function enter(name: string, ticket: string): Promise<void> {
@@ -58,48 +52,5 @@ describe('the replacement of a member beside other nodes', function () {
     expect(await mesh.did('beta', 'chain', 'status')).not.to.match(/recover|break|halt/i)
     await mesh.join('gamma', 'new', '--cell', 'gamma')
     await mesh.connect('gamma', 'beta')
-  })
-
-  it('hands over to a node of 0.6.0, and names the risk when that node is replaced in turn', async function () {
-    checkout = await Checkout.of('0ff44b8')
-    if (checkout === undefined) return this.skip()
-    mesh.programs.set('released', checkout.bin)
-    await mesh.found('old')
-    const cid = (await mesh.stage.did('old', ['add', '-Q', '-', '--pin'], { input: 'precious' })).trim()
-    await enter('released', await mesh.did('old', 'member', 'replace', 'old', '-q'))
-    await isRevoked('released', 'released')
-    await mesh.end('old')
-
-    await mesh.join('two', 'released', '--rights', 'issue')
-    await mesh.signers('two', ['released', 'two'])
-    const { stdout, stderr } = await mesh.kairos('two', 'member', 'replace', 'released')
-    expect(stderr).to.include('The risk is').and.include('the signals of released are lost')
-    await mesh.did('released', 'member', 'replace', 'released', '--agree')
-    await enter('new', stdout)
-    await eventually('the replacement has ended', async () => (await underWay('two')).length === 0, 200_000)
-    await mesh.end('released')
-    await mesh.signers('two', ['new', 'two'])
-    expect(await mesh.did('new', 'cat', cid)).to.equal('precious')
-  })
-
-  it('names a full node of 0.5.0 that is in the way, and keeps a light node of that release', async function () {
-    checkout = await Checkout.of('0d9f658')
-    if (checkout === undefined) return this.skip()
-    for (const name of ['released', 'sensor']) mesh.programs.set(name, checkout.bin)
-    await mesh.found('old')
-    await mesh.join('released', 'old')
-    await mesh.join('sensor', 'old', '--role', 'light')
-    await mesh.signers('old', ['old', 'released'])
-    const { stderr } = await mesh.kairos('old', 'member', 'replace', 'old')
-    expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('released')
-    expect(await underWay('old')).to.deep.equal([])
-
-    await mesh.leave('released')
-    await enter('new', await mesh.did('old', 'member', 'replace', 'old', '-q'))
-    await mesh.connect('sensor', 'new')
-    await isRevoked('sensor', 'new')
-    await mesh.end('old')
-    await mesh.did('new', 'kv', 'put', 'key', 'value')
-    await mesh.succeeds('sensor', 'kv', 'get', 'key')
   })
 })

@@ -82,4 +82,10 @@ for (const source of ['store', 'backup'])
       const verdict = await did('signal', 'verify', stage.path('home.proof'), '--checkpoint', contents.proof)
       expect(verdict).to.match(/erased: +50 readings .*room=attic.*room=hall +- +50 .*room=kitchen +- +50 /s)
     })
+
+    it('seals the journal that it wrote before there was a memory', async () => {
+      const [first] = (await did('journal', 'ls', '--from', '2026-01-01', '--json')).split('\n')
+      expect((await stage.json(node, ['memory', 'keep'])).roots).to.not.be.empty
+      expect(await did('memory', JSON.parse(first).time)).to.include('one')
+    })
   })

@@ -1,4 +1,114 @@
-import { RECENT_RELEASES } from '../../helpers/releases.ts'
-import { testTogether } from './together.ts'
+import { expect } from 'chai'
+import type {
+  CellDocument,
+  EpochRow,
+  PinListDocument,
+  QueryRow,
+  ValidatorsDocument,
+} from '../../../node/app/start/operations.ts'
+import { Checkout } from '../../helpers/checkout.ts'
+import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { LAST_RELEASE } from '../../helpers/releases.ts'
 
-for (const release of RECENT_RELEASES) testTogether(release)
+const PROFILE = ['--profile', 'test', '-q']
+
+describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
+  let checkout: Checkout | undefined
+  let stage: Stage
+  const did = (node: string, ...args: string[]): Promise<string> => stage.did(node, args, binOf(node))
+  const read = async <T>(node: string, ...args: string[]): Promise<T> =>
+    JSON.parse(await did(node, ...args, '--json')) as T
+  const rows = async <T>(node: string, ...args: string[]): Promise<T[]> =>
+    (await did(node, ...args, '--json')).split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line) as T]))
+  const binOf = (node: string): { bin?: string } => (node === 'old' ? { bin: checkout!.bin } : {})
+
+  before(async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    checkout = await Checkout.of(LAST_RELEASE)
+    if (checkout === undefined) return this.skip()
+    stage = await Stage.open()
+    await did('old', 'init', '--name', 'old', ...PROFILE)
+    await stage.runApart('old', [], binOf('old'))
+    const ticket = (await did('old', 'invite', '--role', 'full', '--rights', 'issue', '-q')).trim()
+    await did('new', 'join', ticket, '--name', 'new', ...PROFILE)
+    await stage.run('new')
+  })
+  after(() => stage?.close())
+
+  it('vote in one cell, whichever of them leads', async () => {
+    for (const leader of ['old', 'new']) {
+      const cell = await eventually('both have a vote', async () => {
+        const cell = await document<CellDocument>(stage.path('new'), 'cell')
+        return cell !== undefined && cell.voters.length === 2 && cell.leader !== null && cell
+      })
+      const now = cell.names[cell.leader!]!
+      if (now !== leader) await did(now, 'cell', 'transfer', leader)
+      await did('old', 'members', 'label', 'new', `led-by=${leader}`)
+      expect(await did('new', 'members')).to.include(`led-by=${leader}`)
+    }
+  })
+
+  it('keep each other’s pins', async () => {
+    for (const [by, other] of [
+      ['old', 'new'],
+      ['new', 'old'],
+    ] as const) {
+      const text = `from ${by}`
+      const added = await stage.did(by, ['add', '-Q', '-', '--name', by, '--pin', '--rmin', '2', '--wait'], {
+        ...binOf(by),
+        input: text,
+      })
+      const cid = added.trim().split('\n').at(-1)!
+      expect(await did(other, 'cat', cid)).to.equal(text)
+      const { pins } = await read<PinListDocument>(other, 'pin', 'ls')
+      expect(pins.map((pin) => pin.cid)).to.include(cid)
+    }
+  })
+
+  it('shorten no pin by an import or an update, and lift an expiry', async () => {
+    const add = async (input: string) => (await stage.did('new', ['add', '-Q', '-', '--pin'], { input })).trim()
+    const [lasting, preview] = [await add('lasting'), await add('preview')]
+    const expiryOf = async (cid: string) => (await read<{ expires: string | null }>('old', 'pin', 'ls', cid)).expires
+    await did('old', 'pin', 'add', preview, '--for', '1h')
+    await did('new', 'pin', 'update', preview, lasting, '--keep')
+    const line = JSON.stringify({ cid: lasting, name: 'draft', expires: '2999-01-01 00:00:00 +0000' })
+    expect(await stage.did('new', ['state', 'import', '-'], { input: line })).to.include('line 1')
+    expect(await expiryOf(lasting)).to.equal(null)
+    await did('new', 'pin', 'add', preview, '--for', 'never')
+    expect(await expiryOf(preview)).to.equal(null)
+  })
+
+  it('agree on a name', async () => {
+    const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
+    await did('new', 'name', 'set', 'site', cid)
+    expect(await did('old', 'name', 'get', 'site')).to.include(cid)
+  })
+
+  it('have the same epochs, and answer each other', async () => {
+    const [last] = await rows<EpochRow>('old', 'epoch', 'ls', '--limit', '1')
+    const at = ['epoch', 'ls', '--from', String(last!.height), '--limit', '1']
+    const same = await eventually('the other has it', async () => (await rows<EpochRow>('new', ...at))[0])
+    expect(same.cid).to.equal(last!.cid)
+    for (const node of ['old', 'new']) {
+      const answers = await rows<QueryRow>(node, 'query', 'status', '--all')
+      expect(answers.map(({ name, error }) => [name, error]).sort()).to.deep.equal([
+        ['new', undefined],
+        ['old', undefined],
+      ])
+    }
+  })
+
+  it('decide epochs in a quiet chain whose validator is the old node', async () => {
+    type Status = { chain: { role: string; problem: unknown } }
+    const chainOf = async (node: string) => (await read<Status>(node, 'status')).chain
+    for (const idleEpochMs of [3_600_000, 7_200_000]) {
+      await did('old', 'validators', 'move', 'policy', `idleEpochMs=${idleEpochMs}`)
+      for (const node of ['old', 'new'])
+        await eventually(`the policy holds at ${node}`, async () => {
+          return (await read<ValidatorsDocument>(node, 'validators')).policy.idleEpochMs === idleEpochMs
+        })
+    }
+    expect(await chainOf('old')).to.include({ role: 'validator', problem: null })
+    expect(await chainOf('new')).to.include({ problem: null })
+  })
+})

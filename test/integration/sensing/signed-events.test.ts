@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import mqtt from 'mqtt'
 import { makeWavePhase } from '../../../bootstrap/recording/wave.ts'
-import { Checkout } from '../../helpers/checkout.ts'
 import { MOSQUITTO, startMosquitto } from '../../helpers/servers/mosquitto.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
@@ -12,9 +11,9 @@ const PATIENT = { KAIROS_PHASE_STALE_PERIODS: '8' }
 const ORIGIN = Math.floor(Date.now() / 1000)
 const DIP = makeWavePhase([0, -0.6, -0.6, 0])
 
-describe('the events of a new mesh that began with a site of release 0.6.0', function () {
+describe('the events of a new mesh', function () {
   this.timeout(2 * LONGEST_START_MS)
-  let checkout, stage, sensors, north, south
+  let stage, sensors, north
   const at = { dip: ORIGIN + 1e6, split: Infinity }
   const wave = (offsetHz: number) => (time: number) =>
     325 * Math.cos(2 * Math.PI * (50 * (time - ORIGIN) + offsetHz * Math.max(0, time - at.split)) + DIP(time - at.dip))
@@ -30,10 +29,8 @@ describe('the events of a new mesh that began with a site of release 0.6.0', fun
       LONGEST_START_MS,
     )
 
-  before(async function () {
-    checkout = await Checkout.of('0ff44b8')
+  before(async () => {
     stage = await Stage.open()
-    if (checkout !== undefined) stage.programs.set('south', { bin: checkout.bin })
     await stage.did('north', ['init', '--name', 'north', ...PROFILE])
     north = await stage.run('north', PATIENT)
     await stage.did('south', [
@@ -43,25 +40,17 @@ describe('the events of a new mesh that began with a site of release 0.6.0', fun
       'south',
       ...PROFILE,
     ])
-    south = await stage.runApart('south')
+    await stage.run('south', PATIENT)
     sensors = new PushedWaves(stage, 200)
     await sensors.start({ north: wave(0), south: wave(1) }, ['--keep', '1d'])
   })
   after(async () => {
     await sensors?.stop()
     await stage?.close()
-    await checkout?.remove()
   })
 
-  it('wait for that site, which locks meanwhile, and are signed without a motion once it is upgraded', async function () {
+  it('are signed without a motion', async () => {
     await waitFor('the sites are locked', 'epochs/show', ({ frequency }) => frequency)
-    if (checkout === undefined) return this.skip()
-    expect((await json('north', 'signal events mains')).isSigning).to.equal(false)
-    const { stderr } = await stage.kairos('north', ['validator', 'move', 'policy', 'events=on'])
-    expect(stderr).to.include('can read this motion: south')
-    await south.stop()
-    stage.programs.delete('south')
-    await stage.run('south', PATIENT)
     await waitFor('events are signed', 'signals/mains/events', ({ isSigning }) => isSigning)
     await waitFor('both sites track', 'signals/mains', ({ sites }) => sites.every(({ frequency }) => frequency))
   })
