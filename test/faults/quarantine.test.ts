@@ -42,7 +42,7 @@ describe('a member that keeps losing contact', function () {
     expect(await added('needs three', '--rmin', '3')).to.have.length(3)
     const transfer = await cell.stage.kairos(await cell.leader(), ['cell', 'transfer', 'c'])
     expect(transfer.stderr).to.include('is in quarantine')
-    expect((await cell.stage.kairos('b', ['doctor'])).stdout).to.include('is in quarantine')
+    expect((await cell.stage.kairos('b', ['doctor', '--all'])).stdout).to.include('is in quarantine')
   })
 
   it('returns when it is released', async () => {

@@ -28,7 +28,7 @@ describe('reachability', () => {
         'the laptop has two relays',
         async () => (await laptop.api('status')).network.relays.length === 2,
       )
-      expect(await laptop.did(['status'])).to.match(
+      expect(await laptop.did(['status', '-l'])).to.match(
         /hidden: members reach it through (server and desk|desk and server)/,
       )
       await eventually('the server knows', async () => (await linkOf(server, laptop)).reachability === 'hidden')

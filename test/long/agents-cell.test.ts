@@ -69,7 +69,7 @@ describe('the triggers, failures and collectives of agents', () => {
     await cell.post('a', 'agents/send', { name: 'frail', method: 'add', arg: 5 })
     await until('frail', ({ agent }) => agent.failed === 1)
     expect(await did('agent', 'failed', 'frail')).to.include('agent.js:2: Error: not yet')
-    expect((await cell.stage.kairos('a', ['doctor'])).stdout).to.include('messages of frail were set aside')
+    expect((await cell.stage.kairos('a', ['doctor', '--all'])).stdout).to.include('messages of frail were set aside')
     await cell.post('a', 'agents/update', { name: 'frail', script: COUNTER })
     await did('agent', 'retry', 'frail')
     expect(await ask('frail', 'total')).to.equal(5)

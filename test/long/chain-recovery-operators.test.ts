@@ -34,8 +34,8 @@ describe('a chain of three operators, one of which is killed for good', () => {
     await mesh.kill('gamma')
     await untilState(mesh, 'alpha', 'halted')
     for (const [args, command] of [
-      [['status'], 'recover` finds the way out'],
-      [['doctor'], 'recover --lost gamma'],
+      [['status', '-l'], 'recover` finds the way out'],
+      [['doctor', '--all'], 'recover --lost gamma'],
       [['validators', 'move', 'remove-operator', 'gamma'], 'chain recover --without gamma'],
       [['chain', 'recover'], 'chain recover --without gamma'],
     ] as const) {

@@ -77,10 +77,10 @@ describe('a gate on the mains of three operators', function () {
       const { reply } = await json('agent ask count read')
       return reply.heard > 0 && reply.gap === 'gate'
     })
-    const journal = await did('journal ls --kind event --limit 1000')
+    const journal = await did('journal ls --kind event --limit 1000 --json')
     for (const what of ['jobs', 'the function shop', 'the agent count', 'the policy'])
       for (const state of ['closed', 'open'])
-        expect(journal).to.match(new RegExp(`gate (?=.*"what":"${what}")(?=.*"state":"${state}").*"epoch":\\d+`))
+        expect(journal).to.match(new RegExp(`"gate"(?=.*"what":"${what}")(?=.*"state":"${state}").*"epoch":\\d+`))
   })
 
   it('starts no job during a halt of the chain, and starts it afterwards', async () => {

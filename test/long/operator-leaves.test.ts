@@ -9,7 +9,8 @@ describe('an operator that leaves', function () {
   async function leave(...flags: string[]) {
     const leaving = mesh.kairos('founder', 'leave', '--operator', '--yes')
     let vote: string | undefined
-    const isAsked = async () => (vote = /validator vote \w+/.exec((await mesh.kairos('beta', 'doctor')).stdout)?.[0])
+    const isAsked = async () =>
+      (vote = /validator vote \w+/.exec((await mesh.kairos('beta', 'doctor', '--all')).stdout)?.[0])
     await eventually('the other operator is asked', isAsked)
     await mesh.did('beta', ...vote!.split(' '), ...flags)
     return leaving
@@ -35,7 +36,7 @@ describe('an operator that leaves', function () {
     expect((await leave()).stdout).to.include('is no longer an operator')
     await mesh.signers('beta', ['beta'])
     await mesh.run('founder')
-    const isTold = async () => (await mesh.kairos('founder', 'doctor')).stdout.includes('has lost its seat')
+    const isTold = async () => (await mesh.kairos('founder', 'doctor', '--all')).stdout.includes('has lost its seat')
     await eventually('doctor says so', isTold)
     expect(await mesh.did('founder', 'recover', '--dry-run')).to.include('no longer an operator')
     expect((await mesh.kairos('beta', 'leave', '--operator', '--yes')).stderr).to.include('is the only operator')

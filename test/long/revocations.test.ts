@@ -78,6 +78,6 @@ describe('a cell that revokes more nodes than the chain lists', () => {
     nodes.beta.membership.addEventListener('refused', ({ detail }) => refusals.push(detail.code))
     await mesh.run('lost', SILENT)
     await eventually('beta refuses the revoked node', () => refusals.includes('E_CERT_REVOKED'))
-    expect((await mesh.stage.kairos('beta', ['doctor'])).stdout).not.to.include('revoked long ago')
+    expect((await mesh.stage.kairos('beta', ['doctor', '--all'])).stdout).not.to.include('revoked long ago')
   })
 })

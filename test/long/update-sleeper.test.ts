@@ -29,7 +29,7 @@ describe('a member that sleeps, in a mesh of two operators', () => {
     const release = await makeRelease(await makeSigners(stage.path('keys')), '90.0.0')
     for (const name of ['alpha', 'laptop']) await stage.did(name, ['update', 'trust', stage.path('keys/root.json')])
     const isWell = async (name: string) => {
-      const { code, stdout } = await stage.kairos(name, ['doctor'])
+      const { code, stdout } = await stage.kairos(name, ['doctor', '--all'])
       return (
         code === 0 &&
         !/^WARN +(cell (answers|learners|links|voters)|pin|peers|record (sites|members)|own report)/m.test(stdout)
@@ -39,7 +39,7 @@ describe('a member that sleeps, in a mesh of two operators', () => {
     await mesh.end('laptop')
 
     await mesh.reach((await mesh.chain('beta'))!.height + 8, ['alpha', 'beta'])
-    expect(await stage.did('alpha', ['doctor'])).to.match(/counted the report/)
+    expect(await stage.did('alpha', ['doctor', '--all'])).to.match(/counted the report/)
     await eventually('alpha is well', () => isWell('alpha'))
     const cid = (await stage.did('alpha', ['add', '-r', '-Q', release])).trim()
     const applied = await stage.did('alpha', ['update', 'apply', cid], { timeoutMs: 4 * LONGEST_START_MS })

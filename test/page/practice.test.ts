@@ -167,7 +167,7 @@ describe('the page: practice', function () {
       await press('End')
       await other.page.getByText('Ben').waitFor({ state: 'hidden' })
       assert.notInclude(await stage.did('one', ['query', 'practice']), 'Ben')
-      assert.notInclude(await stage.did('one', ['journal', 'ls', '--kind', 'call']), 'practice/')
+      assert.notInclude(await stage.did('one', ['journal', 'ls', '--kind', 'call', '--json']), 'practice/')
       assert.isFalse(await looking.page.getByLabel('See who else in the mesh').isChecked())
     } finally {
       await other.close()

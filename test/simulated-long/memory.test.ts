@@ -22,7 +22,7 @@ describe('memory over a cell’s life', function () {
     const [ofSite, first] = [await snapshot('site', 'sensor'), await snapshot('one', 'first')]
     await did('one', 'journal renew --yes')
     await recalls('site', first, 'one')
-    await says('one', 'journal ls --peer site', /sensor/)
+    await says('one', 'journal ls --peer site --json', /sensor/)
     await mesh().end('site')
     const taken = [first]
     for (const [old, next] of [
@@ -33,7 +33,7 @@ describe('memory over a cell’s life', function () {
       const ticket = (await did(old, 'member replace one -q')).trim()
       await did(next, `join ${ticket} --name one --profile test`)
       await mesh().run(next)
-      await says(next, 'doctor', /hold a revoked key/, 300_000)
+      await says(next, 'doctor --all', /hold a revoked key/, 300_000)
       await mesh().end(old)
       for (const one of taken) await recalls(next, one)
     }
@@ -56,7 +56,7 @@ describe('memory over a cell’s life', function () {
       await mesh().run(next)
       for (const one of taken) await recalls(next, one)
     }
-    await says('c', 'doctor', /cannot open \d+ roots/)
+    await says('c', 'doctor --all', /cannot open \d+ roots/)
     await did('c', `journal prove ${taken[0].time} -o ./proof`)
     await did('c', 'journal verify ./proof')
     await did('c', 'memory recover --key-file ./key')

@@ -33,7 +33,7 @@ describe('kairos recover in a household that shares its mesh with a friend', fun
   it('continues the cell on the laptop after a confirmation, and the chain when the friend accepts the line', async () => {
     await mesh.end('desk')
     await eventually('status points to the command', async () =>
-      (await mesh.kairos('laptop', 'status')).stdout.includes('`kairos recover`'),
+      (await mesh.kairos('laptop', 'status', '-l')).stdout.includes('`kairos recover`'),
     )
     const { code, stderr } = await mesh.kairos('laptop', 'recover', '--lost', 'desk')
     expect([code, await generation('laptop')]).to.deep.equal([128, 0])

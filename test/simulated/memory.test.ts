@@ -17,7 +17,7 @@ describe('memory', function () {
     await did('one', 'backup --secrets -o ./backup')
     for (const generation of [1, 2]) {
       taken.push(await snapshot('one', `lost-${generation}`))
-      await says('notary', 'journal ls --peer one', new RegExp(`lost-${generation}`))
+      await says('notary', 'journal ls --peer one --json', new RegExp(`lost-${generation}`))
       await mesh().end('one')
       await rm(mesh().stage.path('one'), { recursive: true })
       await did('one', 'restore ./backup')
@@ -25,7 +25,7 @@ describe('memory', function () {
       await says('notary', 'witness ls --json', new RegExp(`/${generation}"`))
       for (const one of taken) for (const node of ['one', 'notary']) await recalls(node, one, 'one')
     }
-    await says('one', 'journal ls --from 1d --limit 1000', /"before".*lost-1.*lost-2/s)
+    await says('one', 'journal ls --from 1d --limit 1000 --json', /"before".*lost-1.*lost-2/s)
     await mesh().end('notary')
     for (const { time, note } of taken) {
       await did('one', `journal prove ${time} -o ./${note}`)
@@ -38,7 +38,7 @@ describe('memory', function () {
     await mesh().join('old', 'one', '--role', 'light')
     const taken = await snapshot('old', 'meter')
     await says('one', 'witness ls', /^old .*whole/m)
-    await says('one', 'journal ls --peer old', /meter/)
+    await says('one', 'journal ls --peer old --json', /meter/)
     await mesh().end('old')
     await did('one', 'member rm old')
     await mesh().join('site', 'one', '--role', 'light')
@@ -53,7 +53,10 @@ describe('memory', function () {
     await recalls('site', taken, 'old')
     await did('next', `journal prove ${taken.time} -o ./proof`)
     await says('next', 'journal ls --from 1d --limit 1000', /\* .*meter/)
-    assert.equal((await did('site', 'journal ls --from 1d --limit 1000 --peer old')).match(/"note":"meter"/g).length, 1)
+    assert.equal(
+      (await did('site', 'journal ls --from 1d --limit 1000 --peer old --json')).match(/"note":"meter"/g).length,
+      1,
+    )
     await did('next', 'coherence history --from 1d')
     assert.doesNotMatch((await ran('next', 'journal ls --from 1d')).stderr, /reaches no full node/)
     await mesh().end('one')
@@ -67,7 +70,7 @@ describe('memory', function () {
     await mkdir(aside, { mode: 0o700 })
     await mesh().run('one')
     await says('one', 'memory ls', /sealing: +begins after 2/)
-    await says('one', 'doctor', /memory\.old-1 was not read in full/)
+    await says('one', 'doctor --all', /memory\.old-1 was not read in full/)
     await rm(aside, { recursive: true })
     assert.doesNotMatch((await ran('one', 'doctor')).stdout, /memory\.old-1/)
     await addVoter('two', 'one')
@@ -111,7 +114,7 @@ describe('memory', function () {
     await mesh().join('site', 'alpha', '--role', 'light')
     const ofSite = await snapshot('site', 'hall')
     await says('alpha', 'witness ls', /^site .*whole/m)
-    await says('alpha', 'journal ls --peer site', /hall/)
+    await says('alpha', 'journal ls --peer site --json', /hall/)
     await says('alpha', `pin status ${ofSite.cid} --json`, /"pinned": ?1/)
     await mesh().end('site')
     // The first stretches are older than the key.

@@ -9,7 +9,7 @@ describe('a cell of two in which each node has given up on the other', function 
   after(() => mesh.close())
 
   const findSplit = async (name) => {
-    const { stdout } = await mesh.kairos(name, 'doctor')
+    const { stdout } = await mesh.kairos(name, 'doctor', '--all')
     return stdout.includes('the cell is split') && stdout
   }
 

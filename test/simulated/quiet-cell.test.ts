@@ -97,7 +97,7 @@ describe('a quiet cell of three nodes', function () {
     const [frozen, other] = (await holds(first)) ? [first, second] : [second, first]
     signal('SIGSTOP', frozen)
     await delay(5500)
-    expect(await print(leader, 'doctor')).to.include(`${frozen} does not answer the leader`)
+    expect(await print(leader, 'doctor', '--all')).to.include(`${frozen} does not answer the leader`)
     await untilQuiet([leader, other])
     await delay(40_000)
     expect(await print(leader, 'alerts')).to.include(`member-down/${frozen}`)

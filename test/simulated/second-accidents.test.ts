@@ -32,7 +32,7 @@ describe('a household with a second accident', function () {
     await mesh.did('desk', 'cell', 'rejoin', '--yes')
     for (const name of ['laptop', 'desk']) await mesh.run(name)
     await eventually('the desktop has its export', async () =>
-      (await mesh.kairos('desk', 'doctor')).stdout.includes('.jsonl'),
+      (await mesh.kairos('desk', 'doctor', '--all')).stdout.includes('.jsonl'),
     )
     const { problems, losses } = await mesh.json('desk', 'recover', '--import', '--dry-run')
     expect(problems[0]).to.match(/lacks: \d keys?\./)

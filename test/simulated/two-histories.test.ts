@@ -55,7 +55,9 @@ describe('a desktop that yields to the recovery of a laptop', function () {
   after(() => mesh.close())
 
   it('exports its own work, and nothing that the laptop has changed since', async () => {
-    await eventually('writes pause', async () => (await mesh.kairos('desk', 'doctor')).stdout.includes('paused'))
+    await eventually('writes pause', async () =>
+      (await mesh.kairos('desk', 'doctor', '--all')).stdout.includes('paused'),
+    )
     expect((await mesh.kairos('desk', 'kv', 'put', 'no', '1')).stderr).to.include('E_CELL_SPLIT')
     expect(await mesh.did('desk', 'kv', 'get', 'work')).to.include('desk')
     await mesh.did('desk', 'recover', '--keep', 'laptop', '--yes')
@@ -130,7 +132,9 @@ describe('a recovered laptop that yields to the desktop', function () {
       const read = (token) => mesh.kairos('desk', 'kv', 'get', 'key', '--token', token)
       for (const token of [leaked, taken]) expect((await read(token)).stderr).to.include('the token was revoked')
       expect((await read(sound)).code).to.equal(0)
-      expect((await mesh.kairos('laptop', 'doctor')).stdout).to.match(/lacks: 1 revocation\n.*revoke bag .*--stolen/)
+      expect((await mesh.kairos('laptop', 'doctor', '--all')).stdout).to.match(
+        /lacks: 1 revocation\n.*revoke bag .*--stolen/,
+      )
     } finally {
       await mesh.close()
     }

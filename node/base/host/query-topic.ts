@@ -44,11 +44,7 @@ export interface QueryDeclaration {
   need?: Need
   /** Further fields, which the table shows only on request. */
   moreColumns?: readonly QueryColumn[]
-  /** The titles of the columns that a terminal shows instead. A pipe and a sum keep `columns`, which are released. */
-  forPeople?: readonly string[]
-  /** Clearer titles for some columns. Conditions still name a column by its own title, which is released. */
-  titles?: Readonly<Record<string, string>>
-  /** By title, what a column shows in place of a row's value. Conditions and JSON keep the value, which is released. */
+  /** By title, what a column shows for a row that has no value there. Conditions and JSON do not see it. */
   shownAs?: Readonly<Record<string, (row: PeerValue) => string | undefined>>
   /**
    * For a topic with pages: the key whose value, given as `after`, continues the answer. Every row has that key, unless

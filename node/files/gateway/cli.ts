@@ -27,7 +27,7 @@ export const register: Register = (program, io) => {
     examples: ['kairos gateway url @site'],
     meant: async ({ path }, client) => ({ path: await contentMeant(client, path) }),
     text: ({ url, isStable }) => {
-      if (!isStable && io.stderr.isTTY === true)
+      if (!isStable)
         advise(io, 'a name that you publish with `kairos name publish` has an address that survives changes')
       return url
     },

@@ -8,7 +8,7 @@ import type {
   SleepsDocument,
 } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
-import { counted, list, printable, someOf } from '../../base/cli/text.ts'
+import { counted, list, printable } from '../../base/cli/text.ts'
 
 /** The cell in one line of `status`. */
 export function summaryText(cell: CellSummary): string {
@@ -91,11 +91,6 @@ export function othersText({ others = [], moreOthers }: OtherNodes, width: numbe
   const rows = others.map(({ peerId, name, role }) => [peerId, name, role])
   const more = moreOthers === undefined ? '' : `and ${moreOthers} more; \`kairos peers\` lists them\n`
   return `\nWithout a vote:\n${narrowTable(['PEER', 'NAME', 'ROLE'], rows, width, { ids: ['PEER'] })}${more}`
-}
-
-export function othersNote({ others = [], moreOthers = 0 }: OtherNodes): string | undefined {
-  const names = others.map(({ name, role }) => `${name} (${role})`)
-  return others.length === 0 ? undefined : `without a vote: ${someOf(names, others.length + moreOthers)}`
 }
 
 function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: CellMemberRow): string[] {

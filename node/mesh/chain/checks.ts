@@ -63,14 +63,14 @@ function growth(summary: ChainSummary): Finding {
   const { height, behind, problem, finalizedMs } = summary
   if (problem !== null) {
     const remedy = adviceOf(problem, 'look up the code in the list of errors, and check the log')
-    return diagnosed(bad('record', `${problem.message} (${problem.code})`, remedy))
+    return diagnosed(bad('chain', `${problem.message} (${problem.code})`, remedy))
   }
   if (behind > LARGEST_LAG) {
     const remedy = 'wait while the node catches up; if the gap does not shrink, check kairos peers and the log'
-    return bad('record', `at epoch ${height}, ${behind} behind its peers`, remedy)
+    return bad('chain', `at epoch ${height}, ${behind} behind its peers`, remedy)
   }
   const pace = finalizedMs === null ? '' : `, final after ${Math.round(finalizedMs.p50)} ms`
-  return good('record', `at epoch ${height}${pace}${explainMissingVote(summary)}`)
+  return good('chain', `at epoch ${height}${pace}${explainMissingVote(summary)}`)
 }
 
 /** Only a validator can judge the quorum, because a follower need not be connected to the validators. */
@@ -79,14 +79,14 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
   const absent = silent.reduce((sum, { power }) => sum + power, 0)
   const names = someOf(silent.map(({ name, peerId }) => name || peerId))
-  if (silent.length === 0) return good('record quorum', 'no validator is known to be offline')
+  if (silent.length === 0) return good('chain quorum', 'no validator is known to be offline')
   if (role === 'follower') {
     const message = `this node cannot know whether the chain goes on, because it is not connected to ${names}`
     // A member of a small mesh takes its time from the validators, so it is connected to one if it can be.
-    if (isLarge || silent.length < members.length) return asUnknown(good('record quorum', message))
+    if (isLarge || silent.length < members.length) return asUnknown(good('chain quorum', message))
     return asUnknown(
       warning(
-        'record quorum',
+        'chain quorum',
         message,
         suggest`check that the validators run, and see ${command('doctor', [], { on: 'nodes' })} there`,
       ),
@@ -95,11 +95,11 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total)
     return lasting(
-      warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected'),
+      warning('chain quorum', message, 'start it, or find out with kairos peers why it is not connected'),
       'Only its operator can start or remove it.',
     )
   const remedy = 'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile'
-  return diagnosed(bad('record quorum', `no quorum of validators: ${message}`, remedy))
+  return diagnosed(bad('chain quorum', `no quorum of validators: ${message}`, remedy))
 }
 
 function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
@@ -107,52 +107,52 @@ function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
     'this key can no longer connect: set up a new node in another directory, and join with a new ticket',
     JOIN_ANEW,
   )
-  if (out.includes(self)) return bad('record key', 'this node voted twice and was permanently removed', remedy)
+  if (out.includes(self)) return bad('chain key', 'this node voted twice and was permanently removed', remedy)
   const revocation = revoked.find(({ peerId }) => peerId === self)
-  if (revocation === undefined) return good('record key', 'counts')
-  return bad('record key', `was revoked by cell ${revocation.cell} in epoch ${revocation.height}`, remedy)
+  if (revocation === undefined) return good('chain key', 'counts')
+  return bad('chain key', `was revoked by cell ${revocation.cell} in epoch ${revocation.height}`, remedy)
 }
 
 function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
   if (operators >= OPERATORS_FOR_ONE_FAULT)
-    return good('record operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
+    return good('chain operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
   const remedy = 'four operators of equal weight tolerate one; add operators with kairos validator move operator'
-  return advice('record operators', `${count}: none of them may be Byzantine`, remedy)
+  return advice('chain operators', `${count}: none of them may be Byzantine`, remedy)
 }
 
 /** The time of an epoch is the median of its validators' clocks. */
 function clock({ time, behind, problem }: ChainSummary, { state }: ChainService, now: number): Finding {
-  if (time === null) return good('record clock', 'nothing to compare with yet')
+  if (time === null) return good('chain clock', 'nothing to compare with yet')
   const age = now - Date.parse(time)
   const remedy = 'set the clock of this machine by NTP (chronyc tracking, timedatectl)'
-  if (age < -TOLERATED_AHEAD_MS) return good('record clock', 'is not compared; see the finding `clock`')
+  if (age < -TOLERATED_AHEAD_MS) return good('chain clock', 'is not compared; see the finding `clock`')
   if (age < -LARGEST_OFFSET_MS) {
     const message = `this clock is ${Math.round(-age / 1000)} s behind the last epoch: it is slow, or the validators' clocks were ahead`
-    return bad('record clock', message, `${remedy}; if it is right, check the clocks of the validators`)
+    return bad('chain clock', message, `${remedy}; if it is right, check the clocks of the validators`)
   }
   const isSilent = isOverdue(age - LARGEST_OFFSET_MS, state.policy)
   // When no epoch becomes final, its age says nothing about clocks; another finding tells why.
-  if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('record clock', 'agrees with the validators')
+  if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('chain clock', 'agrees with the validators')
   const message = `the last epoch is ${Math.round(age / 1000)} s old by this clock: either the clock is ahead, or the chain has stalled`
-  return bad('record clock', message, `${remedy}; see kairos validators for who is connected`)
+  return bad('chain clock', message, `${remedy}; see kairos validators for who is connected`)
 }
 
 /**
  * After the trusting period, former validators' keys may have been stolen or sold, so their signatures prove nothing.
  */
 function trust({ trust }: ChainSummary, confidence: Confidence): Finding {
-  if (confidence === 'confirmed') return good('record trust', `rests on the ${trust}`)
+  if (confidence === 'confirmed') return good('chain trust', `rests on the ${trust}`)
   if (confidence === 'contradicted')
     return diagnosed(
       bad(
-        'record trust',
+        'chain trust',
         'this node took epochs from another cell after a long absence, and its own cell has different ones',
         'start a full node of its cell',
       ),
     )
   return warning(
-    'record trust',
+    'chain trust',
     'this node took epochs from another cell after more than the trusting period, and nobody has confirmed them',
     suggest`run ${FOLLOW_CHAIN} with the checkpoint that \`kairos chain status\` prints on a node that you trust`,
   )
@@ -169,21 +169,21 @@ export function checkSigners({
   // A single operator recovers its chain by itself.
   if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
     const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`
-    return [diagnosed(bad('record members', message, 'the other operators must accept the new members'))]
+    return [diagnosed(bad('chain members', message, 'the other operators must accept the new members'))]
   }
   const findName = (peerId: string): string => membership.recall(peerId)?.name ?? peerId
   const [released] = listReleased(tree, state.height)
   if (released !== undefined) {
     const message = `${findName(released)} does not sign for the cell, because a command has begun to take its vote`
     const remedy = suggest`if that command was interrupted, repeat it, or withdraw it with ${command('member always-on', [released])}`
-    return [warning('record members', message, remedy)]
+    return [warning('chain members', message, remedy)]
   }
   const names = heldBack(tree).map(findName)
   if (names.length === 0) return []
   const message = `these members have not caught up with the chain, and do not sign for the cell yet: ${someOf(names)}`
   return [
     warning(
-      'record members',
+      'chain members',
       message,
       suggest`if this lasts, upgrade them and run ${command('doctor', [], { on: 'nodes' })} there`,
     ),
@@ -191,9 +191,9 @@ export function checkSigners({
 }
 
 function engine({ counters: { traps } }: ChainSummary): Finding {
-  if (traps === 0) return good('record engine', 'has not trapped')
+  if (traps === 0) return good('chain engine', 'has not trapped')
   return bad(
-    'record engine',
+    'chain engine',
     `trapped ${traps} time${traps === 1 ? '' : 's'} and was rebuilt from its log; nothing is lost`,
     REPORT_BUG,
   )
@@ -202,10 +202,10 @@ function engine({ counters: { traps } }: ChainSummary): Finding {
 function messages({ counters: { refusedMessages, evidence, rounds } }: ChainSummary): Finding {
   const contradicted = evidence === 0 ? '' : `; ${evidence} times a validator contradicted itself`
   if (refusedMessages <= FIRST_REFUSED + MAX_REFUSED * rounds && evidence === 0)
-    return good('record messages', 'no validator has violated the protocol')
+    return good('chain messages', 'no validator has violated the protocol')
   return lasting(
     warning(
-      'record messages',
+      'chain messages',
       `${refusedMessages} messages of peers were refused since the start${contradicted}`,
       'kairos_mesh_messages_refused_total gives the reasons; kairos epoch ls shows evidence, and kairos validators shows who was removed',
     ),

@@ -100,8 +100,7 @@ const AFTER_STATE = HEADER.indexOf('STATE') + 1
 export function epochsText(rows: EpochRow[], width?: number): string {
   const drop = ['EVIDENCE', 'CHANGES', 'ROUND', 'REPORTS', 'PROPOSER']
   const ids = ['CID', 'PROPOSER']
-  // A program that reads the released columns from a pipe must never take the clocks for sensors.
-  if (width !== undefined && rows.some(({ clocks }) => clocks) && rows.every(lacksSensors))
+  if (rows.some(({ clocks }) => clocks) && rows.every(lacksSensors))
     return narrowTable(
       HEADER.with(AFTER_STATE - 2, 'T_GLOBAL').with(AFTER_STATE - 1, 'CLOCKS'),
       rows.map(clockColumns),
@@ -156,7 +155,7 @@ function columns(row: EpochRow): string[] {
 export function epochText(epoch: EpochDocument, width?: number): string {
   const { certificate, decision } = epoch
   const parts = [
-    list([...headPairs(epoch, width !== undefined), ...factPairs(epoch)], width),
+    list([...headPairs(epoch), ...factPairs(epoch)], width),
     `\nSigned by ${share(certificate.power, certificate.total)} of the power, in round ${certificate.round}:\n`,
     table(
       ['SIGNER', 'POWER'],
@@ -193,12 +192,12 @@ function summaryColumns(summary: NonNullable<EpochDocument['summaries']>[number]
   return [summary.cell, ...counts, (re * re + im * im).toFixed(3), printable(summary.signers.join(', '))]
 }
 
-function headPairs(epoch: EpochDocument, isForPeople: boolean): Pair[] {
+function headPairs(epoch: EpochDocument): Pair[] {
   return [
     ['epoch', `${epoch.height}, ${epoch.cid}`],
     ['time', epoch.time],
     ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
-    ...valuePairs(epoch, isForPeople),
+    ...valuePairs(epoch),
     ['previous', epoch.previous],
     ...recoveryPairs(epoch),
     ['state before', epoch.state],
@@ -207,16 +206,14 @@ function headPairs(epoch: EpochDocument, isForPeople: boolean): Pair[] {
   ]
 }
 
-/** The lines about sensors are released, so a pipe gets them even if there is no sensor. */
-function valuePairs(epoch: EpochDocument, isForPeople: boolean): Pair[] {
+function valuePairs(epoch: EpochDocument): Pair[] {
   const { t, magnitudeSquared, collapsed, decision, inStep, clocks } = epoch
-  const hasOnlyClocks = clocks !== undefined && lacksSensors(epoch)
-  if (hasOnlyClocks && isForPeople) return [['T_global', formatClocks(clocks)]]
+  if (clocks !== undefined && lacksSensors(epoch)) return [['T_global', formatClocks(clocks)]]
   return [
     ...(clocks === undefined ? [] : [['clocks', `T_global ${formatClocks(clocks)}`] as Pair]),
     [
       'T_global',
-      `${point(t)}, ${power(magnitudeSquared, collapsed)}${whyLow(magnitudeSquared, collapsed, decision.agreeing)}${hasOnlyClocks ? '; this is of sensors, and none reports' : ''}`,
+      `${point(t)}, ${power(magnitudeSquared, collapsed)}${whyLow(magnitudeSquared, collapsed, decision.agreeing)}`,
     ],
     ...(inStep === undefined ? [] : [['in step', formatLockCount(inStep)] as Pair]),
     ['median', point(epoch.median)],

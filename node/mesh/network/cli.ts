@@ -24,17 +24,13 @@ export const register: Register = (program, io) => {
     examples: ['kairos peer ls', 'kairos peer ls --cell alpha --limit 50'],
     isTable: true,
     flags: { cell: { value: 'name' }, after: { value: 'cursor' } },
-    text({ peers, total, next }, width) {
-      if (total === undefined && peers.length > MAX_LISTED_PEERS) return peerSumsText(peers, width)
-      const more = next === undefined ? '' : `\n${peers.length} of ${total}; more: --after ${printable(next)}`
-      return `${peersText(io, peers, width).trimEnd()}${more}`
-    },
+    text: ({ peers, total }, width) =>
+      (total === undefined && peers.length > MAX_LISTED_PEERS ? peerSumsText : peersText)(peers, width),
     cut({ peers, total, next }) {
-      // The text says this too, so a person at a terminal has read it already.
-      if (io.flags.json || (io.stdout.isTTY && io.stderr.isTTY)) return undefined
-      if (next !== undefined) return `there are more: --after ${next}`
+      if (io.flags.json) return undefined
+      if (next !== undefined) return `${peers.length} of ${total}; more: --after ${next}`
       const isSummed = total === undefined && peers.length > MAX_LISTED_PEERS
-      return isSummed ? `${peers.length} peers are summed by cell: --limit N or --json lists them` : undefined
+      return isSummed ? 'the peers are summed by cell; --cell NAME, --limit N or --json lists them' : undefined
     },
   })
   registerPing(peers, io)
@@ -43,7 +39,7 @@ export const register: Register = (program, io) => {
     arguments: ['address'],
     description: 'connect to a member by its multiaddr, peer id or name',
     examples: ['kairos peer connect /ip4/127.0.0.1/tcp/18790'],
-    text: (peer, width) => peersText(io, [peer], width),
+    text: (peer, width) => peersText([peer], width),
   })
   routeVerb(peers, io, removePeer, {
     name: 'rm',
@@ -64,7 +60,7 @@ function registerPing(peers: Command, io: Io): void {
     const params = paramsOf(given)
     for await (const row of createClient(io).rows(pingPeer, params)) {
       if (row.roundTripMs !== null) answered++
-      await io.row(row, (width) => pingText(row, width === undefined ? row.peerId : params.peer))
+      await io.row(row, () => pingText(row, params.peer))
     }
     if (answered === 0) io.exitCode = EXIT.unreachable
   })
@@ -91,13 +87,11 @@ const HEADER = [
 
 const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'REACH', 'RTT ms', 'KIND', 'IN', 'OUT'] }
 
-function peersText({ stdout }: Io, peers: PeerRow[], width: number | undefined): string {
+function peersText(peers: PeerRow[], width: number | undefined): string {
   const limits = peers.flatMap(({ name, allow }) =>
     allow ? printable(`${name} is limited to ${allow.join(' ')}`) : [],
   )
-  // Programs take the rest of a line for SEEN, which has spaces, so only a terminal gets the address after it.
-  const shown = (cells: string[]): string[] => (stdout.isTTY ? cells : cells.slice(0, -1))
-  return [narrowTable(shown(HEADER), peers.map(columns).map(shown), width, NARROW), ...limits].join('\n')
+  return [narrowTable(HEADER, peers.map(columns), width, NARROW), ...limits].join('\n')
 }
 
 function columns(peer: PeerRow): string[] {
@@ -121,7 +115,6 @@ function columns(peer: PeerRow): string[] {
   ]
 }
 
-/** @param peer - as a person has named it; a pipe gets the peer id */
 function pingText({ sequence, roundTripMs, error }: PingRow, peer: string): string {
   const result =
     roundTripMs === null ? `no answer: ${printable(error?.message ?? 'unknown')}` : `${roundTripMs.toFixed(2)} ms`

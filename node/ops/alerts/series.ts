@@ -245,7 +245,7 @@ function idOf(name: string): string {
 
 /** An outage changes the node's own timings, and has been told already. */
 function causesOf(name: string): string[] {
-  return name.endsWith('-time') || name === 'apply-lag' ? ['no-quorum', 'member-down/', 'record-quorum'] : []
+  return name.endsWith('-time') || name === 'apply-lag' ? ['no-quorum', 'member-down/', 'chain-quorum'] : []
 }
 
 function chunkKey(name: string, chunk: number): string {

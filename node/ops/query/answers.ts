@@ -99,8 +99,8 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
   return problems
     .sort((a, b) => Number(a.ok) - Number(b.ok))
     .map((finding) => {
-      const { ok, check } = finding
-      const verdict = ok ? 'warn' : 'bad'
+      const { ok, check, isAdvice } = finding
+      const verdict = ok ? (isAdvice ? 'note' : 'warn') : 'bad'
       if (isOwn) return { verdict, ...finding }
       const kind = CHECK_WITH_NAME.exec(check) ?? /^[a-z]+( [a-z]+)*(?= |$)/i.exec(check)
       return { verdict, check: kind?.[0] ?? 'other', ok, message: WITHHELD }

@@ -86,27 +86,19 @@ const NODE: Field = {
 
 /** The first field is always `node`. */
 export function fieldsOf(topic: string): Field[] {
-  const { columns = [], moreColumns = [], titles = {}, shownAs = {} } = declaredTable('queries')[topic] ?? {}
+  const { columns = [], moreColumns = [], shownAs = {} } = declaredTable('queries')[topic] ?? {}
   const fields = [...columns.map((one) => fieldOf(one, true)), ...moreColumns.map((one) => fieldOf(one, false))]
-  const show = ({ title, text, ...field }: Field): Field => ({
+  const show = (field: Field): Field => ({
     ...field,
-    title: titles[title] ?? title,
-    text: (answer) => shownAs[title]?.(new UntrustedValue(answer.data)) ?? text(answer),
+    text: (answer) => shownAs[field.title]?.(new UntrustedValue(answer.data)) ?? field.text(answer),
   })
   return [NODE, ...fields.map(show)]
-}
-
-/** Returns the columns that people see, if they are not the usual ones. */
-export function fieldsForPeople(topic: string): Field[] | undefined {
-  return declaredTable('queries')[topic]?.forPeople?.map((title) => fieldNamed(topic, title))
 }
 
 /** @throws {CodedError} E_INVALID_INPUT, with the list of the topic's fields */
 export function fieldNamed(topic: string, given: string): Field {
   const fields = fieldsOf(topic)
-  const field =
-    fields.find(({ name, title }) => [name, nameOf(title)].includes(nameOf(given))) ??
-    fields.find(({ path }) => path === given.trim())
+  const field = fields.find(({ name }) => name === nameOf(given)) ?? fields.find(({ path }) => path === given.trim())
   if (field !== undefined) return field
   throw new CodedError('E_INVALID_INPUT', `the topic ${topic} has no field "${printable(given.trim())}"`, {
     hint: `its fields are ${fields.map(({ name }) => name).join(', ')}`,

@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { counted, printable, someOf } from '../../base/cli/text.ts'
 import { parseOrder } from './conditions.ts'
-import { cursorIn, fieldNamed, fieldsForPeople, fieldsOf, type Field } from './fields.ts'
+import { cursorIn, fieldNamed, fieldsOf } from './fields.ts'
 import type { QueryRow } from './routes.ts'
 
 /** Sorting holds all rows in memory, and peers choose how long their rows are. */
@@ -24,7 +24,7 @@ type Rows = AsyncIterable<QueryRow>
  */
 export function present(topic: string, { sort, columns, asText, strict }: Presentation, ask: () => Rows): Rows {
   const order = sort && parseOrder(topic, sort.flatMap(listed))
-  const usual = asText === true ? listTextFields(topic) : undefined
+  const usual = asText === true ? fieldsOf(topic).filter(({ isUsual }) => isUsual) : undefined
   const fields = columns?.flatMap(listed).map((name) => fieldNamed(topic, name)) ?? usual
   async function* rows(): AsyncGenerator<QueryRow> {
     const failed = new Map<string, string>()
@@ -38,12 +38,6 @@ export function present(topic: string, { sort, columns, asText, strict }: Presen
     throw new CodedError('E_QUERY_INCOMPLETE', message, { hint: 'the row of each node has its error' })
   }
   return rows()
-}
-
-/** The page shows these, and a program may read the usual ones. */
-function listTextFields(topic: string): Field[] {
-  const [node, ...usual] = fieldsOf(topic).filter(({ isUsual }) => isUsual)
-  return [node!, ...(fieldsForPeople(topic) ?? []), ...usual]
 }
 
 function listed(text: string): string[] {

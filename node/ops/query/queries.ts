@@ -3,10 +3,9 @@ import { YES_OR_NO, ROLE_WORDS, type QueryDeclaration } from '../../base/host/qu
 export const QUERIES: Record<string, QueryDeclaration> = {
   host: {
     need: ['status.read'],
-    titles: { DISK: 'DISK USED', FREE: 'DISK FREE' },
     columns: [
-      ['DISK', 11, 'disk.usedPercent'],
-      ['FREE', 11, 'disk.freeBytes'],
+      ['DISK', 6, 'disk.usedPercent'],
+      ['FREE', 9, 'disk.freeBytes'],
       ['STORE', 9, 'store.usedBytes'],
       ['QUOTA', 9, 'store.quotaBytes'],
       ['MEMORY', 7, 'memory.usedPercent'],
@@ -32,9 +31,8 @@ export const QUERIES: Record<string, QueryDeclaration> = {
   },
   doctor: {
     need: ['status.read'],
-    shownAs: { VERDICT: (row) => (row.at('isAdvice').value() === true ? 'note' : undefined) },
     columns: [
-      ['VERDICT', 8, 'verdict', ['ok', 'warn', 'bad']],
+      ['VERDICT', 8, 'verdict', ['ok', 'note', 'warn', 'bad']],
       ['CHECK', 18, 'check', 'words'],
       ['MESSAGE', 0, 'message'],
     ],

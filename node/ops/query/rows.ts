@@ -1,7 +1,7 @@
 import type { QueryRow, QueryTopic } from './routes.ts'
 import { clipped, LEAST_OF_ID } from '../../base/cli/narrow.ts'
 import { folded, printable } from '../../base/cli/text.ts'
-import { cursorIn, fieldsForPeople, fieldsOf, UntrustedValue, type Field } from './fields.ts'
+import { cursorIn, fieldsOf, UntrustedValue, type Field } from './fields.ts'
 
 /** To fit a terminal, the IDS columns are shortened and the DROP columns are left out, in this order, as needed. */
 const IDS = ['CID', 'PEER']
@@ -22,8 +22,7 @@ export function queryHeader(what: QueryTopic, terminal?: number, chosen?: readon
 }
 
 function columnsOf(what: QueryTopic, terminal: number | undefined, chosen: readonly Field[] | undefined): Field[] {
-  const shown = chosen ?? (terminal === undefined ? undefined : fieldsForPeople(what))
-  const all = (shown ?? fieldsOf(what).filter(({ isUsual }) => isUsual)).filter(({ name }) => name !== 'node')
+  const all = (chosen ?? fieldsOf(what).filter(({ isUsual }) => isUsual)).filter(({ name }) => name !== 'node')
   if (terminal === undefined) return all
   let columns = all.map((field): Field =>
     IDS.includes(field.title)

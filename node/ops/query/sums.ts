@@ -8,9 +8,9 @@ const MAX_NAMED = 10
 const MAX_KINDS = 32
 
 /** The columns that hold a state. */
-const STATES = 'VERSION READY STATE STATUS IS VERDICT CHECK STABLE UPDATE CONNECTED PROBLEM'.split(' ')
+const STATES = 'VERSION READY STATE STEP STATUS IS VERDICT CHECK STABLE UPDATE CONNECTED PROBLEM'.split(' ')
 /** A sum names every state but the most common one, and that one too unless it is listed here. */
-const HARMLESS = '-,yes,ok,note,all,pinned,open,phase-locked,no lock,valid,idle,held,confirmed'.split(',')
+const HARMLESS = '-,yes,ok,note,all,pinned,open,in-step,phase-locked,no lock,valid,idle,held,confirmed'.split(',')
 
 interface Group {
   /** The number of rows. */

@@ -3,7 +3,7 @@ import type { Finding } from '../../base/host/findings.ts'
 import { asTypedHere, forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
-import { HEALTH_WORDS, judgeHealth, titleOfCheck } from './health.ts'
+import { HEALTH_WORDS, judgeHealth } from './health.ts'
 
 const MAX_TIPS = 3
 /** The indentation of the lines below a verdict. */
@@ -13,7 +13,7 @@ export const register: Register = (program, io) => {
   const command = program
     .command('doctor')
     .description('check this node, running or not, and suggest remedies; exit code 5 if something is wrong')
-    .option('--all', 'on a terminal, also list the advice and the checks that passed')
+    .option('--all', 'also list the advice and the checks that passed')
     .option('--bundle <file>', 'also write a support bundle, which contains no secrets')
     .action(async ({ all, bundle }: { all?: true; bundle?: string }) => {
       const [{ examine }, { writeBundle }] = await Promise.all([
@@ -29,8 +29,8 @@ export const register: Register = (program, io) => {
         io.note(`wrote ${bundle}`)
       }
       const shown = [...findings, ...incidents]
-      await io.document({ healthy, findings, ...(incidents.length > 0 && { incidents }) }, (width) =>
-        all || width === undefined ? report(io, shown, width) : summary(io, shown, width),
+      await io.document({ healthy, findings, ...(incidents.length > 0 && { incidents }) }, (width = Infinity) =>
+        (all ? report : summary)(io, shown, width),
       )
     })
   examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')
@@ -55,7 +55,7 @@ function summary(io: Io, findings: readonly Finding[], width: number): string {
   return `${report(io, problems, width)}\n${closing.join('\n')}`.trimStart()
 }
 
-function report(io: Io, findings: readonly Finding[], width: number | undefined): string {
+function report(io: Io, findings: readonly Finding[], width: number): string {
   const lines = (isRisk: true | undefined): string =>
     findings
       .map((one) => withoutRepeatedPlan(one, findings))
@@ -80,12 +80,11 @@ function markOf({ ok, remedy, isAdvice, isUnknown }: Finding): string {
   return isUnknown ? '?' : 'ok'
 }
 
-function describe(io: Io, finding: Finding, width: number | undefined): string {
+function describe(io: Io, finding: Finding, width: number): string {
   const { check, message, remedy, actions = [] } = finding
-  const title = width === undefined ? check : titleOfCheck(check)
   const lines = [
-    `${title}: ${message}`,
+    `${check}: ${message}`,
     ...(remedy === undefined ? [] : [asTypedHere(io, { text: remedy, actions })]),
-  ].flatMap((text) => folded(printable(text), (width ?? Infinity) - INDENT))
+  ].flatMap((text) => folded(printable(text), width - INDENT))
   return lines.map((line, index) => `${(index === 0 ? markOf(finding) : '').padEnd(INDENT)}${line}\n`).join('')
 }

@@ -21,6 +21,3 @@ export function judgeHealth(findings: readonly Finding[]): Health {
   const state = problems.length === 0 ? 'good' : problems[0]!.ok ? 'watch' : 'bad'
   return { state, problems, tips: [...new Set(findings.flatMap(({ tip }) => tip ?? []))] }
 }
-
-/** The names of the checks are released, and call the chain its record. */
-export const titleOfCheck = (check: string): string => check.replace(/^record\b/, 'chain')

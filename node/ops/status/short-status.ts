@@ -1,4 +1,4 @@
-// What `kairos status` shows on a terminal: a verdict, and one table of the nodes.
+// What `kairos status` shows: a verdict, and one table of the nodes.
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { clipped, narrowTable } from '../../base/cli/narrow.ts'
@@ -7,7 +7,7 @@ import type { DocumentOf } from '../../base/http/route.ts'
 import { listMembers } from '../../mesh/cell/index.ts'
 import { formatAddress, formatSeen, showPeerOverview } from '../../mesh/network/index.ts'
 import { formatT, showOverview, type SyncOverview } from '../../sensing/coherence/index.ts'
-import { HEALTH_WORDS, titleOfCheck, type Health } from './health.ts'
+import { HEALTH_WORDS, type Health } from './health.ts'
 import { showHealth } from './routes.ts'
 import type { StatusDocument } from './schemas.ts'
 import { describeMeshSync } from './sync-text.ts'
@@ -17,7 +17,7 @@ const MAX_PROBLEMS = 3
 const ROLES = { full: 'a full node', light: 'a light node', witness: 'a witness', relay: 'a relay' } as const
 const ROLE_ORDER = Object.keys(ROLES)
 
-/** A part is undefined if the role, the release or the token of the node does not give it. */
+/** A part is undefined if the role or the token of the node does not give it. */
 export interface MeshView {
   health: Health | undefined
   peers: DocumentOf<typeof showPeerOverview> | undefined
@@ -28,7 +28,7 @@ export interface MeshView {
 export async function loadMeshView(client: Client): Promise<MeshView> {
   const ifKnown = <T>(answer: Promise<T>): Promise<T | undefined> =>
     answer.catch((error: unknown) => {
-      if (!/^E_(FORBIDDEN|NO_ROUTE|NOT_IN_ROLE|NO_QUORUM|CELL_\w+)$/.test(codeOf(error))) throw error
+      if (!/^E_(FORBIDDEN|NOT_IN_ROLE|NO_QUORUM|CELL_\w+)$/.test(codeOf(error))) throw error
       return undefined
     })
   const [health, peers, sync, listed] = await Promise.all([
@@ -40,7 +40,7 @@ export async function loadMeshView(client: Client): Promise<MeshView> {
   return { health, peers, sync, members: listed?.members }
 }
 
-export function formatShortStatus(status: StatusDocument, view: MeshView, width: number): string {
+export function formatShortStatus(status: StatusDocument, view: MeshView, width = Infinity): string {
   const labelled = (label: string, text: string): string[] =>
     folded(printable(text), Math.max(20, width - 10)).map((line, at) => `${(at === 0 ? label : '').padEnd(10)}${line}`)
   const below = [
@@ -59,7 +59,7 @@ function formatVerdict(status: StatusDocument, health: Health | undefined, width
       ? [`${who}: ready; its health cannot be checked from here`]
       : [`${who}: not ready`, ...status.reasons.slice(0, MAX_PROBLEMS).map(indented)]
   const { state, problems } = health
-  const shown = problems.slice(0, MAX_PROBLEMS).map(({ check, message }) => `${titleOfCheck(check)}: ${message}`)
+  const shown = problems.slice(0, MAX_PROBLEMS).map(({ check, message }) => `${check}: ${message}`)
   const more = problems.length > shown.length ? `lists ${problems.length - shown.length} more, and ` : ''
   const next = state === 'good' ? [] : [`\`kairos doctor\` ${more}says what to do.`]
   return [`${who}: ${HEALTH_WORDS[state]}`, ...[...shown, ...next].map(indented)]

@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
 import { formatOverview } from './overview/screen.ts'
-import type { SyncOverview } from './overview/schema.ts'
 import { showCoherence, showOverview } from './routes.ts'
 import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
@@ -41,26 +40,14 @@ function registerLive(coherence: Command, io: Io): void {
         const document = await client.ask(showCoherence)
         const signal = document.reports.length === 0 ? undefined : await comparisonOf(client, document.signalName)
         const together = signal?.together ?? null
-        const overview = await askOverview(client, flags.clocks)
-        const text = (width: number | undefined): string => {
-          // The labelled lines and their table are released, so a pipe still gets them, and finds their rows first.
-          const isPipe = io.stdout.isTTY !== true && flags.clocks === undefined
-          const hasDetails = overview === undefined || isPipe || (io.isLong === true && overview.source === 'sensors')
-          const parts = [overview && formatOverview(overview, width), hasDetails && describe(document, signal, width)]
-          return (isPipe && document.reports.length > 0 ? parts.reverse() : parts).filter(Boolean).join('\n')
-        }
+        const overview = await client.ask(showOverview, flags.clocks ? { source: 'clocks' } : {})
+        const hasDetails = io.isLong && overview.source === 'sensors'
+        const text = (width: number | undefined): string =>
+          formatOverview(overview, width) + (hasDetails ? `\n${describe(document, signal, width)}` : '')
         return { document: { ...document, together, overview }, text }
       })
     })
   examples(command, 'kairos coherence', 'kairos coherence --clocks', 'kairos coherence --json')
-}
-
-/** @returns undefined if the running node is of an earlier release */
-async function askOverview(client: Client, wantsClocks: true | undefined): Promise<SyncOverview | undefined> {
-  return client.ask(showOverview, wantsClocks ? { source: 'clocks' } : {}).catch((error: unknown) => {
-    if (codeOf(error) !== 'E_NO_ROUTE' || wantsClocks) throw error
-    return undefined
-  })
 }
 
 /** @returns undefined if no site sends slots, or the node or the token cannot show them */
@@ -84,7 +71,7 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
         sync === null ? own(emissary ?? master) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`,
       ],
       ...(standing ? [['this node', lockStatusText(standing, document.reference)] as [string, string]] : []),
-      ['mesh', `${globalText(global)}${reports.length + cells.length === 0 ? '; this is of sensors only' : ''}`],
+      ['mesh', globalText(global)],
       ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),
       ['together', signal === undefined ? 'unknown (this node has no slots of two sites)' : togetherText(signal)],
     ],

@@ -146,7 +146,7 @@ const FILES: Record<string, Data> = {
       if (key && content && !stores) await cell.did(rejoin)
       if (key && content) return expectStored(cell, 'docs')
       await cell.says(stores ? 'folder status docs' : rejoin, new RegExp(remove))
-      if (!key) await cell.says('doctor', /no owner of folder/)
+      if (!key) await cell.says('doctor --all', /no owner of folder/)
       if (content) {
         const to = cell.newPath()
         await cell.did(`folder recover ${to} --key-file ${cell.path('docs.key')}`)
@@ -388,7 +388,7 @@ const OPERATIONS: Record<string, Data> = {
     },
     use: (cell) => cell.says('alert ls --json', /"ops"/),
   },
-  status: answers('doctor', /cell/),
+  status: answers('doctor --all', /cell/),
   admin: answers('config validate', /valid/),
   tasks: answers('task ls', /coherence history/),
   stable: answers('stable check', /The mesh is/),

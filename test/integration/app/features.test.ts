@@ -75,7 +75,7 @@ describe('the feature that docs/internals/adding-a-feature.md adds', () => {
   })
 
   it('shows a line in the status, which its periodic task has written', async () => {
-    expect(await kairos('status')).to.match(/^notes: +1 kept, checked 20\d\d-/m)
+    expect(await kairos('status', '-l')).to.match(/^notes: +1 kept, checked 20\d\d-/m)
   })
 
   it('obeys its key in the configuration', async () => {
@@ -102,8 +102,8 @@ describe('the feature that docs/internals/adding-a-feature.md adds', () => {
     expect(await asGuest('note', 'set', 'guests', 'were here')).to.equal(0)
     expect(await asGuest('note', 'set', 'door', 'is mine')).to.equal(8)
     let calls = ''
-    await until(async () => (calls = await kairos('journal', 'ls', '--kind', 'call')).includes('E_READ_ONLY'))
-    expect(calls).to.include('PUT /api/v1/notes/{key} {"subject":"door","caller":"owner","outcome":"ok"}')
+    await until(async () => (calls = await kairos('journal', 'ls', '--kind', 'call', '--json')).includes('E_READ_ONLY'))
+    expect(calls).to.include('"PUT /api/v1/notes/{key}","data":{"subject":"door","caller":"owner","outcome":"ok"}')
     expect(calls).to.include('{"subject":"guests","caller":"guest","outcome":"ok"}')
     expect(calls).to.include('{"subject":"door","caller":"guest","outcome":"E_READ_ONLY"}')
   })
@@ -137,11 +137,11 @@ describe('the feature that docs/internals/adding-a-feature.md adds', () => {
 
   it('can make the node not ready', async () => {
     await kairos('note', 'set', 'maintenance', 'on')
-    const { code, stdout } = await run('status')
+    const { code, stdout } = await run('status', '-l')
     expect(code).to.equal(5)
     expect(stdout).to.include('the cell is under maintenance')
     await kairos('note', 'set', 'maintenance', 'off')
-    await kairos('status')
+    await kairos('status', '-l')
   })
 
   it('publishes its events, and reaches another node by gossip and by query', async function () {

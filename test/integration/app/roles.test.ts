@@ -58,26 +58,26 @@ describe('a mesh with a node of each role', () => {
       expect(status).to.match(/^\w+ +full +127\.0\.0\.1 /m)
       expect(status.trimEnd().split('\n').length - 6, status).to.be.at.most(6)
       expect(await onTerminal(node, 'query', 'status')).to.match(/T_GLOBAL +MADE FROM\n.* clocks\n/)
-      expect(await onTerminal(node, 'status', '-l')).to.match(/^mesh coherence: /m)
+      expect(await onTerminal(node, 'status', '-l'))
+        .to.match(/^T_global: /m)
+        .and.not.include('coherence:')
       const doctor = await onTerminal(node, 'doctor')
       expect(doctor).to.match(/^No problems found: all is well\.\n/)
       expect(doctor.trimEnd().split('\n').length, doctor).to.be.at.most(4)
       expect(await stage.did(node, ['doctor'])).not.to.match(/^(WARN|BAD)/m)
     })
 
-  it('shows no warning in a query of all doctors, whose JSON keeps the released verdict', async () => {
+  it('shows no warning in a query of all doctors, whose advice is a note in JSON too', async () => {
     const line = ['query', 'doctor', '--all']
     expect(await stage.did('one', line))
       .to.match(/^one +note +backup /m)
       .and.not.match(/^\w+ +(warn|bad) /m)
-    expect(await stage.did('one', [...line, '--where', 'verdict=warn', '--json'])).to.contain('"verdict":"warn"')
+    expect(await stage.did('one', [...line, '--where', 'verdict=note', '--json'])).to.contain('"verdict":"note"')
   })
 
-  it('lists the nodes without a vote among the members, beside the table that programs read', async () => {
-    const { stdout, stderr } = await stage.kairos('one', ['members'])
-    expect(stdout.trim().split('\n')).to.have.length(3)
-    const shown = await onTerminal('one', 'members')
-    for (const role of ROLES) for (const text of [stderr, shown]) expect(text).to.contain(role)
+  it('lists the nodes without a vote among the members', async () => {
+    for (const text of [await stage.did('one', ['members']), await onTerminal('one', 'members')])
+      for (const role of ROLES) expect(text).to.contain(role)
   })
 
   for (const node of ['one', 'two', 'light', 'witness'])
@@ -103,8 +103,7 @@ describe('a mesh with a node of each role', () => {
   it('lists the pins that a light node keeps by itself after those of its cell', async () => {
     const scene = Object.assign(new Scene(stage), { node: 'light' })
     await scene.did('pin', 'add', await scene.content(), '--local', '--name', 'mine')
-    expect(await onTerminal('light', 'pin', 'ls')).to.match(/\nOn this node only:\n.*\nbaf\w+ +mine /)
-    expect((await stage.kairos('light', ['pin', 'ls'])).stderr).to.contain('pin ls --local')
+    expect(await scene.did('pin', 'ls')).to.match(/\nOn this node only:\n.*\nbaf\w+ +mine /)
   })
 
   for (const verb of reading)
@@ -120,7 +119,7 @@ describe('a mesh with a node of each role', () => {
           if (/E_(PIN|FOLDER)_UNKNOWN/.test(stderr)) return expect(stderr).to.match(/here|this (device|node)/)
           if (OF_ONE_NODE.test(verb)) return [0, 5].includes(code!)
           const full = await stage.kairos('one', line)
-          return code === full.code && steady(stdout) === steady(full.stdout)
+          return code === full.code && steady(stdout.split('\nOn this node only:')[0]) === steady(full.stdout)
         })
     })
 

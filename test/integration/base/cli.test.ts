@@ -78,7 +78,7 @@ describe('command line', () => {
     it('5: unhealthy', async () => {
       const status = await (await import('../../helpers/api/fake-operations.ts')).fakeOperations().status()
       const { path } = await node({ status: async () => ({ ...status, ready: false, reasons: ['no peer'] }) })
-      const result = await kairos(['status', '--path', path])
+      const result = await kairos(['status', '-l', '--path', path])
       expect(result.code).to.equal(5)
       expect(result.stdout).to.match(/ready: +no: no peer/)
     })

@@ -209,7 +209,7 @@ describe('search on a node', () => {
       await writeFile(file, readFileSync(file).subarray(0, -900))
     await cell.run('a')
     expect(await found('restored')).to.deep.equal(['@handbook/ops/recovery.md'])
-    expect((await cell.stage.kairos('a', ['doctor'])).stdout).to.match(/search: .*only by name/)
+    expect((await cell.stage.kairos('a', ['doctor', '--all'])).stdout).to.match(/search: .*only by name/)
     await cell.end('a')
     const segments = globSync(path('a', 'search', '*', '*'))
     for (const file of segments) await writeFile(file, readFileSync(file).fill(1, 0, 1))

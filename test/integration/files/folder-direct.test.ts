@@ -68,7 +68,7 @@ describe('two laptops whose desktop is off', function () {
     assert.match(stdout, /Changes that wait:\n {2}old: it was deleted or renamed here/)
     assert.doesNotMatch(stdout, /in sync/)
     assert.match(
-      (await stage.kairos('ash', ['doctor'])).stdout,
+      (await stage.kairos('ash', ['doctor', '--all'])).stdout,
       /waiting for desk, and syncs directly with bay meanwhile/,
     )
     const { state, levelWith } = await row('bay')

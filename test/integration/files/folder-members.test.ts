@@ -75,7 +75,7 @@ describe('a folder that is shared beyond its owner', function () {
     assert.ok((await did('alpha', 'member', 'rm', tablet, '--stolen')).includes(`folder unshare photos ${tablet}`))
     const advice = RegExp(`still has the folder's key; run .kairos folder unshare \\w+ ${tablet}`)
     assert.match(await did('alpha', 'folder', 'status', 'photos'), advice)
-    const findings = async () => (await mesh.stage.kairos('alpha', ['doctor'])).stdout
+    const findings = async () => (await mesh.stage.kairos('alpha', ['doctor', '--all'])).stdout
     assert.match(await findings(), RegExp(`still has the key of folder.*folder\\s+unshare\\s+\\w+\\s+${tablet}`, 's'))
     await did('alpha', 'folder', 'unshare', 'photos', tablet)
     assert.doesNotMatch(await findings(), /still has the key of folder/)

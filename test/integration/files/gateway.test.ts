@@ -360,7 +360,7 @@ describe('the gateway of a cell', () => {
     const set = await stage.kairos('two', ['name', 'set', 'shop', `${uploaded.cid}`])
     expect([set.code, set.stderr.includes('keeps its old version')]).to.deep.equal([0, true])
     await eventually('the leader warns', async () => {
-      const said = await Promise.all(['one', 'two'].map((node) => stage.kairos(node, ['doctor'])))
+      const said = await Promise.all(['one', 'two'].map((node) => stage.kairos(node, ['doctor', '--all'])))
       return said.some(({ stdout }) => /keeps its old version|more names are held back/.test(stdout))
     })
     expect((await get(`${address}/index.html`)).text).to.equal('<h1>home</h1>')

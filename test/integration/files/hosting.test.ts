@@ -81,7 +81,7 @@ describe('copies at another operator, while the chain is halted', () => {
     const [before, large] = [await usedBytes(), await added(randomBytes(2 * MIB))]
     expect(await refused('alpha', 'pin', 'add', large, '--with', 'beta', '--wait')).to.include('E_HOST_FULL')
     expect([await usedBytes(), await isAtHost(large), await isAtHost(first)]).to.deep.equal([before, false, true])
-    expect((await mesh.stage.kairos('alpha', ['doctor'])).stdout).to.match(/hosted copies.*beta has/)
+    expect((await mesh.stage.kairos('alpha', ['doctor', '--all'])).stdout).to.match(/hosted copies.*beta has/)
     await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB')
     await eventually('the copy is made', async () => (await copyOf(large))?.state === 'held')
   })
@@ -93,7 +93,7 @@ describe('copies at another operator, while the chain is halted', () => {
       return found?.fault && found.state === 'held' ? found : undefined
     })
     expect(copy.fault!.message).to.include('beta')
-    expect((await mesh.stage.kairos('alpha', ['doctor'])).stdout).to.match(/hosted copies.*beta/)
+    expect((await mesh.stage.kairos('alpha', ['doctor', '--all'])).stdout).to.match(/hosted copies.*beta/)
   })
 
   it('name a host whose disk has altered a block, until and after it is repaired', async () => {

@@ -63,6 +63,6 @@ describe('the pin of a model, on a full and a light node', function () {
   it('is named by doctor after the owner has removed it', async () => {
     await did('full', `pin rm ${model}`)
     await did('full', 'pin rm @tiny')
-    expect((await stage.kairos('full', ['doctor'])).stdout).to.include('removed pins of model tiny')
+    expect((await stage.kairos('full', ['doctor', '--all'])).stdout).to.include('removed pins of model tiny')
   })
 })

@@ -103,7 +103,7 @@ describe('a full node that leaves while repair is off at the leader', () => {
       [false, 1],
       [false, 1],
     ])
-    const doctor = await cell.stage.kairos(await cell.leader(), ['doctor'])
+    const doctor = await cell.stage.kairos(await cell.leader(), ['doctor', '--all'])
     expect(doctor.stdout).to.match(
       /^WARN {2}pin repair: off \(this node leads the cell\)\n +run `kairos --path \S+ config set pins.repair/m,
     )

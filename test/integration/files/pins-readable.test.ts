@@ -49,7 +49,7 @@ describe('a copy that is given up for one that has rotted', function () {
     const { first } = await pinned('light', ['a'])
     const isWhole = await rot(cell.stage.path('a'), first)
     await nodes.gc('light')
-    assert.match((await cell.stage.kairos('light', ['doctor'])).stdout, /damaged\s+or\s+missing\s+on\s+a/)
+    assert.match((await cell.stage.kairos('light', ['doctor', '--all'])).stdout, /damaged\s+or\s+missing\s+on\s+a/)
     await isFreed('light')
     assert.ok(await isWhole())
     await cell.end('light')
@@ -65,7 +65,7 @@ describe('a copy that is given up for one that has rotted', function () {
     await mkdir(file)
     await cell.stage.did('a', ['members', 'drain', 'c'])
     await eventually('doctor says why', async () =>
-      /pin handover/.test((await cell.stage.kairos('c', ['doctor'])).stdout),
+      /pin handover/.test((await cell.stage.kairos('c', ['doctor', '--all'])).stdout),
     )
     const { stderr } = await cell.stage.kairos('c', ['leave', '--yes', '--drain-timeout', '1s'])
     assert.match(stderr, /did not move elsewhere: .*\bb\b/)

@@ -27,7 +27,7 @@ describe('nodes that come to a chain whose old epochs are pruned', () => {
   const prune = async (): Promise<void> => mesh.reach((await height()) + KEEP + 2, ['one'])
   const members = async (): Promise<string[]> =>
     (await mesh.validators('one')).operators[0]!.members.map(({ name }) => name).sort()
-  const doctor = () => mesh.stage.kairos('one', ['doctor'])
+  const doctor = () => mesh.stage.kairos('one', ['doctor', '--all'])
 
   async function counts(name: string): Promise<void> {
     const from = (await height()) + 2

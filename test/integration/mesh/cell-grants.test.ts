@@ -66,7 +66,7 @@ describe('grants and generations in a mesh of two operators', () => {
     await did('three', 'cell', 'recover', '--yes')
     await mesh.run('three')
     await eventually('the cell has heard of it', async () =>
-      (await mesh.stage.kairos('two', ['doctor'])).stdout.includes('three runs a later generation'),
+      (await mesh.stage.kairos('two', ['doctor', '--all'])).stdout.includes('three runs a later generation'),
     )
     await mesh.join('friend', 'three', 'light')
     await mesh.run('friend')

@@ -62,7 +62,7 @@ describe('the cell on the command line, with real nodes', () => {
       expect(cells[0]?.voters).to.have.members(FULL)
     }
     expect(await stage.did('two', ['members'])).to.match(/^PEER +NAME +RAFT ID .*LABELS$/m)
-    expect(await stage.did('two', ['status'])).to.match(/^cell: +home, \w+, led by \w+ \(3 voters; term \d+/m)
+    expect(await stage.did('two', ['status', '-l'])).to.match(/^cell: +home, \w+, led by \w+ \(3 voters; term \d+/m)
     expect(await stage.did('two', ['cell', 'status'])).to.match(/^voters: +\w+, \w+, \w+$/m)
   })
 
@@ -173,7 +173,7 @@ describe('the cell on the command line, with real nodes', () => {
     expect(await stage.did('three', ['leave', '--yes'])).to.equal('left cell home, stopped\n')
     expect((await running.get('three')!.end).code).to.equal(0)
     await voting('one', 'two')
-    const doctor = await stage.did('one', ['doctor'])
+    const doctor = await stage.did('one', ['doctor', '--all'])
     expect(doctor).to.match(/^note {2}cell voters: 2 voters: .*\n +invite a third full node, or .*member sleeps/m)
   })
 

@@ -95,10 +95,10 @@ describe('a cell that has lost its majority', () => {
     expect(Number(again.sequence)).to.be.greaterThan(Number(published.sequence) + 1_000_000)
     const late = await tried('late', 'join', openTicket, '--name', 'late', '--at', cell.address('b'))
     expect(late.stderr).to.include('E_TICKET_VOID')
-    const { stdout: findings } = await tried('b', 'doctor')
+    const { stdout: findings } = await tried('b', 'doctor', '--all')
     expect(findings).to.match(/generation 1 left (a, c|c, a) behind/)
     expect(findings).not.to.include('no peer is connected')
-    expect((await tried('b', 'status')).stdout).not.to.include('no peer is connected')
+    expect((await tried('b', 'status', '-l')).stdout).not.to.include('no peer is connected')
   })
 
   it('pauses writes while old members run a second history, until the operator keeps one', async () => {

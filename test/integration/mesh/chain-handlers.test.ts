@@ -61,7 +61,7 @@ describe('the chain on the command line, with real nodes', () => {
     expect(chain).to.include({ role: 'validator', operators: 1, toleratedFaults: 0, trust: 'genesis', problem: null })
     expect(chain.t).to.have.length(2)
     await atHeight('one', chain.height + 1)
-    expect(await stage.did('one', ['status'])).to.match(
+    expect(await stage.did('one', ['status', '-l'])).to.match(
       /^chain: +epoch \d+ of 20\S+, .*validator[^]*^T_global: .*clocks/m,
     )
     for (const name of ['light', 'relay']) expect((await chainOf(name))!.role).to.equal('follower')
@@ -188,8 +188,8 @@ describe('the chain on the command line, with real nodes', () => {
   it('is in metrics, events and the findings of doctor', async () => {
     const { findings } = JSON.parse((await stage.kairos('one', ['doctor', '--json'])).stdout) as { findings: Finding[] }
     const of = (check: string) => findings.find((finding) => finding.check === check)
-    expect(of('record')).to.deep.include({ ok: true })
-    expect(of('record operators')?.remedy).to.contain('validator move operator')
+    expect(of('chain')).to.deep.include({ ok: true })
+    expect(of('chain operators')?.remedy).to.contain('validator move operator')
     const asked = await request('one', '/metrics')
     expect(Number(/^kairos_mesh_height_count (\d+)$/m.exec(asked)?.[1])).to.be.greaterThan(2)
     expect(asked).to.match(/^kairos_mesh_finality_duration_seconds_count [1-9]/m)

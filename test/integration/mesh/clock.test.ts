@@ -41,7 +41,7 @@ describe('a node that is started once with its clock far ahead', () => {
     const ahead = await stage.runApart('one', [], { env: clockOff(365 * DAY_MINUTES) })
     await nextEpoch()
     expect((await finding()).message).to.include('jumped 365 days ahead')
-    expect(await finding('record clock')).to.include({ ok: true })
+    expect(await finding('chain clock')).to.include({ ok: true })
     expect((await stage.kairos('one', ['invite'])).stderr).to.match(/E_CLOCK_UNTRUSTED[^]*time trust/)
     await ahead.stop()
 
@@ -71,7 +71,7 @@ describe('a node that is started once with its clock far ahead', () => {
     expect(await stage.did('stranger', ['epoch', 'verify', stage.path('epoch'), '--genesis', meshId])).to.match(
       /break:/,
     )
-    for (const name of ['clock', 'record clock']) expect(await finding(name)).to.include({ ok: true })
+    for (const name of ['clock', 'chain clock']) expect(await finding(name)).to.include({ ok: true })
     const { addresses } = await stage.json('one', ['id'])
     const refused = await stage.kairos('late', ['join', early, '--at', addresses[0], '--name', 'late', ...PROFILE])
     expect(refused.stderr).to.include('E_TICKET_')

@@ -109,7 +109,7 @@ describe('kairos https setup', () => {
     await eventually('the router forwards the port', async () =>
       (await stage.kairos('a', ['doctor', '--json'])).stdout.includes(`forwards its port ${port}`),
     )
-    expect(await stage.did('a', ['status']))
+    expect(await stage.did('a', ['status', '-l']))
       .to.include(`https://localhost:${port}`)
       .and.not.include('without a valid')
     expect(authority.orders).to.equal(3)

@@ -49,7 +49,7 @@ describe('two validators, the second of which has its clock half a second ahead'
 
   it('show the clock in doctor, status and metrics', async () => {
     expect(await finding('mesh clock')).to.include({ ok: true })
-    expect((await stage.kairos('two', ['status'])).stdout).to.match(/time: .*±/)
+    expect((await stage.kairos('two', ['status', '-l'])).stdout).to.match(/time: .*±/)
     expect(await mesh.metrics('two')).to.match(/^kairos_time_host_offset_seconds 0\.[123]/m)
   })
 

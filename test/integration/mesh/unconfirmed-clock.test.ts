@@ -47,7 +47,7 @@ describe('a lone node whose clock is unconfirmed', () => {
   }
 
   async function expectUnconfirmedClock(): Promise<void> {
-    const { stdout, stderr } = await stage.kairos('one', ['status'])
+    const { stdout, stderr } = await stage.kairos('one', ['status', '-l'])
     expect(stdout + stderr).to.include('the clock is unconfirmed')
     expect(await refusal('time', 'stamp', stage.path('calendar'), '-o', '-')).to.include('E_CLOCK_UNTRUSTED')
     expect(await refusal('token', 'create', 'late', '--allow', 'kv.read')).to.include('E_CLOCK_UNTRUSTED')

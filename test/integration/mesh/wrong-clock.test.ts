@@ -51,7 +51,7 @@ describe('two sites that hear the same wave', () => {
       async () => ((await document(stage.path('two'), 'time')).boundMs ?? Infinity) < 100,
     )
     await eventually('doctor names the clock', async () =>
-      /machine clock.*is \d+ ms ahead/.test((await stage.kairos('two', ['doctor'])).stdout),
+      /machine clock.*is \d+ ms ahead/.test((await stage.kairos('two', ['doctor', '--all'])).stdout),
     )
     await eventually(
       'both report, and the mesh is coherent',

@@ -19,7 +19,7 @@ describe('backup and restore', () => {
   const add = async (node: string, input: string) =>
     (await stage.did(node, ['add', '-Q', '-', '--pin', '--wait'], { input })).trim()
   const publish = async (node: string) => /k51\w+/.exec(await stage.did(node, ['name', 'publish', 'site']))![0]
-  const doctor = async () => /^.*backup: .*$/m.exec(await stage.did('one', ['doctor']))![0]
+  const doctor = async () => /^.*backup: .*$/m.exec(await stage.did('one', ['doctor', '--all']))![0]
   const height = async (node: string) =>
     (await stage.kairos(node, ['epoch', 'ls', '--json'])).stdout.match(/"height": ?(\d+)/)?.[1] ?? '0'
 

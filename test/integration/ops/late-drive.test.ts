@@ -30,7 +30,7 @@ describe('a node on drives that are mounted late', () => {
     const refusal = await stage.refusal('a')
     expect(refusal.code).to.equal(4)
     expect(refusal.stderr).to.include('mount it')
-    expect((await stage.kairos('a', ['doctor'])).stdout).to.match(/^BAD +directory: .*\n.*mount it.*\n$/)
+    expect((await stage.kairos('a', ['doctor'])).stdout).to.match(/^BAD +directory: .*\n.*mount it.*\n\nFound 1 fault/)
     const child = startKairos(['--path', root, 'run', '--wait'])
     stage.watch(child)
     let said = ''

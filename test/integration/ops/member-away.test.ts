@@ -4,7 +4,7 @@ import { eventually } from '../../helpers/processes.ts'
 
 describe('a cell of three whose founder is away', () => {
   let cell: RealCell
-  const doctor = async (name: string) => (await cell.stage.kairos(name, ['doctor'])).stdout
+  const doctor = async (name: string) => (await cell.stage.kairos(name, ['doctor', '--all'])).stdout
 
   before(async () => {
     cell = await RealCell.of(3)
@@ -30,6 +30,8 @@ describe('a cell of three whose founder is away', () => {
     await cell.run('a')
     await eventually('a knows', async () => /cell: [bc] says that this node was removed/.test(await doctor('a')))
     expect(await doctor('a')).not.to.match(/lost for good, run `kairos [^`]*recover`/)
-    expect((await cell.stage.kairos('a', ['status'])).stdout).to.match(/^warning: +[bc] refused this node: the node/m)
+    expect((await cell.stage.kairos('a', ['status', '-l'])).stdout).to.match(
+      /^warning: +[bc] refused this node: the node/m,
+    )
   })
 })

@@ -168,7 +168,9 @@ describe('the replacement of a member', function () {
     const { id } = await mesh.json('tablet', 'folder', 'status', 'notes')
     await mesh.did('tablet', 'leave', '--yes')
     const finding = `no owner of folder ${id.slice(0, 12)}`
-    await eventually('doctor names it', async () => (await mesh.kairos('two', 'doctor')).stdout.includes(finding))
+    await eventually('doctor names it', async () =>
+      (await mesh.kairos('two', 'doctor', '--all')).stdout.includes(finding),
+    )
     await mesh.succeeds('two', 'folder', 'recover', `${notes}-saved`, '--key-file', key)
     expect(await readFile(`${notes}-saved/todo.txt`, 'utf8')).to.equal('move house')
   })

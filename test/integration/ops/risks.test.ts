@@ -23,7 +23,7 @@ describe('kairos doctor on what would be lost with this machine', () => {
   it('names everything that a lone node holds alone, and is still healthy', async () => {
     const all = ['right to invite', 'right to found', 'cell quorum', 'chain quorum', 'single copies', 'backup']
     expect(await warned('one')).to.have.members(all)
-    expect(await stage.did('one', ['doctor'])).to.match(/If this machine died now:\n[^]*such as diary/)
+    expect(await stage.did('one', ['doctor', '--all'])).to.match(/If this machine died now:\n[^]*such as diary/)
   })
 
   it('drops each warning when its remedy is followed', async () => {

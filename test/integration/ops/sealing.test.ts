@@ -93,7 +93,7 @@ describe('a sealed node key', () => {
     const sealed = await stage.run('one')
     expect(await stage.did('one', ['signal', 'ls'])).to.include('grid')
     expect(await stage.did('one', ['key', 'export'])).to.equal(exported)
-    expect((await stage.kairos('one', ['doctor'])).stdout).to.include('sealed with the TPM')
+    expect((await stage.kairos('one', ['doctor', '--all'])).stdout).to.include('sealed with the TPM')
     const args = ['backup', '--secrets', '-o', stage.path('one.backup')]
     await eventually('a backup', async () => (await stage.kairos('one', args)).code === 0)
     await sealed.stop()
@@ -125,7 +125,7 @@ describe('a sealed node key', () => {
     const before = await readFile(keyFile(), 'utf8')
     await tpm.measure(7)
     expectRefused(await stage.refusal('one'), /PCR 7 has changed[^]*key unseal --backup/)
-    expect((await stage.kairos('one', ['doctor'])).stdout).to.include('E_KEY_SEALED')
+    expect((await stage.kairos('one', ['doctor', '--all'])).stdout).to.include('E_KEY_SEALED')
     expect(await readFile(keyFile(), 'utf8')).to.equal(before)
     await sealWithTpm()
     expect(await counters()).to.equal(1)

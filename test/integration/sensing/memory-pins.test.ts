@@ -50,7 +50,7 @@ describe('the pins of memory', () => {
     // The counts do not wait for the index of the pinset, but this listing does.
     await says('one', 'pin ls --metadata kind=memory --json', new RegExp(root.cid))
     assert.deepEqual((await listAndCount()).slice(0, 2), before.slice(0, 2))
-    await says('one', 'doctor', /pinned memory.* from 20/)
+    await says('one', 'doctor --all', /pinned memory.* from 20/)
     assert.match(await did('one', `memory ${taken.cid}`), /signer: +one\n/)
     const shared = await json('one', 'memory snapshot --note open --share-note')
     assert.equal((await json('one', `memory ${shared.cid}`)).note, 'open')

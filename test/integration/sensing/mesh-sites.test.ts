@@ -92,7 +92,7 @@ describe('three sites of one cell that are 120° apart', () => {
     await mesh.kill('three')
     await epochThat('lacks a third', ({ decision }) => decision.reporting === 2 / 3)
     await eventually('doctor names it', async () =>
-      (await mesh.stage.kairos('one', ['doctor'])).stdout.includes('silent and count as zero: three'),
+      (await mesh.stage.kairos('one', ['doctor', '--all'])).stdout.includes('silent and count as zero: three'),
     )
     await eventually('it is removed', async () => (await remove()).code === 0)
     await epochThat('is whole with two', ({ reports, decision }) => reports === 2 && decision.reporting === 1)

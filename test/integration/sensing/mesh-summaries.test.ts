@@ -20,7 +20,7 @@ describe('a mesh that switches to summaries by cell', () => {
   const alphaIn = ({ summaries = [] }: EpochDocument) => summaries.find(({ cell }) => cell === 'alpha')
   const doctorSays = (name: string, text: RegExp) =>
     eventually(`doctor on ${name} says ${text}`, async () =>
-      text.test((await mesh.stage.kairos(name, ['doctor'])).stdout),
+      text.test((await mesh.stage.kairos(name, ['doctor', '--all'])).stdout),
     )
 
   before(async function () {

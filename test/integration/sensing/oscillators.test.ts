@@ -28,7 +28,7 @@ describe('oscillators and acting, on a full and a light node', function () {
       .split('\n')
       .map((one) => JSON.parse(one))
   }
-  const journal = (node) => stage.did(node, ['journal', 'ls', '--from', '10m', '--kind', 'event'])
+  const journal = (node) => stage.did(node, ['journal', 'ls', '--from', '10m', '--kind', 'event', '--json'])
   const push = ({ url, token }, lines) =>
     fetch(url, { method: 'POST', body: lines.join('\n'), headers: { authorization: `Token ${token}` } })
 
@@ -40,8 +40,8 @@ describe('oscillators and acting, on a full and a light node', function () {
     const [first, second] = await Promise.all(['one', 'two'].map((node) => watched(node, 'pulse --beats -n 4')))
     const phaseOf = (rows) => rows.findLast(({ type }) => type === 'beat').time % 1000
     expect(phaseOf(first)).to.be.closeTo(phaseOf(second), 1).and.within(520, 895)
-    await eventually('the journal has the lock', async () => / lock .*"locked":true/.test(await journal('one')))
-    expect(await journal('one')).not.to.contain(' beat ')
+    await eventually('the journal has the lock', async () => /"lock".*"locked":true/.test(await journal('one')))
+    expect(await journal('one')).not.to.contain('"beat"')
     expect(await stage.did('one', ['signal', 'pulse'])).to.match(
       /\ntwo +0\.0°.*oscillator, locked\n[^]*oscillators: phase-locked/,
     )
@@ -80,7 +80,7 @@ describe('oscillators and acting, on a full and a light node', function () {
     expect(await phase('one')).to.be.closeTo(before, 1)
     await stage.did('two', ['signal', 'rm', 'pulse'])
     await eventually('one is alone', async () => (await shown('one', 'pulse')).sites.length === 1)
-    await eventually('the journal has the loss', async () => / lock .*"locked":false/.test(await journal('one')))
+    await eventually('the journal has the loss', async () => /"lock".*"locked":false/.test(await journal('one')))
   })
 
   it('leave a signal reachable that is named watch, and name a signal that does not exist', async () => {
@@ -109,7 +109,7 @@ describe('oscillators and acting, on a full and a light node', function () {
       return (await shown('two', 'mains')).oscillators.followsSensors
     })
     expect((await shown('two', 'mains')).oscillators.nextBeat.time % 20).to.be.closeTo(5, 0.1)
-    const losses = (await journal('one')).match(/ collapse .*"collapsed":false.*"sampleTime":\d/g)
+    const losses = (await journal('one')).match(/"collapse".*"collapsed":false.*"sampleTime":\d/g)
     expect(losses).to.have.length(5)
   })
 
@@ -119,11 +119,11 @@ describe('oscillators and acting, on a full and a light node', function () {
     await add('two', `lamp --oscillator --rhythm 2Hz --publish mqtt://user:secret@127.0.0.1:${port}/hall/lamp`)
     await add('one', 'lamp --oscillator --rhythm 2Hz')
     await eventually('doctor warns', async () =>
-      /signal lamp: cannot reach the broker/.test((await stage.kairos('two', ['doctor'])).stdout),
+      /signal lamp: cannot reach the broker/.test((await stage.kairos('two', ['doctor', '--all'])).stdout),
     )
-    expect(JSON.stringify(await shown('two', 'lamp')) + (await stage.did('two', ['journal', 'ls']))).not.to.contain(
-      'secret',
-    )
+    expect(
+      JSON.stringify(await shown('two', 'lamp')) + (await stage.did('two', ['journal', 'ls', '--json'])),
+    ).not.to.contain('secret')
     const stop = await startMosquitto(stage.path('mosquitto.conf'), port)
     const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, { reconnectPeriod: 0 })
     try {

@@ -43,7 +43,7 @@ describe('kept readings of a full and two light sites', function () {
     for (const batch of batches) expect((await pushLines(stage, node, name, batch)).status).to.equal(204)
   }
   const stored = (prefix) => storedReadings(stage, 'full', prefix)
-  const doctor = async (node) => (await stage.kairos(node, ['doctor'])).stdout
+  const doctor = async (node) => (await stage.kairos(node, ['doctor', '--all'])).stdout
 
   it('stores batches that come newest first, late or twice exactly once', async () => {
     const readings = someReadings(HOUR_AGO_MS, 600)

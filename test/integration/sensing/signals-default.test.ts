@@ -55,7 +55,7 @@ describe('the signal default, from sensors without times', function () {
 
   it('is named as stalled when a sensor stops and keeps its pipe open', async () => {
     clearInterval(sensors[1])
-    const doctor = async (node) => (await stage.kairos(node, ['doctor'])).stdout
+    const doctor = async (node) => (await stage.kairos(node, ['doctor', '--all'])).stdout
     await eventually('its node says so', async () => /^WARN +signal: stalled/m.test(await doctor('two')))
     await eventually('the other node says so', async () => /signal default: stalled at two/.test(await doctor('one')))
   })

@@ -68,7 +68,9 @@ describe('a journal that is changed while its node is off', () => {
     await running.liar.stop()
     await edit('liar', 'kairos:chain', 'kairos:other')
     await stage.run('liar', ENV)
-    expect((await stage.kairos('liar', ['doctor'])).stdout).to.match(/journal of this node was rewritten: its first/)
+    expect((await stage.kairos('liar', ['doctor', '--all'])).stdout).to.match(
+      /journal of this node was rewritten: its first/,
+    )
     expect((await told('rewritten/liar')).body).to.include('liar signed a journal that contradicts')
     await eventually('the node has begun another journal', async () => (await status('liar')).earlierFault)
   })

@@ -44,7 +44,7 @@ describe('client certificates', () => {
 
   it('are announced as missing by doctor while etcd.port has none to offer', async () => {
     expect(await outcome(requestJson(`${urls.b}/version`))).to.include('before secure TLS connection')
-    expect((await cell.stage.kairos('b', ['doctor'])).stdout).to.include('--certificate')
+    expect((await cell.stage.kairos('b', ['doctor', '--all'])).stdout).to.include('--certificate')
   })
 
   it('are written with a private key, last a year, and replace no file', async () => {

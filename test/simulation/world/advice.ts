@@ -80,7 +80,7 @@ async function follow(world: World, order: Order, attempt: number, used: string[
 
 /** A node that does not start comes first, then the cell, and then the rest. */
 function urgencyOf({ node, source }: Complaint): number {
-  const rank = ['run', 'known members', 'cell', 'record', ''].findIndex((start) => source.startsWith(start))
+  const rank = ['run', 'known members', 'cell', 'chain', ''].findIndex((start) => source.startsWith(start))
   return rank + (isFull(node) ? 0 : 5)
 }
 

@@ -23,7 +23,7 @@ describe('the report of doctor', () => {
   })
 
   it('keeps such a command while only the chain has stopped', async () => {
-    const [, other] = await withPlan([diagnosed(bad('record quorum', 'no quorum', 'wait')), copies], diagnosis)
+    const [, other] = await withPlan([diagnosed(bad('chain quorum', 'no quorum', 'wait')), copies], diagnosis)
     expect(other).to.deep.equal(copies)
   })
 })

@@ -45,27 +45,27 @@ describe('doctor on the chain', () => {
   const problem = { code: 'E_MESH_WAL_DAMAGED', message: 'its log is damaged', hint: 'wait' }
   const later = { now: NOW + 120_000 }
   const BAD: [what: string, check: string, state: Parameters<typeof checked>, message: RegExp, remedy: RegExp][] = [
-    ['a problem', 'record', [{ problem }], /its log is damaged \(E_MESH_WAL_DAMAGED\)/, /^wait$/],
-    ['that it lags', 'record', [{ behind: 500 }], /500 behind/, /catches up/],
-    ['no quorum', 'record quorum', [{}, set('alpha-2', 'alpha-3')], /alpha-2, alpha-3 .*66 %/, /start validators/],
-    ['a third that is away', 'record quorum', [{}, set('alpha-2')], /no quorum .*33 %/, /start validators/],
-    ['a clock behind', 'record clock', [{}, set(), { now: NOW - 60_000 }], /59 s behind/, /NTP/],
-    ['a clock ahead, or silence', 'record clock', [{}, set(), later], /121 s old .* ahead, or/, /NTP.*validators/],
+    ['a problem', 'chain', [{ problem }], /its log is damaged \(E_MESH_WAL_DAMAGED\)/, /^wait$/],
+    ['that it lags', 'chain', [{ behind: 500 }], /500 behind/, /catches up/],
+    ['no quorum', 'chain quorum', [{}, set('alpha-2', 'alpha-3')], /alpha-2, alpha-3 .*66 %/, /start validators/],
+    ['a third that is away', 'chain quorum', [{}, set('alpha-2')], /no quorum .*33 %/, /start validators/],
+    ['a clock behind', 'chain clock', [{}, set(), { now: NOW - 60_000 }], /59 s behind/, /NTP/],
+    ['a clock ahead, or silence', 'chain clock', [{}, set(), later], /121 s old .* ahead, or/, /NTP.*validators/],
     [
       'its own key permanently removed',
-      'record key',
+      'chain key',
       [{}, { ...set(), out: [ALPHA_1] }],
       /permanently removed/,
       /new ticket/,
     ],
     [
       'its own key revoked',
-      'record key',
+      'chain key',
       [{}, { ...set(), revoked: [{ peerId: ALPHA_1, cell: 'alpha', height: 9 }] }],
       /revoked by cell alpha in epoch 9/,
       /new ticket/,
     ],
-    ['traps', 'record engine', [{ counters: { ...WELL.counters, traps: 2 } }], /trapped 2 times/, /--bundle/],
+    ['traps', 'chain engine', [{ counters: { ...WELL.counters, traps: 2 } }], /trapped 2 times/, /--bundle/],
   ]
   for (const [what, check, state, message, remedy] of BAD)
     it(`finds ${what}, with a remedy`, async () => {
@@ -77,29 +77,29 @@ describe('doctor on the chain', () => {
 
   it('does not blame a clock while nothing becomes final for another reason', async () => {
     for (const chain of [{ problem }, { behind: 500 }])
-      expect((await found('record clock', chain, set(), later)).ok).to.equal(true)
+      expect((await found('chain clock', chain, set(), later)).ok).to.equal(true)
   })
 
   it('leaves a chain that is far ahead to the finding `clock`', async () => {
-    expect((await found('record clock', {}, set(), { now: NOW - DAY_MS })).ok).to.equal(true)
+    expect((await found('chain clock', {}, set(), { now: NOW - DAY_MS })).ok).to.equal(true)
   })
 
   it('leaves a follower alone that is connected to no validator', async () => {
-    expect((await found('record quorum', { role: 'follower' }, set('alpha-2', 'alpha-3'))).ok).to.equal(true)
+    expect((await found('chain quorum', { role: 'follower' }, set('alpha-2', 'alpha-3'))).ok).to.equal(true)
   })
 
   it('does not say that no validator is offline while a follower waits for them', async () => {
     const waiting = { role: 'follower', problem: { ...problem, code: 'E_MESH_NO_QUORUM' } } as const
-    expect(await found('record quorum', waiting, set('alpha-2', 'alpha-3'))).to.equal(undefined)
+    expect(await found('chain quorum', waiting, set('alpha-2', 'alpha-3'))).to.equal(undefined)
   })
 
   it('warns of fewer operators than tolerate a liar, of a silent validator, of what was refused, and of evidence', async () => {
     const four = { ...set('alpha-2'), total: 24 }
     const warnings = [
-      await found('record operators', { operators: 3, toleratedFaults: 0 }),
-      await found('record quorum', {}, four),
-      await found('record messages', { counters: { ...WELL.counters, rounds: 5, refusedMessages: 151 } }),
-      await found('record messages', { counters: { ...WELL.counters, evidence: 1 } }),
+      await found('chain operators', { operators: 3, toleratedFaults: 0 }),
+      await found('chain quorum', {}, four),
+      await found('chain messages', { counters: { ...WELL.counters, rounds: 5, refusedMessages: 151 } }),
+      await found('chain messages', { counters: { ...WELL.counters, evidence: 1 } }),
     ]
     for (const { ok, message, remedy } of warnings)
       expect([ok, remedy === undefined], message).to.deep.equal([true, false])
@@ -108,11 +108,11 @@ describe('doctor on the chain', () => {
 
   it('asks for a checkpoint only while epochs are unconfirmed, however old the genesis is', async () => {
     const old = { created: NOW - MESH_STATE.policy.trustingMs - 1 }
-    expect((await found('record trust', {}, set(), old)).remedy).to.equal(undefined)
+    expect((await found('chain trust', {}, set(), old)).remedy).to.equal(undefined)
     const withConfidence = async (confidence: 'unconfirmed' | 'contradicted') => {
       const chain = fakeChain({ trust: { checkpoint: async () => undefined, confidence: async () => confidence } })
       const findings = await checkChain({ ...fakeParts(undefined).parts, chain } as unknown as Parts, NOW)
-      return findings.find(({ check }) => check === 'record trust')!
+      return findings.find(({ check }) => check === 'chain trust')!
     }
     expect((await withConfidence('unconfirmed')).remedy).to.contain('kairos chain follow')
     expect((await withConfidence('contradicted')).ok).to.equal(false)

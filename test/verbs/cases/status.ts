@@ -7,5 +7,5 @@ export const CASES: Cases = {
   status: { says: /\bone\b/, has: 'chain', codes: EITHER },
   id: { says: /12D3Koo/, has: 'peerId' },
   version: { says: /\d+\.\d+\.\d+/, has: 'version' },
-  doctor: { says: /^ok /m, has: 'findings', codes: EITHER },
+  doctor: { args: ['--all'], says: /^ok /m, has: 'findings', codes: EITHER },
 }

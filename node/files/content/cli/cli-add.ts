@@ -116,8 +116,7 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   progress.clear()
   // In Kubo `add` pins.
   const isSilent = flags.pin ?? flags.onlyHash ?? flags.quieter
-  if (isSilent === undefined && io.stderr.isTTY === true)
-    io.note('nothing was pinned: without --pin, garbage collection may remove the content')
+  if (isSilent === undefined) io.note('nothing was pinned: without --pin, garbage collection may remove the content')
 }
 
 interface Shown {

@@ -311,13 +311,12 @@ function registerLs(pin: Command, io: Io): void {
   )
 }
 
-/** `pin add --local` makes pins that the cell does not list. Programs read the table from a pipe, so they get only a note. */
+/** `pin add --local` makes pins that the cell does not list. */
 async function showOwnPins(io: Io, client: Client, flags: LookFlags): Promise<void> {
   const { pins, next } = await client.ask(listPins, { ...queryOf(flags), after: undefined, local: true })
   if (pins.length === 0) return
-  if (io.stdout.isTTY) await io.write(`\nOn this node only:\n${pinsText(pins, true, widthOf(io))}`)
-  if (!io.stdout.isTTY || next !== null)
-    advise(io, '`kairos pin ls --local` lists the pins that this node keeps by itself')
+  await io.write(`\nOn this node only:\n${pinsText(pins, true, widthOf(io))}`)
+  if (next !== null) advise(io, '`kairos pin ls --local` lists the pins that this node keeps by itself')
 }
 
 /** IPFS Cluster's names for groups of states. */

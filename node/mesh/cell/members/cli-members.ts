@@ -15,7 +15,7 @@ import {
   removeMember,
   undrainMember,
 } from '../routes.ts'
-import { drainText, grantText, membersText, othersNote, othersText, removalText, sleepsText } from '../text.ts'
+import { drainText, grantText, membersText, othersText, removalText, sleepsText } from '../text.ts'
 import { renameMember } from '../../membership/index.ts'
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
@@ -29,9 +29,7 @@ export const register: Register = (program, io) => {
     description: 'list the members; exit code 5 if there is no quorum',
     examples: ['kairos member ls', 'kairos member ls --stale'],
     isTable: true,
-    // Programs read the table from a pipe, so the other nodes go to stderr there.
-    text: (listed, width) => `${membersText(listed.members, width)}${io.stdout.isTTY ? othersText(listed, width) : ''}`,
-    cut: (listed) => (io.stdout.isTTY || io.flags.json || io.flags.quiet ? undefined : othersNote(listed)),
+    text: (listed, width) => membersText(listed.members, width) + othersText(listed, width),
   })
   routeVerb(members, io, removeMember, {
     name: 'rm',

@@ -97,7 +97,7 @@ export function checkSeats(node: NodeContext): Finding[] {
     const motion = command('validator move operator', terms, { on: 'cells' })
     const message = `the cell ${self.cell} has lost its seat: it is no longer an operator, so its votes and reports do not count`
     return [
-      bad('record seat', message, suggest`stop its nodes if it has left; to return, ask an operator to run ${motion}`),
+      bad('chain seat', message, suggest`stop its nodes if it has left; to return, ask an operator to run ${motion}`),
     ]
   }
   return state.operators.flatMap(({ cell, members }) => {
@@ -109,13 +109,13 @@ export function checkSeats(node: NodeContext): Finding[] {
     ]
     if (mayVote(node, motion))
       return warning(
-        'record seat',
+        'chain seat',
         message,
         suggest`run ${vote} to agree, or add --no; first move what ${cell} hosts for you`,
       )
     if (cell !== self.cell) return []
     return warning(
-      'record seat',
+      'chain seat',
       message,
       suggest`keep this node running until the other operators have run ${{ ...vote, on: 'validators' }}`,
     )

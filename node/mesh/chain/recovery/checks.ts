@@ -7,18 +7,14 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
   const findings: Finding[] = []
   const last = recoveries.at(-1)
   if (last !== undefined)
-    findings.push(good('record recovery', `halted after epoch ${last.after}, recovered at ${last.checkpoint}`))
+    findings.push(good('chain recovery', `halted after epoch ${last.after}, recovered at ${last.checkpoint}`))
   const other = offered.at(-1)
-  // Where this node's chain stands still, the finding `record` says so.
+  // Where this node's chain stands still, the finding `chain` says so.
   if (other !== undefined && state !== 'left-behind') {
     const message = `${other.by.name} of cell ${other.cell} follows a recovery after epoch ${other.after}, and this node does not`
     findings.push(
       lasting(
-        warning(
-          'record split',
-          message,
-          suggest`ask its operator why; ${command('chain status')} shows the checkpoint`,
-        ),
+        warning('chain split', message, suggest`ask its operator why; ${command('chain status')} shows the checkpoint`),
         'Only the operator of that node can bring it back.',
       ),
     )
@@ -26,13 +22,13 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
   if (needUpgrade.length > 0) {
     const names = needUpgrade.map(({ name }) => name).join(', ')
     const message = `these nodes need an upgrade to follow a recovery or a new generation: ${names}`
-    findings.push(warning('record upgrade', message, 'install this release on them and restart them'))
+    findings.push(warning('chain upgrade', message, 'install this release on them and restart them'))
   }
   if (generation !== null) {
     const message = `the other operators have not accepted generation ${generation.number} of this cell, so its attestations do not count`
     findings.push(
       diagnosed(
-        bad('record generation', message, `a validator runs \`${generation.motion}\`, and the others vote for it`),
+        bad('chain generation', message, `a validator runs \`${generation.motion}\`, and the others vote for it`),
       ),
     )
   }

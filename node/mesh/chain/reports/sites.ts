@@ -104,7 +104,7 @@ export async function removeSite(node: Parts, peer: string): Promise<{ peerId: s
 export function checkSites({ chain: { state }, membership, pool, cellState }: Parts): Finding[] {
   if (!countsSites(state.policy)) {
     const message = 'the weight of a late site goes to the other sites of its operator'
-    return pool.size === 0 ? [] : [warning('record sites', message, `upgrade all nodes, then run \`${SWITCH}\``)]
+    return pool.size === 0 ? [] : [warning('chain sites', message, `upgrade all nodes, then run \`${SWITCH}\``)]
   }
   const { cell } = membership.self
   // With summaries, only the cell's full nodes hear its sites.
@@ -115,9 +115,9 @@ export function checkSites({ chain: { state }, membership, pool, cellState }: Pa
   const silent = sites
     .filter((site) => !pool.isSiteReporting(site))
     .map((site) => membership.recall(site)?.name ?? site)
-  if (silent.length === 0) return [good('record sites', `all signal sites of the cell ${cell} report`)]
+  if (silent.length === 0) return [good('chain sites', `all signal sites of the cell ${cell} report`)]
   const remedy = suggest`check their signals; for a site that is gone for good, run ${command('validator remove-site', [silent[0]!], { if: 'lost' })}`
-  return [warning('record sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
+  return [warning('chain sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
 }
 
 interface SwitchInit extends Pick<ChainServiceInit, 'libp2p' | 'membership' | 'cell' | 'headsOf'> {

@@ -98,7 +98,7 @@ async function announce(io: Io, document: InviteDocument, link: boolean): Promis
   if (document.leftOut !== undefined) advise(io, describeLeftOut(document.leftOut))
   for (const advice of [document.twoVoters, isOnLan ? undefined : document.warning])
     if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
-  if (!link && io.stderr.isTTY === true) io.note('Next, on the new machine: kairos up TICKET')
+  if (!link) io.note('Next, on the new machine: kairos up TICKET')
 }
 
 function describeLeftOut(leftOut: NonNullable<InviteDocument['leftOut']>): string {

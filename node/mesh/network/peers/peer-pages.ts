@@ -76,7 +76,7 @@ export function peerSumsText(peers: readonly PeerRow[], width: number | undefine
     ...outliers('negative score', penalised, ({ score }) => score.toFixed(1)),
     ...outliers('another version than most', others, ({ version }) => version ?? 'unknown'),
     ...outliers('slowest', slowest, ({ roundTripMs }) => `${roundTripMs!.toFixed(1)} ms`),
-    `${counted(peers.length, 'peer')} in ${counted(cells.length, 'cell')}; list them with --cell NAME or --limit N`,
+    `${counted(peers.length, 'peer')} in ${counted(cells.length, 'cell')}`,
   ].join('\n')
 }
 

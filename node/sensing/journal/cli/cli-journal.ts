@@ -130,24 +130,21 @@ function requireKind(kind: string | undefined): void {
   throw new CodedError('E_USAGE', `there is no kind "${kind}"`, { hint: `kinds: ${KINDS.join(', ')}` })
 }
 
-/** The names of the peers by their ids. It is empty for a pipe, and for a token that may not list the peers. */
+/** The names of the peers by their ids. It is empty for a token that may not list the peers. */
 async function askNames(io: Io): Promise<Map<string, string>> {
-  if (io.stdout.isTTY !== true) return new Map()
+  if (io.flags.json) return new Map()
   const overview = await createClient(io)
     .ask(showPeerOverview, { limit: 1000 })
     .catch(() => undefined)
   return new Map(overview?.peers.map(({ peerId, name }) => [peerId, name || peerId]))
 }
 
-/** A terminal gets a sentence, and a pipe gets the entry's data, which scripts read. */
 function rowText(row: JournalRow, width: number | undefined, names: ReadonlyMap<string, string>): string {
-  const { index, time, kind, type, data, state, origin } = row
+  const { index, time, state, origin } = row
   const head = `${String(index).padStart(8)}${origin === undefined ? ' ' : '*'} ${time}  `
-  if (width === undefined)
-    return `${head}${kind.padEnd(5)}  ${type === kind ? '' : `${printable(type)} `}${printable(JSON.stringify(data))}\n`
   const sentence = describeEntry(row).replace(/\w{40,}/g, (id) => names.get(id) ?? id)
   const lines = [`${head}${printable(sentence)}`, ...(state ? [`${' '.repeat(10)}${describeState(state)}`] : [])]
-  return lines.map((line) => `${clipped(line, width)}\n`).join('')
+  return lines.map((line) => `${clipped(line, width ?? Infinity)}\n`).join('')
 }
 
 function orderText({ first, second, order, steps, epoch }: OrderDocument): string {

@@ -19,13 +19,8 @@ export function registerEvents(signal: Command, io: Io): void {
     examples: ['kairos signal events mains'],
     flags: { limit: { short: '-n' } },
     isTable: true,
-    text(listed, width) {
-      const ofSites = formatSiteEvents(listed, width)
-      // A script takes every line below the header for an agreed event.
-      if (io.stdout.isTTY !== true && listed.events.length > 0 && ofSites.length > 0)
-        io.stderr.write(`${ofSites.splice(0).join('\n')}\n`)
-      return [formatEvents(listed, width).trimEnd(), ...ofSites, ...listNotes(listed)].join('\n')
-    },
+    text: (listed, width) =>
+      [formatEvents(listed, width).trimEnd(), ...formatSiteEvents(listed, width), ...listNotes(listed)].join('\n'),
     cut: ({ hasMore }) => (hasMore ? 'There are earlier events; raise --limit.' : undefined),
   })
 }

@@ -56,7 +56,7 @@ export function createFeature(world: World): Feature {
   }
 
   const findSeat = async (node: Node) =>
-    (await world.get(node, 'doctor'))?.findings.find(({ check }) => check === 'record seat')
+    (await world.get(node, 'doctor'))?.findings.find(({ check }) => check === 'chain seat')
 
   async function checkSeatIsLost(cell: Cell): Promise<void> {
     for (const node of world.fullNodes(cell).filter((one) => !one.isBusy)) {

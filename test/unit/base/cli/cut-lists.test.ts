@@ -5,7 +5,8 @@ import { answeredWith } from '../../../helpers/api/canned-api.ts'
 import { EPOCH_ROW } from '../../../helpers/chain/fake-chain-operations.ts'
 
 const TIME = '2026-01-01T00:00:00.000Z'
-const entry = (index: number) => ({ index, time: TIME, kind: 'call', type: 'call', data: {} })
+/** The verb also asks for the names of the peers, and gets the same answer. */
+const entry = (index: number) => ({ index, time: TIME, kind: 'call', type: 'call', data: {}, peers: [] })
 const point = (time: number) => ({ time, magnitudeSquared: 1, collapsed: true, global: { isUnknown: true } })
 const KEYS = { entries: [{ key: 'YQ==', value: 'YQ==', encoding: 'base64' }], count: 2, revision: 1 }
 const REGISTER = { key: 'crew/a b', values: [] }
@@ -18,7 +19,7 @@ const PLAN = { moves: [], short: [], names: {} }
 /** A command, the node's answer, and the note; an empty note says that the list is whole. */
 const CASES: [line: string, answer: object, note: string][] = [
   ['name ls', { entries: [], names: {}, next: 'b' }, 'there are more: --after b, or --all'],
-  ['peer ls --limit 1', { peers: [], total: 2, next: 'b' }, 'there are more: --after b'],
+  ['peer ls --limit 1', { peers: [], total: 2, next: 'b' }, 'of 2; more: --after b'],
   ['peer ls --limit 1 --json', { peers: [], total: 2, next: 'b' }, ''],
   ['epoch ls --limit 1', { ...EPOCH_ROW, height: 9 }, 'there may be earlier epochs: --from 8'],
   ['epoch ls --limit 1', { ...EPOCH_ROW, height: 1 }, ''],

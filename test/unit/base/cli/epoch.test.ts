@@ -135,6 +135,6 @@ describe('verbs of the chain', () => {
 
   it('show the chain in status', async () => {
     const { run } = await start()
-    expect((await run('status')).stdout).to.match(/^chain: +epoch 1234 of /m)
+    expect((await run('status -l')).stdout).to.match(/^chain: +epoch 1234 of /m)
   })
 })

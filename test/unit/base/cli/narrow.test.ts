@@ -51,10 +51,10 @@ describe('tables on a narrow terminal', () => {
 
   describe('of the verbs', () => {
     const start = verbStarter()
-    it('peers gives a terminal the addresses, and a pipe the released columns', async () => {
+    it('peers gives the addresses to a terminal and to a pipe', async () => {
       const { run } = await start()
       expect((await run('peers', { terminal: true })).stdout).to.match(/ SEEN +ADDRESS\n/)
-      expect((await run('peers')).stdout).to.match(/ SEEN\n/)
+      expect((await run('peers')).stdout).to.match(/ SEEN +ADDRESS\n/)
     })
 
     for (const line of [

@@ -84,18 +84,17 @@ describe('the clocks in an epoch', () => {
     expect(epochText(epoch)).to.include('0.67 of the clocks, locked, with 2 of 3 voters in step; a-3 is out of step')
   })
 
-  it('take the place of the sensors only on a terminal, and only in a mesh without any', async () => {
+  it('take the place of the sensors only in a mesh without any', async () => {
     const mesh = meshOf({ a: 3 })
     vote(mesh, () => GOOD)
     const file = await buildExport(mesh, mesh.advance().header.height)
     const verified = verifyEpochFile(file, { mesh: mesh.mesh, now: CREATED + 600_000 }).epoch
     const epoch = { ...verified, reference: 'oscillator' as const }
-    expect(epochText(epoch, 100)).to.match(/^T_global: +1\.00 of the clocks/m)
-    expect(epochsText([epoch], 100)).to.include('locked, 3 of 3 voters')
-    for (const [one, width] of [[epoch], [{ ...epoch, reference: 'mesh' }, 100]] as const) {
-      expect(epochText(one, width)).to.match(/^clocks: +T_global 1\.00 .*\nT_global: .*\|T\|² 0\.000[^]*^median: /m)
-      expect(epochsText([one], width)).to.match(/ 0\.000 +no lock /)
-    }
+    expect(epochText(epoch)).to.match(/^T_global: +1\.00 of the clocks/m)
+    expect(epochsText([epoch])).to.include('locked, 3 of 3 voters')
+    const compared = { ...epoch, reference: 'mesh' as const }
+    expect(epochText(compared)).to.match(/^clocks: +T_global 1\.00 .*\nT_global: .*\|T\|² 0\.000[^]*^median: /m)
+    expect(epochsText([compared])).to.match(/ 0\.000 +no lock /)
     const uneven = { ...epoch, clocks: { ...epoch.clocks!, weightInStep: 0.8 } }
     expect(epochText(uneven)).to.include('in step (80 % of the weight)')
     const partial = { ...epoch.clocks!, count: { inStep: 0, of: 2, unit: 'operators' as const }, weightInStep: 0.17 }

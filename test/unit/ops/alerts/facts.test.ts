@@ -53,7 +53,7 @@ describe('the alert tracker', () => {
   it('takes the findings of doctor for facts, but not its advice', () => {
     const notes = [
       good('a', ''),
-      advice('record operators', '', 'add'),
+      advice('chain operators', '', 'add'),
       warning('pin repair', '', 'on'),
       asRisk(warning('b', '', 'copy')),
     ]

@@ -4,8 +4,8 @@ import { isProblem } from '../../../../node/ops/status/health.ts'
 import { describeAlert, describeSilence } from '../../../../node/ops/status/incidents.ts'
 
 describe('an alert among the problems of a node', () => {
-  const alert = { id: 'record-quorum', text: 'record quorum: desk is not connected', action: 'start it' }
-  const well = good('record quorum', 'no validator is known to be offline')
+  const alert = { id: 'chain-quorum', text: 'chain quorum: desk is not connected', action: 'start it' }
+  const well = good('chain quorum', 'no validator is known to be offline')
 
   it('says that its cause has passed once its check is well again', () => {
     const told = describeAlert(alert, [well])
@@ -26,7 +26,7 @@ describe('an alert among the problems of a node', () => {
   })
 
   it('keeps its text while no check knows better', () => {
-    for (const findings of [[], [asUnknown(well)], [good('record', 'at epoch 5')]])
+    for (const findings of [[], [asUnknown(well)], [good('chain', 'at epoch 5')]])
       expect(describeAlert(alert, findings)).to.include({ message: alert.text, remedy: alert.action })
   })
 })

@@ -26,7 +26,7 @@ describe('the verdict on a node', () => {
 
 describe('the status on a terminal', () => {
   it('stays short with thousands of nodes and many problems', () => {
-    const health = judgeHealth(Array.from({ length: 50 }, () => bad('record quorum', 'long '.repeat(99), '')))
+    const health = judgeHealth(Array.from({ length: 50 }, () => bad('chain quorum', 'long '.repeat(99), '')))
     const peers = { peers: Array.from({ length: 15 }, (_, at) => peer(`site-${at}`)), total: 9000, cells: [] }
     const lines = shown({ health, peers }).split('\n')
     expect(lines.length).to.be.below(26)

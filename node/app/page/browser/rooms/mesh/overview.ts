@@ -6,7 +6,7 @@ import type { CoherenceDocument } from '../../../../../sensing/coherence/schemas
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
-import { titleOfCheck, type Health } from '../../../../../ops/status/health.ts'
+import type { Health } from '../../../../../ops/status/health.ts'
 import { count, date, list, plural } from '../../format.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
@@ -155,7 +155,7 @@ function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData
   return [
     ...untold.map(({ check, ok, message }): Note => ({
       tone: ok ? 'watch' : 'bad',
-      text: `${titleOfCheck(check)}: ${message}`,
+      text: `${check}: ${message}`,
     })),
     ...warnings.filter((text) => !caveats.includes(text)).map((text): Note => ({ tone: 'quiet', text })),
   ]

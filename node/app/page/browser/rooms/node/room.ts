@@ -1,6 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { explainConfig, setLogLevel, showLog } from '../../../../../ops/admin/routes.ts'
-import { titleOfCheck } from '../../../../../ops/status/health.ts'
 import type { Finding } from '../../../../../base/host/findings.ts'
 import type { RowOf } from '../../../../../base/http/route.ts'
 import type { runDoctor, showStatus } from '../../../../../ops/status/routes.ts'
@@ -188,7 +187,7 @@ export default class NodeRoom extends Room {
 
 function finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
   return html`<li>
-    <span class=${tone}>${titleOfCheck(check)}</span> ${withCommands(sentence(message))}
+    <span class=${tone}>${check}</span> ${withCommands(sentence(message))}
     ${remedy === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(remedy))}</p>`}
   </li>`
 }
