@@ -9,8 +9,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
 import { startOf, type Origins } from './origins.ts'
 
-/** Earlier releases send no `record`. */
-const answerSchema = z.object({ isFromOutside: z.boolean(), record: z.string().optional() })
+const answerSchema = z.object({ isFromOutside: z.boolean(), record: z.string() })
 const TIMEOUT_MS = 3000
 
 /** Answers `kairos query outside`, but only to full nodes. They send hashes in place of a CID. */
@@ -27,8 +26,8 @@ export function answerOutside({ membership, content }: NodeContext, origins: Ori
 }
 
 /**
- * Asks the connected nodes whether one of this cell built a root from bytes. No particular node has to answer. A block in
- * the store of an earlier release counts as built, unless some node knows it to be foreign: that store may hold a copy.
+ * Asks the connected nodes whether one of this cell built a root from bytes. No particular node has to answer. An
+ * inherited block counts as built, unless some node knows it to be foreign: the store without records may have held a copy.
  *
  * @returns undefined if one did, and otherwise the reason for a refusal
  */
@@ -43,7 +42,6 @@ export async function publishingRisk(
   if ((await content.built.find(keys)) === 'built') return undefined
   const deadline = AbortSignal.timeout(TIMEOUT_MS)
   const params = { start: startOf(cid), ...keys }
-  const released: string[] = []
   const isBuilder = (member?: { cell: string; role: string; allow?: string[] }): boolean =>
     member?.cell === membership.self.cell && /^(full|light)$/.test(member.role) && holds(member.allow, ['content.add'])
   const builders = membership.members().filter(isBuilder)
@@ -56,10 +54,9 @@ export async function publishingRisk(
       if (answer?.isFromOutside === true && holds(member?.allow, ['content.add'])) witness ??= row.name
       // Another operator could vouch for a directory that links to this cell's private content.
       if (!isBuilder(member)) continue
-      if (answer !== undefined || row.error?.code === 'E_QUERY_UNKNOWN') silent.delete(row.peerId)
+      if (answer !== undefined) silent.delete(row.peerId)
       if (answer?.record === 'built') return undefined
       isInherited ||= answer?.record === 'inherited'
-      if (answer ? answer.record === undefined : row.error?.code === 'E_QUERY_UNKNOWN') released.push(row.peerId)
     }
   } catch (error) {
     if (!deadline.aborted) throw error
@@ -70,9 +67,7 @@ export async function publishingRisk(
     await origins.suspect(cid)
     return `according to ${witness}, ${cid} came from outside, in an incomplete archive or as a single block`
   }
-  const asking = anySignal([signal, AbortSignal.timeout(TIMEOUT_MS)])
-  if (isInherited || (await Promise.all(released.map((peer) => content.isHeldBy(peer, cid, asking)))).includes(true))
-    return undefined
+  if (isInherited) return undefined
   const names = [...silent.values()]
   const some = `${names.slice(0, 3).join(', ')}${names.length > 3 ? ` and ${names.length - 3} more` : ''}`
   const away = names.length === 0 ? '' : ` (${some} did not answer)`
