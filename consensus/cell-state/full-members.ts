@@ -16,7 +16,7 @@ export function skipsFullMembers(tree: Tree): boolean {
   return get(tree, KEY) !== undefined
 }
 
-/** A node proposes it only when it has no room, because no member of an earlier release can join afterwards. */
+/** A node proposes it when it has no room. */
 export const fullMembersSkip = defineCommand({
   type: 'full-members-skip',
   since: 9,

@@ -55,7 +55,7 @@ export const kvStage = defineCommand({
   },
 })
 
-/** Applies one request, while a member knows only version 5. The store has limits of its own, hence `grows: 0`. */
+/** Applies one request. Only old logs have it. The store has limits of its own, hence `grows: 0`. */
 export const kvWrite = defineCommand({
   type: 'kv-write',
   since: 5,

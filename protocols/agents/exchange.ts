@@ -11,7 +11,7 @@ import { serve } from '../shared/serve.ts'
 export const AGENTS_PROTOCOL = '/kairos/agents/1.0.0'
 const MAX_CALLS = 64
 const MAX_CALL_CHARS = 147_456
-/** Earlier releases accept no longer call. */
+/** Only a question to an agent may be longer. */
 const SHORT_CALL_CHARS = 16_384
 const MAX_FRAME_BYTES = 4_194_304
 const MAX_STREAMS = 512

@@ -56,20 +56,20 @@ const hostCopy = z.object({
 /** `bytes` is what the answering node stores only for earlier versions. It is null until that has been measured. */
 const past = z.object({ bytes: z.int().min(0).nullable(), keepMs: time, thinAfterMs: time })
 
-/** What the answering node lacks of the head. Nodes before 0.6.0 do not tell it. */
+/** What the answering node lacks of the head. */
 const damaged = z.array(version).max(MAX_DAMAGED)
 
 const date = time.max(8.64e15)
 const period = { created: date, expires: date }
 
-/** Earlier releases neither send nor read the optional fields. */
+/** Only nodes of 0.8.0 read `awaitsMerges` and `level`. */
 const answers = {
   head: z
     .object({
       version,
       hosts,
-      freeBytes: z.int().min(0).optional(),
-      damaged: damaged.optional(),
+      freeBytes: z.int().min(0),
+      damaged,
       restoredAt: time.optional(),
       isBehindHost: z.boolean().optional(),
       awaitsMerges: z.boolean().optional(),
@@ -81,7 +81,7 @@ const answers = {
   copies: z.object({
     holders: z.int().min(0),
     hosts: z.array(hostCopy).max(MAX_FOLDER_HOSTS),
-    history: past.optional(),
+    history: past,
   }),
   hosts: z.null(),
   merged: z.null(),

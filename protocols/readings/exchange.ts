@@ -36,10 +36,8 @@ const request = z.discriminatedUnion('op', [
   }),
   z.strictObject({ op: z.literal('open'), signal, fromUs: whole, toUs: whole }),
   z.strictObject({ op: z.literal('hand-in'), signal }),
-  // A node of 0.5.0 knows neither of these.
   z.strictObject({ op: z.literal('open-series'), signal, fromUs: whole, toUs: whole }),
   z.strictObject({ op: z.literal('lengthen'), signal, keepS: z.number().min(1).max(MAX_KEEP_S), fromUs: whole }),
-  // A node of 0.6.0 does not know this.
   z.strictObject({ op: z.literal('erased'), signal, atMs: whole, readings: whole.max(2 ** 40) }),
 ])
 export type ReadingsRequest = z.output<typeof request>

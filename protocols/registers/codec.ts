@@ -11,7 +11,7 @@ export const MAX_LINKED_KEYS = 16
 export const MAX_WRITE_BYTES = 131_072
 export const MAX_WEIGHT = 1_000_000
 export const MAX_CELLS = 64
-/** The most writers that an entry names for one key. Earlier releases hold no more in a whole space. */
+/** The most writers that an entry names for one key. */
 export const MAX_HELD_WRITERS = 128
 export const MAX_SPACES = 1024
 /** The most prefixes or ids in one request. */

@@ -32,34 +32,6 @@ export function readDetails({ code, message, hint = '', details }: ReportedError
   return invalid === undefined ? undefined : { kind: 'invalid-parameter', subject: invalid }
 }
 
-interface ReportedFolder {
-  reason: string | null
-  causes?: string[] | undefined
-  skipped?: { reason: string }[]
-}
-
-const FOLDER_CAUSES = Object.entries({
-  'paused-by-hand': /^it was paused by hand/,
-  'mass-change': /^over 100 files/,
-  'home-unreachable': /can be reached/,
-  'marker-missing': /^the marker /,
-  'disk-full': /disk is full|quota is used up|no space left/,
-  'disk-denied': /permission is denied|read-only/,
-  'reader-only': /may only read/,
-})
-
-/** Returns why a folder has stopped or skips files, on a node of any release. */
-export function readFolderCauses({ reason, causes, skipped = [] }: ReportedFolder): string[] {
-  if (causes !== undefined) return causes
-  const texts = [reason ?? '', ...skipped.map((file) => file.reason)]
-  return FOLDER_CAUSES.filter(([, words]) => texts.some((text) => words.test(text))).map(([cause]) => cause)
-}
-
-/** Whether a full node of 0.5.0 has refused a root of readings because of its version. */
-export function refusesRootVersion(message: string): boolean {
-  return message.includes('root of readings: v ')
-}
-
 // The agreed records below have a text but no code. Every release reads them, so this one must write the same words.
 
 /** A host says this of a head that is older than its own. */

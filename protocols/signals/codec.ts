@@ -28,7 +28,7 @@ export interface Slot {
   readonly value: number
   /** The error bound of the site's clock. It is `Infinity` while that clock is not in step. */
   readonly boundMs: number
-  /** It is absent for a level, and at a site of release 0.6.0 or earlier. `default` has one only to state a doubt. */
+  /** It is absent for a level. `default` has one only to state a doubt. */
   readonly track?: Track
 }
 

@@ -12,7 +12,7 @@ export async function churn(world: World): Promise<void> {
     const name = world.unique('thing')
     const token = await did('token', 'create', name, '--allow', 'kv.read', '--for', '365d', '-q')
     await did('token', 'revoke', name)
-    await did('kv', 'put', 'newest', name)
+    await did('kv', 'set', 'newest', name)
     await did('reg', 'set', `plans/${name}`, 'north')
     await did('reg', 'rm', `plans/${name}`)
     await did('space', 'create', name)

@@ -65,7 +65,7 @@ async function tour(world: World): Promise<void> {
     if (variable) words[`"$${variable}"`] = said
     if (args[0] === 'cat') expect(said).to.equal(text)
   }
-  await world.did('alpha', 'kv', 'put', text, words['"$CID"'])
+  await world.did('alpha', 'kv', 'set', text, words['"$CID"'])
   world.promise(`the key and the pin of ${text} stay`, Infinity, async () =>
     world.did('alpha', 'pin', 'verify', await world.did('alpha', 'kv', 'get', text)),
   )

@@ -226,13 +226,13 @@ async function tokenOf(world: World, name: string, days: number): Promise<() => 
     `${days}d`,
     '-q',
   )
-  return async () => (await world.stage.kairos(name, ['kv', 'put', 'visit', 'yes', '--token', token])).code === 0
+  return async () => (await world.stage.kairos(name, ['kv', 'set', 'visit', 'yes', '--token', token])).code === 0
 }
 
 async function pinForAMonth(world: World, name: string): Promise<void> {
   const [input, { cell }] = [world.unique('draft'), world.nodes.get(name)!]
   const cid = (await world.stage.did(name, ['add', '-Q', '-', '--pin', '--expire-in', '30d'], { input })).trim()
-  await world.did(name, 'kv', 'put', input, cid, '--for', '30d')
+  await world.did(name, 'kv', 'set', input, cid, '--for', '30d')
   const made = world.calendar.today
   world.promise(`${input} on ${name} is kept for 30 days, and no longer`, 400, async () => {
     const codes = () =>

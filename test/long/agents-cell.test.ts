@@ -111,7 +111,7 @@ describe('the triggers, failures and collectives of agents', () => {
     )
     const full = await did('agent', 'test', file, 'tick', '--answer', 'coherence={"global":{"magnitudeSquared":1}}')
     expect(full).to.include('do collective.scale {"name":"jury","count":16}')
-    await did('agent', 'stop', 'scaler')
+    await did('agent', 'rm', 'scaler', '--yes')
   })
 
   it('runs the example that releases good versions', async () => {

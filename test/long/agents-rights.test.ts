@@ -25,7 +25,7 @@ describe('agents whose token has ended', () => {
   before(async () => {
     cell = await RealCell.of(3)
     await writeFile(cell.stage.path('reader.js'), SOURCE)
-    await did('kv', 'put', 'own/a', '1')
+    await did('kv', 'set', 'own/a', '1')
     const terms = { subject: 'deploy', allow: ALLOW, forSeconds: 3600, renewForSeconds: 86_400 }
     token = (await cell.post('a', 'tokens/create', terms)).token
     await program('start', 'owned')

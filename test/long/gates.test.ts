@@ -32,7 +32,7 @@ describe('a gate on the mains of three operators', function () {
     until(`the gate is closed with ${reason}`, async () =>
       reason.test((await json('job plan job.ts plan --when-locked mains')).closedGate),
     )
-  const mayWrite = async () => (await mesh.stage.kairos('north', words(`kv put a b --token ${token}`))).code === 0
+  const mayWrite = async () => (await mesh.stage.kairos('north', words(`kv set a b --token ${token}`))).code === 0
   const served = async () => (await ask(new URL(url).port, '/', { host: new URL(url).host })).status
 
   /** Submits a gated job, and shows that a later one without a gate overtakes it. */

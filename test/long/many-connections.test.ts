@@ -72,7 +72,7 @@ describe('a node that may open only 1024 files', function () {
       const access = { ...(await endpointOf(stage.path('one'))), subject: 'news' }
       await crowd.subscribe(512, access)
       expect(await crowd.subscribe(1, access).catch(String)).to.include('503')
-      await stage.did('one', ['kv', 'put', 'still', 'working'])
+      await stage.did('one', ['kv', 'set', 'still', 'working'])
     } finally {
       crowd.close()
       await stage.close()

@@ -153,7 +153,7 @@ describe('300 series from one broker, while their site and its cell are killed',
     await Promise.all([site.stop('SIGKILL'), cell.kill('c')])
     await eventually(
       'the cell has a leader',
-      async () => (await cell.stage.kairos('a', ['kv', 'put', 'k', 'v'])).code === 0,
+      async () => (await cell.stage.kairos('a', ['kv', 'set', 'k', 'v'])).code === 0,
     )
     await cell.stage.did('a', ['signal', 'erase', 'home', '--where', 'topic=rooms/7', '--yes'])
     for (const field of FIELDS) sent.delete(`field=${field},topic=rooms/7`)

@@ -15,7 +15,7 @@ describe('the removal of a voter while another has just frozen', () => {
     try {
       const { stderr } = await cell.stage.kairos(leader, ['member', 'rm', healthy])
       expect(stderr).to.include(`${healthy} still votes and can connect`)
-      await cell.stage.did(leader, ['kv', 'put', 'key', 'value'])
+      await cell.stage.did(leader, ['kv', 'set', 'key', 'value'])
       const { voters, absent } = await cell.status(leader)
       expect(voters).to.have.members(cell.names.map((name) => cell.peerId(name)))
       expect(absent).not.to.include(cell.peerId(healthy))
@@ -44,7 +44,7 @@ describe('a departure that the chain cannot follow in time', () => {
     expect(code).to.equal(7)
     const removal = await cell.stage.kairos('new', ['member', 'rm', 'old'])
     expect(removal.stderr).to.include('the chain still needs the signature or the vote of old')
-    await cell.stage.did('old', ['kv', 'put', 'key', 'value'])
+    await cell.stage.did('old', ['kv', 'set', 'key', 'value'])
     expect((await cell.status('new')).voters).to.have.length(2)
   })
 })

@@ -18,7 +18,7 @@ describe('a damaged log in a cell of two', function () {
     await mesh.found('desk')
     await mesh.join('nas', 'desk')
     await mesh.signers('desk', ['desk', 'nas'])
-    await mesh.succeeds('nas', 'kv', 'put', 'kept', 'precious')
+    await mesh.succeeds('nas', 'kv', 'set', 'kept', 'precious')
     for (const name of ['desk', 'nas']) await mesh.keepAddress(name)
     await mesh.end('nas')
     damageFile(listFiles(mesh.stage.path('nas', 'cell/log'))[0].path, 'zeroed')
@@ -53,7 +53,7 @@ describe('a damaged log in a cell of two', function () {
     }
     await mesh.signers('nas', ['desk', 'nas'])
     await eventually('both vote', async () => (await mesh.json('nas', 'cell', 'status')).voters.length === 2)
-    await mesh.did('nas', 'kv', 'put', 'after', '1')
+    await mesh.did('nas', 'kv', 'set', 'after', '1')
     expect(await mesh.did('nas', 'kv', 'get', 'kept')).to.include('precious')
     for (const name of ['desk', 'nas'])
       await eventually(`doctor is content on ${name}`, async () => (await mesh.kairos(name, 'doctor')).code === 0)

@@ -27,7 +27,7 @@ describe('a cell of two in which each node has given up on the other', function 
     ]) {
       await mesh.did(name, 'recover', '--lost', other, '--yes')
       await mesh.run(name)
-      await mesh.succeeds(name, 'kv', 'put', name, 'work')
+      await mesh.succeeds(name, 'kv', 'set', name, 'work')
       await mesh.end(name)
     }
     for (const name of ['desk', 'nas']) await mesh.run(name)
@@ -60,7 +60,7 @@ describe('a cell of two in which each node has given up on the other', function 
 
     for (const name of ['desk', 'nas']) {
       for (const key of ['desk', 'nas']) expect(await mesh.did(name, 'kv', 'get', key)).to.include('work')
-      await mesh.succeeds(name, 'kv', 'put', 'after', name)
+      await mesh.succeeds(name, 'kv', 'set', 'after', name)
     }
     await mesh.signers('nas', ['desk', 'nas'])
     for (const name of ['desk', 'nas'])

@@ -20,7 +20,7 @@ describe('a pin whose outcome a light node never learns', () => {
       cell.stage.did('light', ['pin', 'ls']).then(Boolean, () => false),
     )
     // A node's first command begins with a read, which would fail before anything is proposed.
-    await cell.stage.did(leader, ['kv', 'put', 'first', 'command'])
+    await cell.stage.did(leader, ['kv', 'set', 'first', 'command'])
     const [voter, holder] = cell.running.filter((name) => name !== leader)
 
     // The request must reach the leader before it has missed its quorum, so both go at once.

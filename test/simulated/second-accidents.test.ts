@@ -18,15 +18,15 @@ describe('a household with a second accident', function () {
 
   it('exports no removal of a pin that a twice recovered laptop has made without the desktop', async () => {
     await mesh.join('laptop', 'desk', '--sleeps')
-    await mesh.succeeds('laptop', 'kv', 'put', 'shared', '1')
+    await mesh.succeeds('laptop', 'kv', 'set', 'shared', '1')
     for (const name of ['desk', 'laptop']) await mesh.end(name)
     await mesh.did('laptop', 'cell', 'recover', '--yes')
     await mesh.run('laptop')
-    await mesh.succeeds('laptop', 'kv', 'put', 'shared', '2')
+    await mesh.succeeds('laptop', 'kv', 'set', 'shared', '2')
     const cid = (await mesh.stage.did('laptop', ['add', '-', '-Q', '--pin'], { input: 'new work' })).trim()
     await mesh.end('laptop')
     await mesh.run('desk')
-    await mesh.succeeds('desk', 'kv', 'put', 'meanwhile', '1')
+    await mesh.succeeds('desk', 'kv', 'set', 'meanwhile', '1')
     await mesh.end('desk')
     await mesh.did('laptop', 'cell', 'recover', '--yes')
     await mesh.did('desk', 'cell', 'rejoin', '--yes')
@@ -47,7 +47,7 @@ describe('a household with a second accident', function () {
     for (const name of ['nas', 'desk']) await mesh.end(name)
     await mesh.did('desk', 'cell', 'recover', '--yes')
     await mesh.run('desk')
-    await mesh.succeeds('desk', 'kv', 'put', 'before', '1')
+    await mesh.succeeds('desk', 'kv', 'set', 'before', '1')
     const interrupt = new AbortController()
     let hasEnded = false
     const recovery = kairosHere(['--path', mesh.stage.path('nas'), 'recover', '--yes'], {}, interrupt.signal)
@@ -61,7 +61,7 @@ describe('a household with a second accident', function () {
     interrupt.abort()
     await recovery
     await mesh.run('nas')
-    await mesh.succeeds('desk', 'kv', 'put', 'after', '1')
+    await mesh.succeeds('desk', 'kv', 'set', 'after', '1')
     await eventually('both vote again', async () => (await countVoters()) === 2)
   })
 
@@ -71,7 +71,7 @@ describe('a household with a second accident', function () {
     for (const name of ['nas', 'desk']) await mesh.end(name)
     await mesh.did('desk', 'cell', 'recover', '--yes')
     await mesh.run('desk')
-    await mesh.succeeds('desk', 'kv', 'put', 'before', '1')
+    await mesh.succeeds('desk', 'kv', 'set', 'before', '1')
     const child = startKairos(['--path', mesh.stage.path('nas'), 'recover', '--yes'])
     const end = ended(child)
     const findMachine = (name) => [...processes.values()].find(({ machine }) => machine.name === name)!.machine
@@ -103,7 +103,7 @@ describe('a household with a second accident', function () {
     ],
   ] as const)
     it(`continues its stolen only node under a new key ${how}`, async () => {
-      await mesh.succeeds('desk', 'kv', 'put', 'work', 'kept')
+      await mesh.succeeds('desk', 'kv', 'set', 'work', 'kept')
       const [stolen, file] = [await mesh.peerId('desk'), mesh.stage.path('backup')]
       await mesh.did('desk', 'backup', '--secrets', '--content', '-o', file)
       await mesh.end('desk')
@@ -111,7 +111,7 @@ describe('a household with a second accident', function () {
         await mesh.did('spare', 'recover', '--yes', ...line.map((one) => one.replace('FILE', file)))
       await mesh.run('spare')
       expect(await mesh.peerId('spare')).not.to.equal(stolen)
-      await mesh.succeeds('spare', 'kv', 'put', 'more', '1')
+      await mesh.succeeds('spare', 'kv', 'set', 'more', '1')
       expect(await mesh.did('spare', 'kv', 'get', 'work')).to.include('kept')
       await mesh.run('desk')
       expect(await mesh.dial('desk', 'spare')).to.include('E_CERT_REVOKED')

@@ -31,7 +31,7 @@ describe('a household with a slow line or an absent holder', function () {
     })
     const held = 'network.download_rate_bytes holds downloads back to 128 KiB a second'
     expect((await mesh.json('nas', 'status')).warnings).to.include(held)
-    await mesh.did('nas', 'kv', 'put', 'beside', 'the transfer')
+    await mesh.did('nas', 'kv', 'set', 'beside', 'the transfer')
     await mesh.did('nas', 'config', 'set', 'network.download_rate_bytes', '')
     expect((await mesh.json('nas', 'status')).warnings).not.to.include(held)
     await eventually('nas has it all', async () => (await copyAt('nas', cid)).status === 'pinned', 5000)

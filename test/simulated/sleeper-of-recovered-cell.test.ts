@@ -10,14 +10,14 @@ describe('a laptop whose last leader has started a new generation', function () 
     try {
       await mesh.found('desk')
       await mesh.join('laptop', 'desk', '--sleeps')
-      await mesh.succeeds('laptop', 'kv', 'put', 'key', 'before')
+      await mesh.succeeds('laptop', 'kv', 'set', 'key', 'before')
       await mesh.end('desk')
       await mesh.did('desk', 'cell', 'recover', '--yes')
       await mesh.run('desk')
       await eventually('the desk sees a history without a leader', async () =>
         (await mesh.kairos('desk', 'recover', '--dry-run')).stdout.includes('To bring laptop into this history'),
       )
-      await mesh.did('desk', 'kv', 'put', 'key', 'after')
+      await mesh.did('desk', 'kv', 'set', 'key', 'after')
       expect(await mesh.did('desk', 'kv', 'get', 'key')).to.include('after')
     } finally {
       await mesh.close()

@@ -11,7 +11,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
   let [cid, unpinned, removed, file] = ['', '', '', '']
   const add = async (at, input) => (await mesh.stage.did(at, ['add', '-', '-Q', '--pin'], { input })).trim()
   const put = async (at, ...keys) => {
-    for (const key of keys) await mesh.succeeds(at, 'kv', 'put', key, at)
+    for (const key of keys) await mesh.succeeds(at, 'kv', 'set', key, at)
   }
 
   before(async () => {
@@ -36,7 +36,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.did('desk', 'name', 'set', 'site', cid)
     await mesh.did('desk', 'name', 'rm', 'draft')
     await mesh.did('desk', 'name', 'set', 'moved', cid)
-    await mesh.did('desk', 'kv', 'put', 'revived', 'again')
+    await mesh.did('desk', 'kv', 'set', 'revived', 'again')
     await mesh.did('desk', 'pin', 'rm', removed)
     await mesh.stage.did('desk', ['policy', 'set', '-'], { input: POLICY })
     await mesh.stage.did('desk', ['schema', 'add', 'order', '-'], { input: '{"type":"object"}' })
@@ -58,7 +58,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await eventually('writes pause', async () =>
       (await mesh.kairos('desk', 'doctor', '--all')).stdout.includes('paused'),
     )
-    expect((await mesh.kairos('desk', 'kv', 'put', 'no', '1')).stderr).to.include('E_CELL_SPLIT')
+    expect((await mesh.kairos('desk', 'kv', 'set', 'no', '1')).stderr).to.include('E_CELL_SPLIT')
     expect(await mesh.did('desk', 'kv', 'get', 'work')).to.include('desk')
     await mesh.did('desk', 'recover', '--keep', 'laptop', '--yes')
     await mesh.run('desk')
@@ -113,14 +113,14 @@ describe('a recovered laptop that yields to the desktop', function () {
     try {
       await mesh.found('desk')
       await mesh.join('laptop', 'desk', '--sleeps')
-      await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
+      await mesh.succeeds('laptop', 'kv', 'set', 'key', '1')
       const create = async (name, at = 'desk') =>
         (await mesh.json(at, 'token', 'create', name, '--allow', 'kv.read')).token
       const [leaked, sound] = [await create('leaked'), await create('sound')]
       await mesh.join('bag', 'desk', '--sleeps')
       await mesh.succeeds('bag', 'kv', 'get', 'key')
       const taken = await create('taken', 'bag')
-      await mesh.succeeds('laptop', 'kv', 'put', 'key', '2')
+      await mesh.succeeds('laptop', 'kv', 'set', 'key', '2')
       for (const name of ['bag', 'laptop', 'desk']) await mesh.end(name)
       await mesh.did('laptop', 'cell', 'recover', '--yes')
       await mesh.run('laptop')

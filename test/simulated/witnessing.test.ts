@@ -37,7 +37,7 @@ describe('a mesh with a witness and no sensor', function () {
     expect(state).to.include({ source: 'clocks', before: 1, after: 1 })
     expect(state.epoch).to.be.above(0)
     expect(await events('nas', 'calls')).to.eql([])
-    for (const value of ['a', 'b', 'c']) await mesh.did('nas', 'kv', 'put', 'key', value)
+    for (const value of ['a', 'b', 'c']) await mesh.did('nas', 'kv', 'set', 'key', value)
     await delay(2.5 * MINUTE_MS)
     const counted = await events('nas', 'calls')
     expect(counted.reduce((sum, { data }) => sum + data.writes, 0)).to.equal(3)

@@ -2,7 +2,6 @@
 import type { FolderRow } from '../../../node/files/folders/device/routes.ts'
 import type { PeerRow } from '../../../node/mesh/network/schemas.ts'
 import type { Alert } from '../../../node/ops/alerts/routes.ts'
-import { readFolderCauses } from '../../../protocols/shared/released-texts.ts'
 import { diskSentence, sentenceFor, type Failure } from './sentences.ts'
 
 export type State = 'in sync' | 'syncing' | 'paused' | 'offline' | 'needs attention'
@@ -45,14 +44,15 @@ export interface Item {
 
 const MAX_LINES = 3
 
+const hasCause = ({ causes = [] }: Pick<Folder, 'causes'>, cause: string): boolean => causes.includes(cause)
+
 /** Resuming would also accept a mass deletion, so the tray resumes only what a person has paused. */
-export const isPausedByHand = (folder: Pick<Folder, 'state' | 'reason' | 'causes'>): boolean =>
-  folder.state === 'paused' && readFolderCauses(folder).includes('paused-by-hand')
+export const isPausedByHand = (folder: Pick<Folder, 'state' | 'causes'>): boolean =>
+  folder.state === 'paused' && hasCause(folder, 'paused-by-hand')
 
-const isCutOff = (folder: Folder): boolean =>
-  folder.state === 'failed' && readFolderCauses(folder).includes('home-unreachable')
+const isCutOff = (folder: Folder): boolean => folder.state === 'failed' && hasCause(folder, 'home-unreachable')
 
-const awaitsDevice = (folder: Folder): boolean => readFolderCauses(folder).includes('awaits-device')
+const awaitsDevice = (folder: Folder): boolean => hasCause(folder, 'awaits-device')
 
 /** A node needs a full node of its cell, unless it is the only one. */
 export function isOnline(role: string, cell: Pick<PeerRow, 'role' | 'connected'>[]): boolean {
@@ -78,13 +78,12 @@ function isWorthTelling({ state, isSilenced, kind, severity }: Alert): boolean {
 }
 
 function stoppageOf(folder: Folder, isConnected: boolean): Trouble[] {
-  const { id, name, state, reason, skipped } = folder
+  const { id, name, state, reason, skipped, causes = [] } = folder
   const title = `“${name}” is not in sync`
   if (state === 'paused') {
     const text = 'Very many files changed or vanished at once. Check the files, then open Kairos and resume the folder.'
     return isPausedByHand(folder) ? [] : [{ key: `paused/${id}`, title, text }]
   }
-  const causes = readFolderCauses(folder)
   const ofDisk = causes.map(diskSentence).find((text) => text !== undefined)
   if (ofDisk !== undefined) return [{ key: `disk/${id}`, title, text: ofDisk }]
   if (state === 'failed' && isConnected && !isCutOff(folder))

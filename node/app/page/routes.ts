@@ -4,7 +4,7 @@ import { isoTime, nothing, cidPath } from '../../base/http/shapes.ts'
 
 const right = z.enum(['read', 'admin']).describe('Whether the caller has read-only or full access')
 
-/** A program that requests this path is told that there is no such route, as in earlier releases. */
+/** A program that requests this path is told that there is no such route. */
 export const showPage = defineRoute({
   method: 'GET',
   path: '/',

@@ -23,10 +23,6 @@ interface RouteVerb<R extends Route> extends Typed<R> {
   name: string
   /** Runs when the group is called without a verb. */
   isDefault?: true
-  /** The name in earlier releases, which still works. */
-  alias?: string
-  /** Help and completion leave it out. */
-  isHidden?: true
   /** What a person at a terminal must confirm, unless `--yes` is given. */
   warning?(given: GivenParams<R>): string
   description: string
@@ -50,9 +46,7 @@ interface RouteVerb<R extends Route> extends Typed<R> {
 /** A verb that asks the node one thing: its arguments and flags are the parameters of the route, its answer is printed. */
 export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, verb: RouteVerb<R>): Command {
   const { name, description, isDefault, text } = verb
-  const command =
-    isDefault === true ? defaultVerb(parent, name) : parent.command(name, { hidden: verb.isHidden === true })
-  if (verb.alias !== undefined) command.alias(verb.alias)
+  const command = isDefault === true ? defaultVerb(parent, name) : parent.command(name)
   const paramsOf = routeFlags(command.description(description), route, verb)
   if ('stale' in route.params.shape) staleFlag(command, io)
   if (verb.isTable === true) longFlag(command, io)

@@ -3,10 +3,6 @@ import { readFileSync } from 'node:fs'
 /** Raise this with every change that is incompatible with the previous release. */
 export const PROTOCOL_VERSION = 1
 
-/** Whether a peer's status shows the folder code of a release before 0.5.0. */
-export const hasOlderFolders = (status: { version: string; heads: Record<string, string> } | undefined): boolean =>
-  status !== undefined && (status.heads['folders'] === undefined || /^0\.[0-4]\./.test(status.version))
-
 /** It is read once, because an upgrade replaces the package file under a running node. */
 let running: string | undefined
 

@@ -102,7 +102,7 @@ async function askAll(context: Context, call: Asking): Promise<route.Verdict> {
   const { name, method, arg, each, vote } = call.params
   if (each !== undefined && arg !== undefined)
     throw new CodedError('E_INVALID_INPUT', 'give either an argument or items')
-  for (const item of each ?? [arg]) await checkMessage(context, { ...call.params, arg: item })
+  for (const item of each ?? [arg]) checkMessage(context, { ...call.params, arg: item })
   const record = await find(context, name)
   checkMethod(name, settingsOf(record), method)
   if (record.size === 0)

@@ -114,8 +114,8 @@ export const agentUpdate = defineCommand({
   },
 })
 
-/** Does what `agent-update` does. A member of an earlier release would run the agent without its profile. */
-export const agentUpdateProfile = defineCommand({ ...agentUpdate, type: 'agent-update-profile', since: 8 })
+/** Does what `agent-update` does. Release 0.8.0 proposes it for an agent with a profile. */
+const agentUpdateProfile = defineCommand({ ...agentUpdate, type: 'agent-update-profile', since: 8 })
 
 /** Each move is `[name, generation, owner]`. It is skipped if the generation has changed, unless that is null. */
 export const agentMove = defineCommand({
@@ -203,7 +203,7 @@ export const agentForget = defineCommand({
   },
 })
 
-/** The first index wins. Only programs of earlier releases need one, so the map does not grow after the upgrade. */
+/** The first index wins. Only programs whose settings name no token need one, so the map does not grow. */
 export const agentGranted = defineCommand({
   type: 'agent-granted',
   since: 6,

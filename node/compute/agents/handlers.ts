@@ -9,9 +9,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import { agentMove, agentPause, agentStart, agentStop } from './commands.ts'
 import { nameOfMember, type Context } from './context.ts'
 import { noteGrantIndexes, suspensionOf } from './grantors.ts'
-import { requireLarge } from './large.ts'
-import { MAX_WAITING_BYTES } from './limits.ts'
-import { excessOf } from './outcome.ts'
+import { LIMITS, MAX_WAITING_BYTES } from './limits.ts'
 import { partsIn } from './parts.ts'
 import { awaitReady, prepare, update } from './program.ts'
 import { agentRecords, collectives, data, heads, isPaused, padded } from './records.ts'
@@ -33,9 +31,8 @@ const CODE_OF: Record<string, string> = {
 const iso = (time: number): string => new Date(time).toISOString()
 
 /** Refuses a message that is too large, or whose time would outlive the cell's memory of its id. */
-export async function checkMessage({ node, cell }: Context, { arg, sentAt = 0 }: { arg?: unknown; sentAt?: number }) {
-  const excess = excessOf(({ valueBytes }) => smallJson('the message', arg, valueBytes))
-  if (excess !== undefined) await requireLarge(cell, excess)
+export function checkMessage({ node }: Context, { arg, sentAt = 0 }: { arg?: unknown; sentAt?: number }): void {
+  smallJson('the message', arg, LIMITS.valueBytes)
   if (sentAt > node.clock.now() + 60_000)
     throw new CodedError('E_INVALID_INPUT', 'sentAt lies in the future', { hint: 'check the clock of the sender' })
 }
@@ -72,7 +69,7 @@ async function placeOf(context: Context, name: string) {
 
 async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>, caller: Caller, signal: AbortSignal) {
   const { name, method, arg, id, sentAt = null } = params
-  await checkMessage(context, params)
+  checkMessage(context, params)
   let settings = settingsOf(await context.router.find(name))
   if (!settings.methods.includes(method)) settings = settingsOf(await current(context, name))
   checkMethod(name, settings, method)
@@ -164,7 +161,7 @@ function changingHandlers(context: Context): Handler[] {
     serve(route.retryFailed, ({ params, signal }) => retry(context, params, signal)),
     serve(route.sendToAgent, ({ params, caller, signal }) => send(context, params, caller, signal)),
     serve(route.askAgent, async ({ params: { name, ...question }, caller, signal }) => {
-      await checkMessage(context, question)
+      checkMessage(context, question)
       const call = { op: 'ask', agent: name, ...question, from: caller.name } as const
       return { reply: await router.callOwner(call, question.timeoutMs, signal) }
     }),

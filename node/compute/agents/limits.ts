@@ -14,8 +14,6 @@ export const MAX_BOX_BYTES = 4080
  * limit of a step is for what it changes, and also for its reply.
  */
 export const LIMITS = { valueBytes: 131_072, stepBytes: 229_376, stateBytes: 524_288 }
-/** These apply while a member of the cell knows commands only up to version 5. */
-export const EARLIER_LIMITS = { valueBytes: SMALL_VALUE_BYTES, stepBytes: 49_152, stateBytes: 131_072 }
 export const MAX_STATE_KEYS = 1000
 export const MAX_MAIL = 1000
 /** The messages that wait for a collective that scales by itself. */

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { parseDuration } from '../../base/config/units.ts'
 import { describeException } from '../sandbox/index.ts'
-import { EARLIER_LIMITS, LIMITS, MAX_STATE_KEYS, MAX_STEP_ENTRIES } from './limits.ts'
+import { LIMITS, MAX_STATE_KEYS, MAX_STEP_ENTRIES } from './limits.ts'
 import { partsIn } from './parts.ts'
 import { smallJson } from './settings.ts'
 
@@ -71,33 +71,15 @@ export function parseOutput(text: string): Outcome | SkillCall[] {
 
 const sizeOf = (key: string, json: string): number => Buffer.byteLength(key) + Buffer.byteLength(json)
 
-/**
- * @returns the error for a step that is only over the earlier limits
- * @throws {CodedError} if the step or the state after it is over a limit
- */
-export function checkLimits(state: ReadonlyMap<string, string>, done: Outcome): Error | undefined {
+/** @throws {CodedError} if the step or the state after it is over a limit */
+export function checkLimits(state: ReadonlyMap<string, string>, done: Outcome): void {
   smallJson('the reply', done.reply, LIMITS.stepBytes)
-  return excessOf((limits) => checkChanges(state, done, limits))
-}
-
-/** @returns what `check` throws under the earlier limits @throws what it throws under the present limits */
-export function excessOf(check: (limits: typeof LIMITS) => unknown): Error | undefined {
-  try {
-    check(EARLIER_LIMITS)
-    return undefined
-  } catch (excess) {
-    check(LIMITS)
-    return excess as Error
-  }
-}
-
-function checkChanges(state: ReadonlyMap<string, string>, done: Outcome, limits: typeof LIMITS): void {
   const { set, removed, timers, sends, effects } = done
   let entries = set.length + removed.length + timers.length + sends.length + effects.length
   if (entries === 0) return
   if (entries > MAX_STEP_ENTRIES) throw stepFailed(`the step changes ${entries} entries, and the limit is 100`)
   const counted = (what: string, item: unknown): string => {
-    const json = smallJson(what, item, limits.valueBytes)
+    const json = smallJson(what, item, LIMITS.valueBytes)
     entries += partsIn(Buffer.byteLength(json) + WRAPPING_BYTES)
     return json
   }
@@ -107,14 +89,14 @@ function checkChanges(state: ReadonlyMap<string, string>, done: Outcome, limits:
   for (const timer of timers) counted(`the data of the timer "${timer.name}"`, timer.data)
   for (const { to, arg } of sends) counted(`the message to ${to}`, arg)
   for (const { skill, params, tag } of effects) counted(`the call of ${skill}`, [params, tag])
-  if (Buffer.byteLength(JSON.stringify([set, timers, sends, effects])) > limits.stepBytes)
-    throw stepFailed(`the step changes more than the limit of ${limits.stepBytes / 1024} KiB`)
+  if (Buffer.byteLength(JSON.stringify([set, timers, sends, effects])) > LIMITS.stepBytes)
+    throw stepFailed(`the step changes more than the limit of ${LIMITS.stepBytes / 1024} KiB`)
   if (entries > MAX_STEP_ENTRIES)
     throw stepFailed(`the step changes ${entries} entries, counting every 4 KiB of a value, and the limit is 100`)
   let bytes = 0
   for (const [key, json] of after) bytes += sizeOf(key, json)
-  if (after.size > MAX_STATE_KEYS || bytes > limits.stateBytes) {
-    const limit = `the limits are 1000 keys and ${limits.stateBytes / 1024} KiB`
+  if (after.size > MAX_STATE_KEYS || bytes > LIMITS.stateBytes) {
+    const limit = `the limits are 1000 keys and ${LIMITS.stateBytes / 1024} KiB`
     throw stepFailed(`the state would have ${after.size} keys and ${bytes} bytes; ${limit}`)
   }
 }

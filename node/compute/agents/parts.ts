@@ -1,5 +1,5 @@
 // A box that is too large for one entry continues under `AGENT/~/KEY/NUMBER` in the same map. The parts so sort after
-// the agent's other entries, and the commands of version 5 that remove an agent remove them too.
+// the agent's other entries, and the commands that remove an agent remove them too.
 import { requireVersion, type Draft, type FeatureMap, type Tree } from '../../../consensus/cell-state/index.ts'
 import { MAX_BOX_BYTES } from './limits.ts'
 
@@ -11,10 +11,6 @@ export const isPart = (key: string): boolean => key.includes('/~/')
 
 /** The entries that a box needs beside its first. */
 export const partsIn = (bytes: number): number => Math.max(0, Math.ceil(bytes / MAX_BOX_BYTES) - 1)
-
-export function hasParts(tree: Tree, map: Boxes, agent: string): boolean {
-  return map.keys(tree, `${agent}/~/`).next().done !== true
-}
 
 /** @param first - the entry under the key */
 export function wholeBox(tree: Tree, map: Boxes, key: string, first: Uint8Array): Uint8Array {
@@ -28,7 +24,7 @@ export function writeBox(draft: Draft, map: Boxes, key: string, box: Uint8Array 
   const count = partsIn(box?.length ?? 0)
   for (const unused of [...map.keys(draft.tree, prefix)].slice(count)) map.delete(draft, unused)
   if (box === null) return map.delete(draft, key).ok
-  // An earlier release would take the first part for the whole box.
+  // This is part of the agreed effect, so replays need it.
   if (count > 0) requireVersion(draft, 6)
   for (let at = 0; at <= count; at++) {
     const part = box.subarray(at * MAX_BOX_BYTES, (at + 1) * MAX_BOX_BYTES)

@@ -4,7 +4,7 @@ import { byRanks, certifiedName, rosterOf } from '../../mesh/cell/index.ts'
 import { agentRecords } from './records.ts'
 import { settingsOf, type Settings } from './settings.ts'
 
-type Wishes = Pick<Settings, 'labels' | 'near' | 'web'>
+type Wishes = Pick<Settings, 'labels' | 'near'>
 
 /** `obstacle` says why the member takes no agent at all. */
 type Place = ReturnType<typeof rosterOf>[number] & { obstacle?: string | undefined }
@@ -20,14 +20,12 @@ function statusOf({ draining, status, isQuarantined, sleeps }: Place): string | 
 export class Placement {
   readonly #tree: Tree
   readonly #places: Place[]
-  readonly #lacksWeb: (peerId: string) => boolean
   #loads: Map<string, number> | undefined
   /** The agents that this round's decisions have given to each member. */
   readonly #added = new Map<string, number>()
 
   /** @param absence - says why a member cannot run agents now, as far as this node has observed it */
-  constructor(tree: Tree, absence: (peerId: string) => string | undefined, lacksWeb = (_peerId: string) => false) {
-    this.#lacksWeb = lacksWeb
+  constructor(tree: Tree, absence: (peerId: string) => string | undefined) {
     this.#tree = tree
     this.#places = rosterOf(tree).map((one) => ({ ...one, obstacle: statusOf(one) ?? absence(one.peerId) }))
   }
@@ -52,9 +50,8 @@ export class Placement {
     const loadOf = (peerId: string): number => this.#loadOf(peerId)
     const movable = [...agentRecords.entries(this.#tree)].filter(([, agent]) => {
       const wishes = settingsOf(agent)
-      const isWorse = (flaw: (peerId: string) => boolean): boolean => flaw(newcomer) && !flaw(agent.owner)
-      const flaws = [(peerId: string) => this.isUnfit(peerId, wishes), (peerId: string) => this.#isFar(peerId, wishes)]
-      return this.obstacle(newcomer, wishes) === undefined && !flaws.some(isWorse)
+      const isWorse = this.#isFar(newcomer, wishes) && !this.#isFar(agent.owner, wishes)
+      return this.obstacle(newcomer, wishes) === undefined && !isWorse
     })
     const byOwner = Map.groupBy(movable, ([, { owner }]) => owner)
     const chosen: string[] = []
@@ -81,19 +78,10 @@ export class Placement {
     return place.obstacle ?? (lacking && `lacks the label ${lacking.join('=')}`)
   }
 
-  /** This is no obstacle, because a script may mention a web API without using it. */
-  isUnfit(peerId: string, { web }: Wishes): boolean {
-    return web === true && this.#lacksWeb(peerId)
-  }
-
-  /** Prefers a member that has what the script names, then the wished region, and then the member with the fewest agents. */
+  /** Prefers the wished region, and then the member with the fewest agents. */
   choose(wishes: Wishes, except?: string): string | undefined {
     const [best] = this.#able(wishes, except).sort(
-      byRanks(({ peerId }) => [
-        Number(this.isUnfit(peerId, wishes)),
-        Number(this.#isFar(peerId, wishes)),
-        this.#loadOf(peerId),
-      ]),
+      byRanks(({ peerId }) => [Number(this.#isFar(peerId, wishes)), this.#loadOf(peerId)]),
     )
     if (best !== undefined) this.#add(best.peerId, 1)
     return best?.peerId

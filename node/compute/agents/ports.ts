@@ -22,8 +22,6 @@ export interface Ports {
   /** Resolves when the tree includes everything that was committed before the call. */
   barrier(): Promise<void>
   steps: Batcher<Step>
-  /** Throws the error, with the member to upgrade, unless the cell accepts large values. */
-  requireLarge(excess: Error): Promise<void>
   vault: Vault
   engine: Pick<Engine, 'run' | 'discard' | 'isAwake'>
   script(code: string): Script

@@ -5,10 +5,8 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { currentMembers } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
-import { requireGates } from '../../sensing/gate/index.ts'
 import { topics } from '../../state/topics/index.ts'
-import { isMarked, needsWeb } from '../sandbox/index.ts'
-import { agentUpdate, agentUpdateProfile } from './commands.ts'
+import { agentUpdate } from './commands.ts'
 import type { Context } from './context.ts'
 import type { AgentRecord } from './records.ts'
 import { SETTING_NAMES, type ProgramParams } from './routes.ts'
@@ -81,7 +79,6 @@ export async function prepare(context: Context, request: Request, before?: Progr
     else if (value !== undefined) Object.assign(settings, { [key]: value })
   }
   await checkSettings(context, settings, caller)
-  if (params.profile !== undefined) await context.cell.requireKnown(agentUpdateProfile.type)
   settings.grantedBy = caller.name
   delete settings.token
   delete settings.tokenSigner
@@ -93,14 +90,11 @@ export async function prepare(context: Context, request: Request, before?: Progr
     throw invalid(`the script has no file ${script.main}`, 'name one of its files in main')
   const code = script === undefined ? before!.code : await context.store.put(script)
   if (script !== undefined) settings.methods = await methodsOf(context, code, signal)
-  if (script !== undefined) delete settings.web
-  if (script !== undefined && (isMarked(script) || needsWeb(script))) settings.web = true
   for (const [trigger, method] of Object.entries(METHOD_OF))
     if (trigger in settings && !settings.methods.includes(method))
       throw invalid(`the script has no method ${method}, which one of its triggers needs`, `add ${method}(input, me)`)
   if (settings.whenLocked !== undefined && !Object.keys(METHOD_OF).some((trigger) => trigger in settings))
     throw invalid('a gate holds back triggers, and there is none', 'add --on, --keys, --topic, --every or --cron')
-  if (settings.whenLocked !== undefined) await requireGates(context.cell)
   return {
     code,
     settings: smallJson(`the ${settings.profile ? 'profile with the ' : ''}list of settings and methods`, settings),
@@ -111,9 +105,7 @@ export async function update(context: Context, request: Request, before: Program
   const program = await prepare(context, request, before)
   const [old, next] = [settingsOf(before), settingsOf(program)]
   const hasNewSchedule = old.cron !== next.cron || old.zone !== next.zone
-  if (next.web) await context.supervisor.leaveUnfit(request.params.name, next)
-  const command = next.profile === undefined ? agentUpdate : agentUpdateProfile
-  await context.cell.submit(requestOf(command, { name: request.params.name, ...program, hasNewSchedule }))
+  await context.cell.submit(requestOf(agentUpdate, { name: request.params.name, ...program, hasNewSchedule }))
 }
 
 /** Waits until the owners listen for the triggers. Agents whose owner is slow begin a little later by themselves. */

@@ -8,8 +8,6 @@ import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { openFeatureStream } from '../../mesh/membership/index.ts'
 import type { AgentCall, Call, Results } from './calls.ts'
-import { lacksWeb, webAdvice } from '../sandbox/index.ts'
-import { settingsOf } from './settings.ts'
 import { agentRecords, collectives, type AgentRecord } from './records.ts'
 
 const OPEN_TIMEOUT_MS = 3000
@@ -112,10 +110,6 @@ export class Router {
     try {
       signal.throwIfAborted()
       return await this.call(owner, call, ended.signal)
-    } catch (error) {
-      if (codeOf(error) !== 'E_AGENT_FAILED' || !settingsOf(record).web || !lacksWeb(this.#node, owner)) throw error
-      const advice = webAdvice(this.#node.membership.member(owner)?.name ?? owner)
-      throw new CodedError('E_AGENT_FAILED', messageOf(error), { hint: `${advice}, or move the agent` })
     } finally {
       clearInterval(timer)
       signal.removeEventListener('abort', abort)

@@ -1,4 +1,4 @@
-import { memberOf } from '../../../consensus/cell-state/index.ts'
+import { execute, memberOf } from '../../../consensus/cell-state/index.ts'
 import { AGENTS_PROTOCOL, serveAgents } from '../../../protocols/agents/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -10,6 +10,7 @@ import { tokens as tokensFeature } from '../../state/tokens/index.ts'
 import { Gate } from '../../sensing/gate/index.ts'
 import { ticker } from '../../base/host/task.ts'
 import { Batcher, sharedBarrier } from './steps/batcher.ts'
+import { agentSendLarge, agentStepsLarge } from './steps/step-commands.ts'
 import { answerCall, callSchema, type Call } from './calls.ts'
 import { collectiveHandlers } from './collectives.ts'
 import { runsAgents } from './config.ts'
@@ -19,7 +20,6 @@ import { Fetcher } from './fetch.ts'
 import { suspensionOf, tokensInUse } from './grantors.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
-import { requireLarge, submitLetters, submitSteps } from './large.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, data, heads, queues, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
@@ -47,7 +47,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const answer = (call: Call) => answerCall({ isEnabled: enabled, host: hosting.open, barrier, store, engine }, call)
   const router = new Router(node, barrier, answer)
   const supervisor = new Supervisor(node, cell, router, enabled)
-  const letters: Context['letters'] = new Batcher((items) => submitLetters(cell, items))
+  const letters: Context['letters'] = new Batcher((items) => execute(cell, agentSendLarge, { items }))
   const context: Context = { node, cell, tokens, gate, barrier, store, router, supervisor, letters, methods: new Map() }
   const hosting = createHosting(context, engine)
   const dispatcher = new Dispatcher(cell)
@@ -120,8 +120,7 @@ function createHosting({ node, cell, tokens, gate, barrier, store }: Context, en
       barrier,
       vault,
       engine,
-      steps: new Batcher((items) => submitSteps(cell, items)),
-      requireLarge: (excess) => requireLarge(cell, excess),
+      steps: new Batcher((items) => execute(cell, agentStepsLarge, { items })),
       script: (code) => store.script(vault, code),
       clock: { now: node.clock.now, after },
       isGateOpen: (signal, agent) => gate.check(signal, `the agent ${agent.split('.')[0]}`) === undefined,

@@ -13,8 +13,6 @@ export interface Settings {
   token?: string
   /** The peer id of the member that issued or renewed that token. */
   tokenSigner?: string
-  /** The script names a web API, which members of earlier releases lack. */
-  web?: true
   allow?: string[]
   on?: string[]
   keys?: string[]

@@ -2,14 +2,13 @@ import { featureMapKeys, requestOf } from '../../../consensus/cell-state/index.t
 import { peerIdFromString } from '@libp2p/peer-id'
 import { currentMembers, type AttestingState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { lacksWeb } from '../sandbox/index.ts'
 import { agentForget, agentMove, collectiveFit } from './commands.ts'
 import { noteGrantIndexes } from './grantors.ts'
 import { DISCONNECTED_TIMEOUT_MS, MAX_BATCH, OWNER_TIMEOUT_MS, RETRY_WINDOW_MS } from './limits.ts'
 import { Placement } from './placement.ts'
 import { agentRecords, codeParts, collectives, ids } from './records.ts'
 import type { Router } from './router.ts'
-import { settingsOf, type Settings } from './settings.ts'
+import { settingsOf } from './settings.ts'
 
 const RECORDS = featureMapKeys('agents')
 const MEMBERS_AT_ONCE = 64
@@ -38,7 +37,7 @@ export class Supervisor {
   /** The members that have returned or joined, with the time of their next share of agents. */
   readonly #newcomers = new Map<string, number>()
   #lastId: string | undefined
-  /** Whether every agent of an earlier release has the index of its grant. */
+  /** Whether every agent whose settings name no token has the index of its grant. */
   #isNoted = false
 
   constructor(node: Node, cell: AttestingState, router: Router, isEnabled: boolean) {
@@ -57,7 +56,6 @@ export class Supervisor {
     return new Placement(
       this.#cell.tree,
       (peerId) => this.#absence(peerId) ?? (this.#isConnected(peerId) ? undefined : 'is not connected'),
-      (peerId) => lacksWeb(this.#node, peerId),
     )
   }
 
@@ -84,7 +82,6 @@ export class Supervisor {
     if (!this.#cell.isLeader) return this.#follow()
     if (!this.#isNoted) {
       this.#isNoted = true
-      // The cell refuses this until every member is upgraded.
       await noteGrantIndexes(this.#cell).catch(() => (this.#isNoted = false))
     }
     const present = new Placement(this.#cell.tree, (peerId) => this.#absence(peerId))
@@ -92,19 +89,6 @@ export class Supervisor {
     await this.#spread()
     for (const [name, { size, count, isStopping }] of collectives.entries(this.#cell.tree))
       if (size !== count || isStopping) await this.fit(name).catch(() => undefined)
-  }
-
-  /** Before an update, moves an agent or a collective's members off nodes that lack the web APIs of the new script. */
-  async leaveUnfit(name: string, wishes: Settings): Promise<void> {
-    const { tree } = this.#cell
-    const placement = this.placement()
-    const moves: Move[] = []
-    for (const [one, { owner, generation }] of agentRecords.entries(tree, undefined, name)) {
-      if ((one !== name && !one.startsWith(`${name}.`)) || !placement.isUnfit(owner, wishes)) continue
-      const better = placement.choose(wishes)
-      if (better !== undefined && !placement.isUnfit(better, wishes)) moves.push([one, generation, better])
-    }
-    while (moves.length > 0) await this.#cell.submit(requestOf(agentMove, { moves: moves.splice(0, MAX_BATCH) }))
   }
 
   /** Adds or removes members until a collective has its wanted size. */

@@ -1,4 +1,3 @@
-import { webAdvice } from '../sandbox/index.ts'
 import { nameOfMember, type Context } from './context.ts'
 import { data, heads, isPaused, type AgentRecord } from './records.ts'
 import type { AgentRow } from './routes.ts'
@@ -21,8 +20,7 @@ export async function agentRows(context: Context, agents: (readonly [string, Age
     const settings = settingsOf(record)
     const node = nameOfMember(context, record.owner)
     const seen = owners.get(record.owner)
-    const { isAwake = false, problem: told = null } = seen?.get(name) ?? {}
-    const problem = told !== null && placement.isUnfit(record.owner, settings) ? `${told}. ${webAdvice(node)}` : told
+    const { isAwake = false, problem = null } = seen?.get(name) ?? {}
     const obstacle = placement.obstacle(record.owner, settings) ?? (seen ? undefined : 'does not answer')
     const isStuck = obstacle !== undefined && placement.choose(settings, record.owner) === undefined
     const activity = problem !== null ? 'failing' : isAwake ? 'awake' : 'asleep'

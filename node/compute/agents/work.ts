@@ -105,16 +105,15 @@ export class Work {
     return undefined
   }
 
-  /** @returns as `checkLimits` does @throws {CodedError} if the outcome is over a limit */
-  check(done: Outcome, { timer, finished = [] }: StepContext): Error | undefined {
-    const excess = checkLimits(this.state, done)
+  /** @throws {CodedError} if the outcome is over a limit */
+  check(done: Outcome, { timer, finished = [] }: StepContext): void {
+    checkLimits(this.state, done)
     if (done.effects.length > 0 && this.outbox.size - finished.length + done.effects.length > MAX_OUTBOX)
       throw new HinderedStep('more than 100 calls of me.do would be waiting')
-    if (done.timers.length === 0) return excess
+    if (done.timers.length === 0) return
     const names = new Set(this.timers.keys().filter((name) => name !== timer))
     for (const { name, delay } of done.timers) names[delay === null ? 'delete' : 'add'](name)
     if (names.size > MAX_TIMERS) throw stepFailed('the agent would have more than 100 timers')
-    return excess
   }
 
   /** Applies a checked outcome to this copy. @returns what to commit, or undefined if nothing has changed */

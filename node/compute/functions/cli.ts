@@ -156,8 +156,6 @@ function registerDeploy(parent: Command, io: Io): void {
           ...(allow !== undefined && { allow: allow || [] }),
         })
         await io.document(version, () => publishedText(version))
-        for (const member of version.outdated ?? [])
-          io.note(printable(`${member} runs an earlier release, which lacks Intl and parts of crypto; upgrade it`))
         io.note(`\`kairos function url ${name}\` prints its address`)
       },
     )

@@ -73,11 +73,9 @@ export const functionDeploy = defineCommand({
   },
 })
 
-/** Does what `function-deploy` does. A member of an earlier release would serve the version without its assets. */
-export const functionDeployAssets = defineCommand({ ...functionDeploy, type: 'function-deploy-assets', since: 7 })
-
-/** Likewise for a version with namespaces or more processor time. */
-export const functionDeployOptions = defineCommand({ ...functionDeploy, type: 'function-deploy-options', since: 8 })
+// These two do what `function-deploy` does. Release 0.8.0 proposes them for a version with assets or options.
+const functionDeployAssets = defineCommand({ ...functionDeploy, type: 'function-deploy-assets', since: 7 })
+const functionDeployOptions = defineCommand({ ...functionDeploy, type: 'function-deploy-options', since: 8 })
 
 export const functionRemove = defineCommand({
   type: 'function-remove',

@@ -35,10 +35,6 @@ const versionRow = z
     cpuMs: count.exactOptional().describe('The processor time of a request, if it was raised'),
     whenLocked: gateSignal.exactOptional(),
     suspension: z.string().nullable().describe('Why it is not served'),
-    outdated: z
-      .array(z.string())
-      .exactOptional()
-      .describe('After a deployment, the members whose earlier release may give this script other answers'),
   })
   .meta({ id: 'FunctionVersion' })
 export type VersionRow = z.output<typeof versionRow>

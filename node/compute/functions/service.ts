@@ -10,11 +10,9 @@ import { mayAccess } from '../../base/http/rights.ts'
 import type { Route } from '../../base/http/route.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { gateway as gatewayFeature, type FunctionPort } from '../../files/gateway/index.ts'
-import { rosterOf } from '../../mesh/cell/index.ts'
 import { Gate } from '../../sensing/gate/index.ts'
 import { tokens as tokensFeature, type Tokens } from '../../state/tokens/index.ts'
 import { createSkills, Fetcher, runsAgents, skillsOf, type Skills } from '../agents/index.ts'
-import { lacksWeb } from '../sandbox/index.ts'
 import { Assets } from './assets.ts'
 import { current, parts } from './commands.ts'
 import type { section } from './config.ts'
@@ -61,11 +59,6 @@ function requireEnabled(isEnabled: boolean): void {
   throw new CodedError('E_FUNCTION_OFF', 'functions are turned off on this node', { hint })
 }
 
-function outdatedMembers(node: NodeContext): string[] {
-  const outdated = rosterOf(node.cellState!.tree).filter(({ peerId }) => lacksWeb(node, peerId))
-  return outdated.map(({ peerId }) => node.membership.member(peerId)?.name ?? peerId)
-}
-
 export async function create(node: NodeContext, config: z.output<typeof section>): Promise<RunningFeature> {
   const cell = node.cellState!
   const [tokens, gateway] = [await node.load(tokensFeature), (await node.load(gatewayFeature)).functions]
@@ -81,7 +74,7 @@ export async function create(node: NodeContext, config: z.output<typeof section>
     requireEnabled(isEnabled)
     await server.check(name, programOf(key, bundle))
   }
-  const versions = new Versions({ cell, tokens, store, check, outdated: () => outdatedMembers(node) })
+  const versions = new Versions({ cell, tokens, store, check })
   const context: Context = {
     node,
     tokens,

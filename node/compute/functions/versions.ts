@@ -6,17 +6,8 @@ import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { requireGates } from '../../sensing/gate/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
-import { needsHost } from '../sandbox/index.ts'
-import {
-  functionDeploy,
-  functionDeployAssets,
-  functionDeployOptions,
-  functionRemove,
-  versionsOf,
-  type Version,
-} from './commands.ts'
+import { functionDeploy, functionRemove, versionsOf, type Version } from './commands.ts'
 import { CPU_MS } from './limits.ts'
 import type { Bundle } from './messages.ts'
 import type { deployFunction, VersionRow } from './routes.ts'
@@ -34,7 +25,6 @@ interface Parts {
   /** Throws if the script could not answer a request. */
   check(name: string, key: string, bundle: Bundle): Promise<void>
   /** The names of the members that have only runtime 1. */
-  outdated(): string[]
 }
 
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
@@ -119,15 +109,9 @@ export class Versions {
       },
       caller,
     )
-    const plain = bundle.assets === undefined ? functionDeploy : functionDeployAssets
-    const command = (bundle.kv ?? bundle.cpuMs) === undefined ? plain : functionDeployOptions
-    if (command !== functionDeploy) await cell.requireKnown(command.type)
     await check(name, randomUUID(), bundle)
-    if (whenLocked) await requireGates(cell)
     const stored = await store.put(name, bundle)
-    const row = await this.#publish(name, all, { ...stored, code: codeOfScript(bundle.script), settings }, command)
-    const outdated = needsHost(bundle.script) ? this.#parts.outdated() : []
-    return outdated.length === 0 ? row : { ...row, outdated }
+    return this.#publish(name, all, { ...stored, code: codeOfScript(bundle.script), settings })
   }
 
   async rollBack(name: string, wanted: number | undefined, caller: Caller): Promise<VersionRow> {
@@ -172,15 +156,10 @@ export class Versions {
     throw invalid('the rights and the names of the variables are larger than 3 KiB', 'use fewer or shorter ones')
   }
 
-  async #publish(
-    name: string,
-    all: Version[],
-    version: Omit<Version, 'number' | 'time'>,
-    command: typeof functionDeploy | typeof functionDeployAssets | typeof functionDeployOptions = functionDeploy,
-  ): Promise<VersionRow> {
+  async #publish(name: string, all: Version[], version: Omit<Version, 'number' | 'time'>): Promise<VersionRow> {
     const { cell, store } = this.#parts
     const after = all[0]?.number ?? 0
-    await cell.submit(requestOf(command, { name, after, version }))
+    await cell.submit(requestOf(functionDeploy, { name, after, version }))
     const published = versionsOf(cell.tree, name).find(({ number }) => number === after + 1)
     await store.forget(
       name,

@@ -25,7 +25,7 @@ const terms = z.strictObject({
   /** Each is `KEY=VALUE`. */
   labels: z.array(text(96)).max(4),
   region: text(64).exactOptional(),
-  /** How many of the inputs each node held when the job was submitted. See also `HAS_WEB`. */
+  /** How many of the inputs each node held when the job was submitted. */
   held: z.array(z.tuple([peerIdSchema, count])).max(8),
   isIdle: z.boolean(),
   timeLimitSeconds: z.number().min(0.001).max(86_400),

@@ -1,6 +1,5 @@
-import { webAdvice } from '../sandbox/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
-import { heldBy, obstacle, passedOver, wantsWeb, type Candidate, type Need } from './placement.ts'
+import { heldBy, obstacle, type Candidate, type Need } from './placement.ts'
 import { needOf, type Roster } from './roster.ts'
 import type { JobDocument, NodeVerdict } from './routes.ts'
 import type { Submitters } from './submitters.ts'
@@ -9,12 +8,11 @@ export const stateOf = ({ end, isAssigned }: Entry): JobDocument['state'] =>
   end?.state ?? (isAssigned ? 'assigned' : 'waiting')
 
 export function verdictsOf(roster: Roster, need: Need, nodes: readonly Candidate[]): NodeVerdict[] {
-  const outdated = passedOver(need, nodes)
   const verdicts = nodes.map((node) => ({
     node: roster.nameOf(node.peerId),
     peerId: node.peerId,
     inputsHeld: heldBy(need, node.peerId),
-    obstacle: obstacle(need, node) ?? (outdated.includes(node) ? 'it needs an upgrade for the web APIs' : null),
+    obstacle: obstacle(need, node) ?? null,
   }))
   return verdicts.sort((a, b) => (a.node < b.node ? -1 : 1))
 }
@@ -26,13 +24,6 @@ function whyWaiting(jobStore: JobStore, job: Entry, nodes: readonly NodeVerdict[
   if (nodes.some(({ obstacle }) => obstacle === null)) return 'it is about to be assigned'
   const groups = [...Map.groupBy(nodes, ({ obstacle }) => obstacle)]
   return groups.map(([obstacle, group]) => `${group.map(({ node }) => node).join(', ')}: ${obstacle}`).join('; ')
-}
-
-function whyEnded(roster: Roster, { end, terms, node }: Entry, candidates: readonly Candidate[]): string | null {
-  const isOutdated = candidates.some(({ peerId, lacksWeb }) => peerId === node && lacksWeb)
-  if (end?.state !== 'failed' || end.cause !== 'exception' || !wantsWeb(terms) || !isOutdated)
-    return end?.message ?? null
-  return `${end.message}. ${webAdvice(roster.nameOf(node!))}`
 }
 
 /** A disputed job has no result, but its message names two. */
@@ -59,7 +50,7 @@ export function documentOf(
     submitters: [...new Set(submitters.of(job.id).map(({ name }) => name))],
     state,
     node: job.node === undefined || state === 'waiting' ? null : roster.nameOf(job.node),
-    reason: nodes === undefined ? whyEnded(roster, job, candidates) : whyWaiting(jobStore, job, nodes),
+    reason: nodes === undefined ? (end?.message ?? null) : whyWaiting(jobStore, job, nodes),
     ...(job.parsed.whenLocked !== undefined && { whenLocked: job.parsed.whenLocked }),
     cause: end?.cause ?? null,
     result: end?.result ?? null,

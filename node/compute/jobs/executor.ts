@@ -152,14 +152,11 @@ export class Executor {
     }
   }
 
-  async #report({ job, runtime }: Run, how: 'final' | 'accident' | 'yield', end: End): Promise<unknown> {
+  #report({ job, runtime }: Run, how: 'final' | 'accident' | 'yield', end: End): Promise<unknown> {
     const [cell, report] = [this.#node.cellState!, { job: job.id, turn: job.turn, how, end }]
-    try {
-      if (runtime !== undefined) return await cell.submit(requestOf(jobReportFrom, { ...report, runtime }))
-    } catch (error) {
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-    }
-    return cell.submit(requestOf(jobReport, report))
+    return cell.submit(
+      runtime === undefined ? requestOf(jobReport, report) : requestOf(jobReportFrom, { ...report, runtime }),
+    )
   }
 
   async #attempt(run: Run): Promise<End> {

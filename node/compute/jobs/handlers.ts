@@ -7,9 +7,9 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { Gate, requireGates } from '../../sensing/gate/index.ts'
+import { Gate } from '../../sensing/gate/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
-import { jobCancel, jobs, jobSubmit } from './commands.ts'
+import { jobCancel, jobs } from './commands.ts'
 import { documentOf, stateOf, verdictsOf } from './documents.ts'
 import type { Executor } from './executor.ts'
 import { askPeer, probe } from './peers.ts'
@@ -96,7 +96,6 @@ export function changeHandlers(parts: Parts): Handler[] {
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
       const rerun = params.rerun || (await hasLostResult(node, jobs.get(cell.tree, id), signal))
-      if (parsed.whenLocked !== undefined) await requireGates(cell)
       const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun }, caller)
       // The job is agreed by now, and it fails with a cause if an input is gone.
       await keep(node, kept, 'job input').catch(() => undefined)
@@ -117,7 +116,6 @@ export function readHandlers(parts: Parts): Handler[] {
   return [
     serve(planJob, async ({ params, caller, signal }) => {
       await cell.read()
-      await cell.requireKnown(jobSubmit.type)
       const { id, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), { caller, signal })
       const [need, nodes] = [{ terms, memoryBytes: parsed.memoryBytes }, await withOffers(parts, signal)]
       const [chosen, before] = [place(need, nodes), jobStore.get(id)]

@@ -12,7 +12,6 @@ export interface Candidate {
   /** The ordinary and the idle jobs that are assigned to it. */
   ordinary: number
   idle: number
-  lacksWeb: boolean
 }
 
 export interface Need {
@@ -36,26 +35,7 @@ export function obstacle({ terms, memoryBytes }: Need, node: Candidate): string 
   return node.ordinary + (terms.isIdle ? node.idle : 0) >= offer.slots ? 'all of its slots are in use' : undefined
 }
 
-/**
- * In a half-upgraded cell, this is added to `held` for the members that have the web APIs which the job's script names.
- * The released terms have no other room for that, and a leader of an earlier release then prefers those members too.
- */
-export const HAS_WEB = 1500
-/** Release 1d45bbe adds 1000 instead, and counts the remainder as held inputs. */
-const [LEAST_MARK, MARK_STEP] = [1000, 500]
-
-const rankIn = ({ terms }: Need, peerId: string): number => terms.held.find(([one]) => one === peerId)?.[1] ?? 0
-export const heldBy = (need: Need, peerId: string): number => rankIn(need, peerId) % MARK_STEP
-export const wantsWeb = ({ held }: Need['terms']): boolean => held.some(([, count]) => count >= LEAST_MARK)
-
-/** A script may only mention a web API, so the others are passed over only if an upgraded member can take it in time. */
-export function passedOver(need: Need, nodes: readonly Candidate[]): Candidate[] {
-  if (!wantsWeb(need.terms)) return []
-  const isMarked = ({ peerId }: Candidate): boolean => rankIn(need, peerId) >= LEAST_MARK
-  const canTake = (node: Candidate): boolean =>
-    isMarked(node) && obstacle(need, { ...node, ordinary: 0, idle: 0 }) === undefined
-  return nodes.some(canTake) ? nodes.filter((node) => node.lacksWeb && !isMarked(node)) : []
-}
+export const heldBy = ({ terms }: Need, peerId: string): number => terms.held.find(([one]) => one === peerId)?.[1] ?? 0
 
 /** Prefers another node after an accident, then the job's region, then most inputs held, then fewest jobs. */
 export function place(need: Need, nodes: readonly Candidate[]): Candidate | undefined {
@@ -66,6 +46,5 @@ export function place(need: Need, nodes: readonly Candidate[]): Candidate | unde
     node.ordinary + node.idle,
   ]
   const compare = (a: Candidate, b: Candidate): number => byRanks(ranks)(a, b) || (a.peerId < b.peerId ? -1 : 1)
-  const outdated = passedOver(need, nodes)
-  return nodes.filter((node) => obstacle(need, node) === undefined && !outdated.includes(node)).sort(compare)[0]
+  return nodes.filter((node) => obstacle(need, node) === undefined).sort(compare)[0]
 }

@@ -1,6 +1,5 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { rosterOf } from '../../mesh/cell/index.ts'
-import { lacksWeb } from '../sandbox/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
 import { offers } from './commands.ts'
 import { probe } from './peers.ts'
@@ -41,7 +40,6 @@ export class Roster {
         absence: isAway ? 'it does not answer' : isQuarantined ? 'it is in quarantine' : draining && 'it is draining',
         ordinary: own.length - idle,
         idle,
-        lacksWeb: lacksWeb(this.#node, peerId),
       }
     })
   }

@@ -8,10 +8,8 @@ import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import { names, demandNameIn } from '../../files/names/index.ts'
 import { MAX_SPEC_BYTES, type Terms } from './commands.ts'
 import { otherCells } from './operators/checker.ts'
-import { HAS_WEB } from './placement.ts'
 import type { JobRequest } from './routes.ts'
 import { AFTER_INPUT, idOf, MAX_CID_LENGTH, type Spec } from './spec.ts'
-import { webMembersFor } from './web-members.ts'
 
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
 
@@ -86,8 +84,6 @@ export async function submissionOf(
   }
   const spec = dagCbor.encode(parsed)
   if (spec.length > MAX_SPEC_BYTES) throw tooLarge()
-  for (const peerId of await webMembersFor(node, parsed.program, signal))
-    held.set(peerId, (held.get(peerId) ?? 0) + HAS_WEB)
   const most = [...held].sort(([, a], [, b]) => b - a).slice(0, 8)
   return { id: idOf(spec), spec, parsed, terms: checkedTerms(node, request, most) }
 }

@@ -1,29 +1,18 @@
 import { execute, requestOf } from '../../../consensus/cell-state/index.ts'
-import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { rootOf } from '../../base/http/uploads.ts'
 import { tokens, type Tokens } from '../../state/tokens/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
-import {
-  jobReport,
-  jobSubmit,
-  jobSubmitBy,
-  submitters,
-  withSubmitter,
-  type Submission,
-  type Submitter,
-} from './commands.ts'
+import { jobReport, jobSubmitBy, submitters, type Submission, type Submitter } from './commands.ts'
 
 const CANCEL_BATCH = 64
 
-/**
- * Knows who submitted each job, and cancels the jobs of tokens that have been revoked. Until every member knows the
- * command that records a submitter, the node that took a submission keeps that record on its own disk.
- */
+/** Knows who submitted each job, and cancels the jobs of tokens that have been revoked. */
 export class Submitters {
   readonly #node: NodeContext
   readonly #jobStore: JobStore
+  /** The records that a node kept on its own disk before the cell recorded submitters. No new ones are made. */
   readonly #local = new Map<string, Submitter[]>()
   #tokens: Tokens | undefined
   #isBusy = false
@@ -39,27 +28,16 @@ export class Submitters {
       this.#local.set(Buffer.from(id).toString(), JSON.parse(Buffer.from(list).toString()))
   }
 
-  /** Oldest first. A job that a released node took has none. */
+  /** Oldest first. An old job may have none. */
   of(id: string): Submitter[] {
     return [...(this.#local.get(id) ?? []), ...(submitters.get(this.#node.cellState!.tree, id) ?? [])]
   }
 
   /** @returns whether the job had a result already */
   async submit(submission: Submission, { name, tokenName: token, tokenSigner: signer }: Caller): Promise<boolean> {
-    const cell = this.#node.cellState!
     const by = { name, ...(token !== undefined && { token }), ...(signer !== undefined && { signer }) }
     if (token !== undefined) await this.#loadTokens()
-    try {
-      return await execute(cell, jobSubmitBy, { ...submission, by })
-    } catch (error) {
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-    }
-    const id = submission.job
-    const before = this.#jobStore.get(id)
-    const isRemembered = await execute(cell, jobSubmit, submission)
-    const list = withSubmitter(before === undefined ? [] : (this.#local.get(id) ?? []), by, before, isRemembered)
-    await this.#record(id, list)
-    return isRemembered
+    return execute(this.#node.cellState!, jobSubmitBy, { ...submission, by })
   }
 
   #isOwn({ name, tokenName }: Caller, id: string): boolean {

@@ -88,7 +88,7 @@ function addPropose(learn: Command, io: Io): void {
       await io.document(plan, () => plan.cid)
       if (plan.unreached.length > 0)
         io.note(
-          `The offer has not reached ${plan.unreached.join(', ')} yet; the node keeps trying. Their nodes may be down or need an upgrade.`,
+          `The offer has not reached ${plan.unreached.join(', ')} yet; the node keeps trying. Their nodes may be down.`,
         )
       advise(
         io,

@@ -10,7 +10,7 @@ const SPARE_RECORDS = 64
  * Forgets old plans when the map of consents is nearly full. Call this before `learn-join`, which charges the budget even if
  * the map then refuses the consent. Forgetting never returns a charge, and a plan that is joined again is charged again.
  *
- * @throws {CodedError} E_MEMBER_OUTDATED, E_FEATURE_FULL
+ * @throws {CodedError} E_FEATURE_FULL
  */
 export async function makeRoomForConsent(
   cell: Pick<CellState, 'tree' | 'submit'>,

@@ -51,7 +51,7 @@ export class Peers<Request> {
     const { id, brokenCode } = this.#protocol
     const topic = this.#topic
     const missing = (cause: unknown) =>
-      new CodedError(brokenCode, `the node does not offer \`kairos ${topic}\` and may need an upgrade`, { cause })
+      new CodedError(brokenCode, `the node does not offer \`kairos ${topic}\``, { cause })
     const open = (ended: AbortSignal) => openFeatureStream(this.#node, peer, { id, topic, missing }, ended)
     return callPeer(open, this.#protocol, request, { signal, maxBytes })
   }

@@ -18,7 +18,7 @@ export interface Version {
 
 /**
  * The agreed side of the registry. A model is a name whose following pin has the metadata `type=model`, so it needs no
- * command of its own, and exports, backups and cells of mixed releases handle it as they handle any name.
+ * command of its own, and exports and backups handle it as they handle any name.
  */
 export class Catalog {
   readonly #node: NodeContext

@@ -1,6 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { askCell, type AskRules } from '../../mesh/membership/index.ts'
 import { begun, FINAL, type Inference } from './inference.ts'
@@ -24,11 +23,7 @@ export function createRelay(node: NodeContext): Inference {
     run: (name, job, signal) =>
       viaFullNode(signal, async (peer) => {
         const messages = askPeer(node, peer, { type: 'route', name, job }, signal)
-        const first = await messages.next().catch((error: unknown) => {
-          if (job.type !== 'speak' || codeOf(error) !== 'E_INVALID_INPUT') throw error
-          const member = node.membership.member(peer)?.name ?? peer.toString()
-          throw new CodedError('E_NO_ENGINE', `${member} runs a release without voices`, { hint: `upgrade ${member}` })
-        })
+        const first = await messages.next()
         return { origin: checked(origin, first.value), messages: await begun(messages) }
       }),
   }

@@ -1,7 +1,7 @@
 import { labelsOf, pinOf } from '../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
-import { isOutdated, currentMembers, type CellState } from '../../mesh/cell/index.ts'
+import { currentMembers, type CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkRunnable, engineFormatOf } from './engines/installed.ts'
 import { isCalled } from './engines/servers.ts'
@@ -65,12 +65,10 @@ export class Router implements Inference {
   async ps(signal: AbortSignal): Promise<PsDocument> {
     const reports = await this.#gather(signal)
     const missing = this.#members().filter((peerId) => !reports.some((report) => report.peerId === peerId))
-    const isOld = (peerId: string): boolean => isOutdated(this.#node.network.status(peerId)?.heads)
     const answered = reports.map(({ peerId, state }) => ({ node: this.nameOf(peerId), ...state }))
     return {
       members: answered.sort((a, b) => a.node.localeCompare(b.node)),
-      silent: missing.filter((id) => !isOld(id)).map((id) => this.nameOf(id)),
-      outdated: missing.filter(isOld).map((id) => this.nameOf(id)),
+      silent: missing.map((id) => this.nameOf(id)),
     }
   }
 

@@ -120,7 +120,6 @@ export const psDocument = z
   .object({
     members: z.array(memberState.extend({ node: z.string().max(128) })),
     silent: z.array(z.string().max(128)).describe('The members that did not answer'),
-    outdated: z.array(z.string().max(128)).describe('The members that need an upgrade before they can run models'),
   })
   .meta({ id: 'ModelProcesses' })
 export type PsDocument = z.output<typeof psDocument>

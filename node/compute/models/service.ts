@@ -144,5 +144,6 @@ async function* answerPeer(
   }
   const isShown = ({ name }: { name: string }): boolean => holds(limit, ['model.read', 'model.use'], name)
   if (call.type === 'list') return yield { models: (await router.list(signal)).filter(isShown) }
-  yield call.type === 'ps' ? await router.ps(signal) : await member.state()
+  // A light node of 0.8.0 refuses a document without `outdated`.
+  yield call.type === 'ps' ? { ...(await router.ps(signal)), outdated: [] } : await member.state()
 }

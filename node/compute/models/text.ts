@@ -60,7 +60,7 @@ export function historyText({ versions }: HistoryDocument, width: number | undef
   return narrowTable(header, rows, width, { ids: ['CID'], drop: ['REVISION', 'BY', 'QUANTISATION'] })
 }
 
-export function psText({ members, silent, outdated }: PsDocument): string {
+export function psText({ members, silent }: PsDocument): string {
   const nodes = members.map(({ node, formats, served, freeBytes }) => {
     const servers = new Set(served.map(({ server }) => `${server} (unverified)`))
     return [
@@ -81,11 +81,7 @@ export function psText({ members, silent, outdated }: PsDocument): string {
   )
   const engines = table(
     ['NODE', 'ENGINES', 'FREE MEMORY'],
-    [
-      ...nodes,
-      ...silent.map((node) => [node, 'no answer', '-']),
-      ...outdated.map((node) => [node, 'needs an upgrade', '-']),
-    ],
+    [...nodes, ...silent.map((node) => [node, 'no answer', '-'])],
   )
   if (loaded.length === 0) return `${engines}\nNo model is loaded.`
   return `${engines}\n${table(['MODEL', 'NODE', 'STATE', 'SIZE', 'RUNNING', 'WAITING'], loaded)}`

@@ -24,7 +24,7 @@ import { Peers, Slices } from '../learn/index.ts'
 import { checkPart, encrypt, totalsOf } from './elgamal.ts'
 import type { addToTally, openTally, TallyDocument } from './routes.ts'
 import { checkTally, idOf, isSame, signAs } from './signatures.ts'
-import { digestOf, MIN_CONTRIBUTIONS, nameOf, Trustee, type StoredTally } from './trustee.ts'
+import { digestOf, nameOf, Trustee, type StoredTally } from './trustee.ts'
 
 const MAX_ANSWER_BYTES = 40_000
 const invalid = (message: string, hint?: string) => new CodedError('E_INVALID_INPUT', message, { hint })
@@ -226,15 +226,8 @@ export class Tallies {
   }
 
   async #holdings(tally: Tally, at: number, signal: AbortSignal): Promise<Uint8Array[]> {
-    const { signers, direct } = holdingsCodec.decode(
-      await this.#ask(tally, at, { type: 'holdings', id: idOf(tally.draft) }, signal),
-    )
-    // A trustee of an earlier release answers however few contributions it has.
-    if (direct >= MIN_CONTRIBUTIONS) return signers
-    const message = `${direct} of the ${MIN_CONTRIBUTIONS} contributions that are needed have reached ${tally.draft.trustees[at]}`
-    throw new CodedError('E_TALLY_TOO_FEW', message, {
-      hint: 'the tally stays open; close it when more nodes have contributed',
-    })
+    const answer = await this.#ask(tally, at, { type: 'holdings', id: idOf(tally.draft) }, signal)
+    return holdingsCodec.decode(answer).signers
   }
 
   /** Passes on the contributions that a trustee has missed, and asks for its part of the decryption. */

@@ -23,7 +23,7 @@ import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { addCiphertexts, checkCiphertexts, decryptPart, newSecret, shareOf, type Ciphertexts } from './elgamal.ts'
 import { checkTally, idOf, isSame, requireSigned, signAs } from './signatures.ts'
 
-export const MIN_CONTRIBUTIONS = 3
+const MIN_CONTRIBUTIONS = 3
 /** The opener knows its own contributions, so it could subtract them from a sum with only one other operator. */
 const MIN_OTHER_OPERATORS = 2
 const MAX_OPEN_PER_CELL = 64
@@ -170,7 +170,7 @@ export class Trustee {
     if (direct.length < MIN_CONTRIBUTIONS) throw tooFew(`fewer than ${MIN_CONTRIBUTIONS} nodes have contributed`)
     if (cells.size < MIN_OTHER_OPERATORS)
       throw tooFew(`fewer than ${MIN_OTHER_OPERATORS} operators other than ${opener} have contributed`)
-    // An earlier release stored several drafts of one name.
+    // An old store may have several drafts of one name.
     if (this.#rivalsOf(draft).some((rival) => rival.decryption !== null))
       throw refused(`another tally called ${nameOf(draft)} has been decrypted`, 'open one with another name')
   }

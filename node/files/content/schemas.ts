@@ -90,7 +90,7 @@ export const repoStatDocument = z
         unpinnedBytes: bytes.describe('Unpinned blocks, which are removed when space is needed'),
       })
       .exactOptional()
-      .describe('Breakdown of `usedBytes`; earlier releases omit it'),
+      .describe('Breakdown of `usedBytes`'),
     beside: z
       .object({ chainBytes: bytes, cellBytes: bytes, journalBytes: bytes, databaseBytes: bytes })
       .exactOptional()

@@ -10,11 +10,7 @@ import type { Origins } from './origins.ts'
  *
  * @param onSuspect - called when the import has left suspect blocks behind
  */
-export function watchArchive(
-  { built }: Pick<Content, 'built'>,
-  origins: Origins,
-  onSuspect: () => Promise<void>,
-): ArchiveWatch {
+export function watchArchive({ built }: Pick<Content, 'built'>, origins: Origins): ArchiveWatch {
   const linking: CID[] = []
   /** Both hold CIDs, not hashes, because the same bytes have other links under another codec. */
   const [contained, lacking] = [new Set<string>(), new Set<string>()]
@@ -30,7 +26,7 @@ export function watchArchive(
       await origins.suspect(cid)
     },
     async end() {
-      if (lacking.size > 0) return onSuspect()
+      if (lacking.size > 0) return
       await origins.clear(linking)
       await built.add(Array.from(contained, (key) => CID.decode(Buffer.from(key, 'latin1'))))
     },

@@ -1,10 +1,10 @@
 import { z } from 'zod'
 import { defineCommand, defineFeatureMap, peerIdSchema } from '../../../consensus/cell-state/index.ts'
 
-/** The nodes that know of blocks from outside, by peer id. Members of an earlier release ask them before they publish. */
+/** The nodes that know of blocks from outside, by peer id. Only old logs add to it, and the restore of an old backup reads it. */
 export const fetchers = defineFeatureMap('outside-fetchers', z.literal(true), { maxKeys: 4096, maxBytes: 1_048_576 })
 
-export const fetcherAdd = defineCommand({
+const fetcherAdd = defineCommand({
   type: 'outside-fetcher-add',
   since: 5,
   schema: { peer: peerIdSchema },

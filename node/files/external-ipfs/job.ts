@@ -9,7 +9,6 @@ import { linksOf, traverse, type GetBlock, type Lease } from '../content/index.t
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { outsideReport, type OutsideMark, type OutsideReport } from '../pins/index.ts'
 import { DagFetch, type SourceTally } from './dag-fetch.ts'
-import { announceFetcher } from './fetchers.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
 import type { Origins } from './origins.ts'
 import type { Sources } from './sources.ts'
@@ -109,9 +108,8 @@ export class Job {
   }
 
   async #fetch(signal: AbortSignal): Promise<void> {
-    const { node, sources, origins, onFetched } = this.#parts
+    const { sources, origins, onFetched } = this.#parts
     if (sources.isEmpty) throw noSources()
-    await announceFetcher(node)
     const { isDirect, sources: before } = this.#report
     const blocks = origins.blocks(this.#lease)
     const fetch = new DagFetch({ root: this.#root, isDirect, maxBytes: this.#mark.maxBytes, sources, blocks, signal })

@@ -82,7 +82,7 @@ export class Jobs {
     for (const [cid, mark] of [...versions, ...open.filter(([, { by }]) => by !== this.#self)])
       if (this.#isFetcher(mark.by, pinOf(tree, cid)!))
         await cell.submit(requestOf(outsideSet, { key: cid, mark: { by: this.#self, maxBytes: mark.maxBytes } }))
-    // A member of an earlier release leaves the mark when it ends the owner's claim, and its gateway goes by the mark.
+    // The stored state may have a mark whose claim has ended. It must go before it could apply to a new claim.
     if (cell.isLeader && unclaimed[0] !== undefined && unclaimedMarks(cell.tree).includes(unclaimed[0]))
       await cell.submit(requestOf(publicSet, { key: unclaimed[0], mark: null }))
     if (ended.length > 0 && cell.isLeader)

@@ -10,7 +10,6 @@ import { current, outsideMarks, type Outside } from '../pins/index.ts'
 import { watchArchive } from './archives.ts'
 import type { IpfsConfig } from './config.ts'
 import { DagFetch } from './dag-fetch.ts'
-import { announceFetcher } from './fetchers.ts'
 import { noSources, type JobParts } from './job.ts'
 import { Jobs } from './jobs.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
@@ -29,8 +28,7 @@ const NO_CELL = { requireSources: refuse, resolve: refuse, publishingRisk: refus
 
 export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Outside> {
   const origins = new Origins(node.content, node.store('outside-blocks'), node.store('suspect-blocks'))
-  // An import must work without a quorum. This node is then still asked while it is connected.
-  const watch = () => watchArchive(node.content, origins, async () => void announceFetcher(node).catch(() => undefined))
+  const watch = () => watchArchive(node.content, origins)
   const answers = { outside: answerOutside(node, origins) }
   const run = (signal: AbortSignal) => origins.sweep(signal)
   const sweep = { name: 'origins of blocks', everyMs: 24 * HOUR_MS, delayMs: HOUR_MS, run }
@@ -68,7 +66,6 @@ async function resolve({ node, sources, origins }: JobParts, text: string, signa
   const get: GetBlock = async (cid) => {
     const known = await fromMesh(node, cid, mesh)
     if (known !== undefined) return known
-    await announceFetcher(node)
     const limits = { isDirect: true, maxBytes: MAX_BLOCK_BYTES }
     const fetch = new DagFetch({ root: cid, provided: path.root, ...limits, sources, blocks, signal })
     await fetch.run()

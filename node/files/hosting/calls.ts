@@ -47,7 +47,7 @@ export async function askNode<R extends HostRequest>(
   const codec = ANSWERS[request.op]
   const name = node.membership.member(peer)?.name ?? peer.toString()
   const missing = (cause: unknown): Error =>
-    new CodedError('E_PEER_UNREACHABLE', `${name} offers no hosting, and may need an upgrade`, { cause })
+    new CodedError('E_PEER_UNREACHABLE', `${name} offers no hosting`, { cause })
   const open = (signal: AbortSignal) =>
     openFeatureStream(node, peer, { id: HOST.id, topic: 'hosting', missing }, signal)
   const signal = anySignal([ended, AbortSignal.timeout(CALL_MS)])

@@ -7,11 +7,10 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { hasOlderFolders } from '../../base/host/version.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, isFolder, type Report } from '../pins/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
-import { askHost, isAnswered, nodesOf } from './calls.ts'
+import { askHost, isAnswered } from './calls.ts'
 import { copySet } from './commands.ts'
 import type { Wanted } from './types.ts'
 
@@ -111,8 +110,6 @@ export class CopyReconciler {
         this.#compare(visit, holding)
       } catch (error) {
         if (codeOf(error) !== 'E_HOST_FULL') throw error
-        // The next visit tries again, and the state to report is that the host is full.
-        await this.#confirmPart(visit).catch(() => undefined)
         // A full host must still prove what it has.
         await this.#audit(visit, holding)
         throw error
@@ -122,20 +119,6 @@ export class CopyReconciler {
     if (visit.confirmed.failed !== null) return ['failed', visit.report.fault?.message ?? `${host} failed an audit`]
     if (isComplete(holding, wanted)) return ['held', '']
     return ['fetching', holding.holds.find(({ problem }) => problem !== '')?.problem ?? '']
-  }
-
-  /** A host before 0.5.0 finds only versions whose head it has taken, so it gets the head of the roots that did fit. */
-  async #confirmPart({ host, wanted, signal }: Visit): Promise<void> {
-    const { subject } = wanted
-    if (wanted.headAt === undefined || !isOlderCell(this.#node, host)) return
-    const holding = await askHost(this.#node, host, { op: 'status', subject, roots: wanted.roots }, signal)
-    const roots = wanted.roots.slice(0, holding.holds.length)
-    const isPrefix = holding.holds.every(({ cid }) => roots.includes(cid))
-    // The host would release every root that is not named.
-    if (roots.length === 0 || !isPrefix || holding.others > 0) return
-    const head = await wanted.headAt(roots.at(-1)!)
-    if (head.sequence > (holding.head?.sequence ?? 0))
-      await askHost(this.#node, host, { op: 'hold', subject, roots, head }, signal)
   }
 
   /** Notes what the host no longer has, and remembers what it has now. */
@@ -174,10 +157,6 @@ export class CopyReconciler {
     report.fault = { at: this.#node.clock.now(), message }
     this.#node.log.forComponent('kairos:hosting').warn('a host did not keep a copy', { host, reason: message })
   }
-}
-
-function isOlderCell(node: NodeContext, cell: string): boolean {
-  return nodesOf(node, cell).some((peer) => hasOlderFolders(node.network.status(String(peer))))
 }
 
 function isComplete({ holds, others, head }: Holding, wanted: Wanted): boolean {

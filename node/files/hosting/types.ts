@@ -9,8 +9,6 @@ export interface Wanted {
   roots: readonly string[]
   /** The newest head of a folder. The host takes it once it holds all roots. */
   head?: HostedHead | undefined
-  /** Returns the head that the roots up to this one make whole, for a host that has no room for the others. */
-  headAt?(root: string): Promise<HostedHead>
   /** Tells whether the host's head has changes that this cell lacks. The host is then sent nothing. */
   mustMerge?(kept: KeptHead): Promise<boolean>
 }

@@ -112,7 +112,7 @@ async function follow(
   const { peerId: self } = node.membership.self
   const marks = marksAskedBy(caller, given)
   await cell.read()
-  if (marks.public !== undefined || marks.outside === true) await cellForMarks(cell)
+  if (marks.public !== undefined || marks.outside === true) cellForMarks(cell)
   const name = resolver.called(asked)
   if (marks.outside === true) {
     ;(await node.load(outsideIpfs)).requireSources()

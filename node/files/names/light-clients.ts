@@ -4,7 +4,7 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { callPeer, serveCalls } from '../../../protocols/shared/call.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
+import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { callerWithin, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -18,13 +18,7 @@ const MAX_ANSWER_BYTES = 65_536
 const OPEN_TIMEOUT_MS = 10_000
 const ASKING: AskRules = {
   final: /^E_(NAME_.*|FORBIDDEN)$/,
-  failure(cell, failures) {
-    const outdated = failures.filter(({ error }) => isUnsupported(error)).map(({ name }) => name)
-    if (outdated.length === 0) return unreachable(`no full node of cell ${cell} can be reached`)
-    return new CodedError('E_MEMBER_OUTDATED', `${outdated.join(', ')} cannot change names for a light node`, {
-      hint: 'upgrade a full node of the cell, or run the command there',
-    })
-  },
+  failure: (cell) => unreachable(`no full node of cell ${cell} can be reached`),
 }
 
 const lightClients = new WeakMap<Caller, string>()

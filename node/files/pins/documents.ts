@@ -31,7 +31,7 @@ export function shownClaims(claims: readonly Claim[]): Pick<PinDocument, 'claims
   return claims.every(({ by }) => by === OWNER) ? {} : { claims: claims.map(claimDocumentOf) }
 }
 
-/** The claims of an exported line. Release 5d40c5f refuses a line with an unknown field, but ignores these two together. */
+/** The claims of an exported line. The format keeps those of names apart. */
 export function exportedClaims(
   cid: string,
   metadata: AgreedPin['metadata'],

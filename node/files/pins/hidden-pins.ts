@@ -11,7 +11,7 @@ export interface HiddenCounts {
   byHolder: Map<string, number>
 }
 
-/** Follows the pins of memory, which the released counts and events of pins leave out. */
+/** Follows the pins of memory, which the counts and events of pins leave out. */
 export class HiddenPins {
   readonly #cell: Pick<PinCell, 'tree'>
   readonly #index: PinsetIndex

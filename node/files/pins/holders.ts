@@ -11,8 +11,6 @@ import type { PinOperations } from './types.ts'
 
 /** A node that does not answer in this time is shown as unreachable. */
 export const ASK_MS = 5_000
-/** A node of 0.5.0 is asked about one pin at a time, with so many questions under way. */
-const ASKED_AT_ONCE = 16
 /** The CIDs of one question, which keep it and its answer within the frames of protocols/pins. */
 export const MAX_ASKED_CIDS = 500
 const MAX_ASKED_CHARACTERS = 60_000
@@ -70,8 +68,15 @@ interface Question {
 export async function askHolder(question: Question, cids: readonly string[]): Promise<Map<string, HolderAnswer>> {
   const said = new Map<string, HolderAnswer>()
   for (const some of questionsOf(cids)) {
-    const answers = (await askTogether(question, some)) ?? (await askSingly(question, some))
-    for (const [at, cid] of some.entries()) said.set(cid, answers[at]!)
+    try {
+      const copies = await inTime(question, (signal) => copiesAt(question, some, signal))
+      for (const cid of some) said.set(cid, { copy: copies.get(cid) })
+    } catch (failure) {
+      question.signal.throwIfAborted()
+      if (codeOf(failure) === 'E_PEER_UNREACHABLE') question.silent.set(question.peerId, failure)
+      // The cell has agreed on the pin, but that node has not applied it yet.
+      for (const cid of some) said.set(cid, codeOf(failure) === 'E_PIN_UNKNOWN' ? {} : { failure })
+    }
   }
   return said
 }
@@ -89,36 +94,10 @@ function* questionsOf(cids: readonly string[]): Generator<string[]> {
   yield some
 }
 
-/** @returns undefined if the holder refuses such a question, as a node of 0.5.0 or a busy one does */
-async function askTogether(question: Question, cids: string[]): Promise<HolderAnswer[] | undefined> {
-  const { mesh, peerId } = question
-  if (mesh.askCopies === undefined || cids.length === 1) return undefined
-  try {
-    const rows = rowsSchema.parse(await inTime(question, (signal) => mesh.askCopies!(peerId, cids, signal)))
-    const copies = new Map(rows.map((row) => [row.cid, copyIn(row, peerId)]))
-    return cids.map((cid) => ({ copy: copies.get(cid) }))
-  } catch (error) {
-    question.signal.throwIfAborted()
-    if (codeOf(error) === 'E_PEER_UNREACHABLE') question.silent.set(peerId, error)
-    return undefined
-  }
-}
-
-async function askSingly(question: Question, cids: readonly string[]): Promise<HolderAnswer[]> {
-  const { mesh, peerId } = question
-  const ask = async (cid: string): Promise<HolderAnswer> => {
-    try {
-      return { copy: await inTime(question, (signal) => copyAt(mesh, { cid, peerId, signal })) }
-    } catch (failure) {
-      question.signal.throwIfAborted()
-      // The cell has agreed on the pin, but that node has not applied it yet.
-      return codeOf(failure) === 'E_PIN_UNKNOWN' ? {} : { failure }
-    }
-  }
-  const answers: HolderAnswer[] = []
-  for (let at = 0; at < cids.length; at += ASKED_AT_ONCE)
-    answers.push(...(await Promise.all(cids.slice(at, at + ASKED_AT_ONCE).map(ask))))
-  return answers
+async function copiesAt({ mesh, peerId }: Question, cids: string[], signal: AbortSignal) {
+  if (cids.length === 1) return new Map([[cids[0]!, await copyAt(mesh, { cid: cids[0]!, peerId, signal })]])
+  const rows = rowsSchema.parse(await mesh.askCopies(peerId, cids, signal))
+  return new Map(rows.map((row) => [row.cid, copyIn(row, peerId)]))
 }
 
 async function inTime<T>(question: Question, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {

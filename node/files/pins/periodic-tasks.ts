@@ -34,7 +34,6 @@ export async function expirePins(cell: PinCell, pinsetIndex: PinsetIndex, now: n
 interface SpaceInit extends Scheduled {
   cell: Pick<PinCell, 'tree' | 'submit'>
   self: string
-  policy: { graceMs: number }
   tracker: Pick<Tracker, 'hasRefusals' | 'recover'>
   measure: () => Promise<{ freeBytes: number; totalBytes: number }>
   findWriteFault?: () => Promise<string | undefined>
@@ -46,7 +45,6 @@ export class SpaceReporter {
   readonly #init: SpaceInit
   #isFailing = false
   #usableBytes = 0
-  #workedAtMs = performance.now()
 
   constructor(init: SpaceInit) {
     this.#init = init
@@ -64,16 +62,11 @@ export class SpaceReporter {
     const usableBytes = fault === undefined ? freeBytes : 0
     if (this.#isFailing && usableBytes >= 2 * this.#usableBytes + GAINED_BYTES) tracker.recover()
     this.#usableBytes = usableBytes
-    if (!this.#isFailing) this.#workedAtMs = performance.now()
     this.#isFailing = usableBytes === 0 || tracker.hasRefusals
     const space = { freeBytes: this.#isFailing ? 0 : freeBytes, totalBytes }
     if (isSpaceNews(spaceOf(cell.tree, self), space)) await cell.submit({ type: 'space-set', peerId: self, ...space })
     if (!this.#isFailing) return
     this.task.wake(FAILING_MS)
-    // A failure that passes must not end the way back to an earlier release.
-    if (performance.now() - this.#workedAtMs < this.#init.policy.graceMs) return
-    // The command is refused while a member runs an earlier release. Repair then moves the pins that fail here.
-    if (!skipsFullMembers(cell.tree) && seats(cell.tree).length > 1)
-      await cell.submit(requestOf(fullMembersSkip, {})).catch(() => undefined)
+    if (!skipsFullMembers(cell.tree) && seats(cell.tree).length > 1) await cell.submit(requestOf(fullMembersSkip, {}))
   }
 }

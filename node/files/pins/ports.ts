@@ -43,7 +43,7 @@ export interface PinMesh {
   /** Asks a peer how many of its pins are in each state. */
   askCounts?(peerId: string, signal: AbortSignal): Promise<HeldCounts>
   /** Asks a peer about its own copies of many pins at once. @throws {CodedError} as `askPins` */
-  askCopies?(peerId: string, cids: string[], signal: AbortSignal): Promise<unknown>
+  askCopies(peerId: string, cids: string[], signal: AbortSignal): Promise<unknown>
 }
 
 /** What audits have found out about copies; observed, not agreed on. */

@@ -3,7 +3,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { askCell, type AskRules, isOfCell, type PeerNode } from '../../mesh/membership/index.ts'
-import { claimantFor, refuseWeakening, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
+import { claimantFor, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { claimedPinOf, pinRequestOf } from './documents.ts'
 import type { Handovers } from './handovers.ts'
@@ -67,28 +67,15 @@ export class LightClientPins implements PinOperations {
 
   async add(path: string, { local, ...given }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, given, signal)
-    const { fileName, ...released } = given
+    const { fileName, ...others } = given
     const options =
       fileName !== undefined && (await this.#isNew(path, signal))
-        ? { ...released, ...askedMetadata(given, undefined) }
-        : released
+        ? { ...others, ...askedMetadata(given, undefined) }
+        : others
     const { now = machineTime } = this.#init
     const request = pinRequestOf(options, now())
     await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
-    const add = (asked: PinOptions) => this.#askToAdd(path, asked, signal)
-    const { expiresInSeconds, ...others } = options
-    if (expiresInSeconds !== 'never') return add(options)
-    try {
-      return await add(options)
-    } catch (error) {
-      if (codeOf(error) !== 'E_PARAMETER') throw error
-      // A full node of an earlier release does not know `never`. That matters only if the pin has an expiry.
-      const pin = await add(others)
-      if (pin.expires === null) return pin
-      throw new CodedError('E_MEMBER_OUTDATED', `${pin.cid} is pinned only until ${pin.expires}`, {
-        hint: 'the full node that was asked is too old to lift an expiry: upgrade it, and try again',
-      })
-    }
+    return this.#askToPin(path, 'add', [path, options], signal)
   }
 
   /** Only a new pin gets a file's name, which would replace the metadata of another. */
@@ -97,21 +84,6 @@ export class LightClientPins implements PinOperations {
       () => false,
       (error: unknown) => codeOf(error) === 'E_PIN_UNKNOWN',
     )
-  }
-
-  /** A full node of an earlier release does not know `keepRecursive`, so this node then checks the pin itself. */
-  async #askToAdd(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
-    const { keepRecursive, ...released } = options
-    if (keepRecursive && options.mode === 'direct') {
-      try {
-        return await this.#askToPin(path, 'add', [path, options], signal)
-      } catch (error) {
-        if (codeOf(error) !== 'E_PARAMETER') throw error
-      }
-      const pin = await this.findInCell(path, signal)
-      if (pin !== undefined) refuseWeakening(pin.cid, claimedPinOf(pin), { mode: 'direct' })
-    }
-    return this.#askToPin(path, 'add', [path, released], signal)
   }
 
   async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {
@@ -145,17 +117,9 @@ export class LightClientPins implements PinOperations {
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { own, ask } = this.#init
-    const plainly = (): Promise<unknown> => ask('remove', [path], signal)
     const there = async (): Promise<unknown> => {
       await this.#vet(path, signal, (pin) => withoutClaims(pin, which))
-      if (which.allClaims !== true && which.claim === undefined) return plainly()
-      try {
-        return await ask('remove', [path, which], signal)
-      } catch (error) {
-        // A full node of an earlier release takes no second argument, and always ends all claims.
-        if (codeOf(error) === 'E_PARAMETER' && which.allClaims === true) return plainly()
-        throw error
-      }
+      return ask('remove', [path, which], signal)
     }
     return (await orElse(() => own.remove(path, signal, which), there)) as PinRemovalDocument
   }

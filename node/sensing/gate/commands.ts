@@ -1,7 +1,7 @@
 import { defineCommand, requireVersion } from '../../../consensus/cell-state/index.ts'
 
-/** Precedes a cell's first gate. An earlier release would run a gated program regardless, so the cell keeps such releases out. */
-export const gatesRequire = defineCommand({
+/** Release 0.8.0 proposes this before a cell's first gate, so logs have it. */
+const gatesRequire = defineCommand({
   type: 'gates-require',
   since: 10,
   schema: {},

@@ -1,10 +1,7 @@
-import { neededVersion, requestOf } from '../../../consensus/cell-state/index.ts'
 import { isOverdue } from '../../../consensus/chain/age.ts'
 import { optionalService } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
 import type { Signals } from '../signals/index.ts'
-import { gatesRequire } from './commands.ts'
 
 /** A gate must not load the signals. */
 const signals = optionalService<Signals>('signals')
@@ -12,11 +9,6 @@ const CLOCKS = 'clocks'
 /** A verdict is reused for this long within one epoch, because a busy function asks thousands of times a second. */
 const FRESH_MS = 100
 const MAX_KNOWN = 4096
-
-/** Call this before anything with a gate is agreed. @throws {CodedError} E_MEMBER_OUTDATED */
-export async function requireGates(cell: CellState): Promise<void> {
-  if (neededVersion(cell.tree) < gatesRequire.since) await cell.submit(requestOf(gatesRequire, {}))
-}
 
 /** Says whether what waits for a lock may run on this node, and publishes the event `gate` when that changes. */
 export class Gate {

@@ -1,3 +1,3 @@
 // What other features may import from this one.
-export { Gate, requireGates } from './gate.ts'
+export { Gate } from './gate.ts'
 export { gateSignal } from './schema.ts'

@@ -1,7 +1,7 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { PolicyGates } from '../../state/tokens/index.ts'
-import { Gate, requireGates } from './gate.ts'
+import { Gate } from './gate.ts'
 
 /** Serves the policy, which cannot import this feature. */
 export function create(node: NodeContext): RunningFeature<PolicyGates> {
@@ -9,7 +9,6 @@ export function create(node: NodeContext): RunningFeature<PolicyGates> {
   return {
     provides: {
       isOpen: (signal) => gate.check(signal, 'the policy') === undefined,
-      require: () => requireGates(node.cellState!),
     },
   }
 }

@@ -81,7 +81,7 @@ export class Glyphs {
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, version + 1, before.cid)
     return this.#keep(glyph, async (cid) => {
       if (cid === before.cid) throw new CodedError('E_INVALID_INPUT', `${before.name} is that already: nothing changed`)
-      // Only the glyph's claim moves. A light node's host may be of an earlier release, which lists no claims.
+      // Only the glyph's claim moves. A pin that only the owner claims lists no claims.
       const which = before.claims?.some(({ kind }) => kind === 'glyph') === true ? { claim: 'glyph' as const } : {}
       await pins.update(before.cid, cid, { keep: true, ...which }, signal)
       await this.#pin(cid, glyph, before.metadata, signal)

@@ -2,7 +2,7 @@ import type { UntimedEntry } from './entries.ts'
 import type { CallState } from './schemas.ts'
 
 /*
- * Released witnesses and verifiers check an entry against a strict schema, so a call cannot get new fields. The state
+ * Witnesses and verifiers check an entry against a strict schema, so a call cannot get new fields. The state
  * and the caller are therefore appended to `subject`, and a method other than GET and POST is put before `path`.
  */
 

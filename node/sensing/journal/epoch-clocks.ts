@@ -3,7 +3,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { describeClocks } from '../../mesh/chain/index.ts'
 import type { MemoryDocument } from './schemas.ts'
 
-/** Adds the clocks from the epoch that a state names. The entry has no field for them, so earlier releases can still read it. */
+/** Adds the clocks from the epoch that a state names. The entry has no field for them. */
 export async function withClocks<State extends { height?: number | undefined }>(
   { chain, membership }: Pick<NodeContext, 'chain' | 'membership'>,
   state: State,

@@ -13,7 +13,7 @@ export interface Journals {
   listParts(): Promise<Part[]>
   /** Stores the entries of these parts that this node lacks. */
   adopt(parts: Part[]): Promise<void>
-  /** Copies what another full node has and this one lacks. @returns false if its release passes nothing on */
+  /** Copies what another full node has and this one lacks. @returns false if it keeps no journal */
   takeFrom(peer: PeerId): Promise<boolean>
   /** Has another full node copy what only this one has. @returns false if none can */
   handOver(signal: AbortSignal): Promise<boolean>

@@ -152,7 +152,7 @@ function createUpkeep(node: NodeContext, running: RunningJournal): (signal: Abor
     if (performance.now() - startedAt < HOUR_MS) return
     const start = findSealingStart(node, running)
     if (start === undefined || start - DAY_MS > node.clock.cutoff(DAY_MS)) return
-    // Without a quorum, or beside an earlier release, the next run tries again.
+    // Without a quorum, the next run tries again.
     await node
       .load(pinnedMemory)
       .then((memory) => memory.keepByDefault())

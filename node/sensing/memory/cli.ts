@@ -112,23 +112,13 @@ function registerKeep(memory: Command, io: Io): void {
       const { for: keepSeconds, space: spaceBytes, keyFile, revokeOtherKeys: revokeOthers, ...given } = flags
       const client = createClient(io)
       const before = keyFile === undefined ? undefined : await client.ask(listMemory)
-      if (before?.hasRecoveryKey && before.recoveryKeys === undefined && keyFile !== '-' && !existsSync(keyFile!))
-        throw new CodedError(
-          'E_MEMORY_KEY',
-          'the node runs an earlier release, in which another key would end the existing one',
-          {
-            hint: 'leave out --key-file to keep that key, or restart the node with this release',
-          },
-        )
       const recipient = keyFile && (await provideKey(io, keyFile))
       const document = await client.ask(keepMemory, { ...given, keepSeconds, spaceBytes, recipient, revokeOthers })
       await io.document(document, () => formatKept(document))
       if (revokeOthers)
         io.note('Earlier recovery keys are revoked. Whoever has read memory with one may still read on.')
-      else if (before?.hasRecoveryKey && document.recoveryKeys! > before.recoveryKeys!)
-        io.note(
-          `This is a further key, and each earlier recovery key goes on working.${document.hosts.length > 0 ? ' A host needs release 0.8.0 to find the memory by a further key.' : ''}`,
-        )
+      else if (before?.hasRecoveryKey && document.recoveryKeys > before.recoveryKeys)
+        io.note('This is a further key, and each earlier recovery key goes on working.')
     })
   spelled(command, {
     keepSeconds: '--for',

@@ -37,7 +37,7 @@ export const memorySet = defineCommand({
 
 export const MAX_FURTHER_KEYS = 15
 const furtherSchema = z.array(z.string().length(64)).max(MAX_FURTHER_KEYS)
-/** The public halves of the recovery keys beside the first. Earlier releases could not read them in the settings. */
+/** The public halves of the recovery keys beside the first. */
 export const agreedFurtherKeys = defineFeatureMap('memory-keys', furtherSchema, { maxKeys: 1, maxBytes: 4096 })
 
 /** As `memory-set`, and also replaces the further keys. */
@@ -50,7 +50,6 @@ export const memorySetKeys = defineCommand({
   apply(draft, { settings, further }) {
     const replaced = replaceSettings(draft, settings)
     if (!replaced.ok || !replaced.value) return replaced
-    // An older member would seal for the first key alone.
     requireVersion(draft, 10)
     const result = agreedFurtherKeys.set(draft, 'keys', further)
     return result.ok ? replaced : result

@@ -46,7 +46,7 @@ const root = z.object({
   kind: z.literal('root'),
   level: z.int().min(0),
   locator: z.string().max(64),
-  /** The locators of the further recovery keys. Earlier releases drop this field. */
+  /** The locators of the further recovery keys. */
   further: z.array(z.string().max(64)).max(64).exactOptional(),
   stretches: z.array(listed).min(1).max(STRETCHES_OF_ROOT),
   keys: bytes(1, BLOCK_BYTES),

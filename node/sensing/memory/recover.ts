@@ -13,7 +13,6 @@ import { holds } from '../../files/hosting/index.ts'
 import { claimsOn } from '../../files/pins/index.ts'
 import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
 import { findWriter, journal } from '../journal/index.ts'
-import { memorySet } from './commands.ts'
 import { blockCodec, locate, openRoot, type Get, type Listed, type SnapshotBlock } from './format.ts'
 import { findFloor, listDistinct } from './plan.ts'
 import { isSigned } from './read.ts'
@@ -96,10 +95,7 @@ async function askHosts(node: NodeContext, locators: string[], signal: AbortSign
 /** A new cell cannot pin until the chain has admitted it, but its node can keep the entries beside its journals. */
 async function findObstacle({ cellState }: NodeContext): Promise<string | null> {
   if (cellState === undefined) return 'this is no full node'
-  return cellState
-    .read()
-    .then(() => cellState.requireKnown(memorySet.type))
-    .then(() => null, messageOf)
+  return cellState.read().then(() => null, messageOf)
 }
 
 /** Verifies all that a recovery key opens, at hosts and in this cell, and pins it under the keys of this cell. */
@@ -146,7 +142,7 @@ export async function recover(
     })
   if (found.size + lost.size === 0)
     throw new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
-      hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away, or need an upgrade to 0.7.0: ${silent.join(', ')}`}`,
+      hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away: ${silent.join(', ')}`}`,
     })
   const all = [...found.values()]
   const { snapshots, refusals } = await pinSnapshots(node, reason === null ? offered : [], all, signal)

@@ -57,7 +57,7 @@ const keptMemory = z
     spaceBytes: count.nullable(),
     hosts: z.array(z.string()),
     hasRecoveryKey: z.boolean(),
-    recoveryKeys: count.exactOptional().describe('How many recovery keys open the memory'),
+    recoveryKeys: count.describe('How many recovery keys open the memory'),
     waiting: z
       .array(z.string())
       .exactOptional()

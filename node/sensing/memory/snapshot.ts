@@ -7,9 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
-import { fullNodesOf } from '../../mesh/membership/index.ts'
 import { phaseEntry, readEntry, type PinnedMemory, type TakenSnapshot } from '../journal/index.ts'
-import { memorySet } from './commands.ts'
 import { blockCodec, SNAPSHOT_DOMAIN } from './format.ts'
 import { pinMemory, withBlocks } from './roots.ts'
 
@@ -32,7 +30,7 @@ export async function pinSnapshot(
     await withBlocks(node, async (put) => {
       await put(cid.code, bytes)
       demand(callerOf(signal), 'pin.write', ALL_RESOURCES)
-      await requireCell(node)
+      requireCell(node)
       await pinMemory(node, cid, 'snapshot', signal)
     })
     return { cid: `${cid}`, isPinned: true }
@@ -41,16 +39,9 @@ export async function pinSnapshot(
   }
 }
 
-/** A full node of an earlier release would show the pin in its listings. */
-async function requireCell(node: NodeContext): Promise<void> {
-  const { cell, network, membership } = node
+function requireCell(node: NodeContext): void {
+  const { cell, membership } = node
   if (cell === undefined && membership.self.role !== 'light') throw notInCell(node)
   if (cell?.status.absent.length && !cell.status.hasQuorum)
     throw new CodedError('E_NO_QUORUM', 'the cell has no quorum')
-  for (const peer of fullNodesOf(node, membership.self.cell)) {
-    const heads = network.status(`${peer}`)?.heads
-    if (heads !== undefined && !(Number(heads['commands']) >= memorySet.since))
-      throw new CodedError('E_MEMBER_OUTDATED', `${membership.member(peer)?.name ?? peer} needs an upgrade first`)
-  }
-  await node.cellState?.requireKnown(memorySet.type)
 }

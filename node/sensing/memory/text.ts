@@ -86,7 +86,7 @@ function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {
 }
 
 export function formatKept(kept: KeptMemory): string {
-  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, recoveryKeys = 0, bytes, roots, waiting } = kept
+  const { keepSeconds, spaceBytes, hosts, hasRecoveryKey, recoveryKeys, bytes, roots, waiting } = kept
   const head = formatLines([
     ['sealing', formatSealing(kept)],
     [

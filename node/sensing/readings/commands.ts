@@ -30,11 +30,8 @@ export type AgreedRecord = z.output<typeof amendedSchema>
 /** The key is `SIGNAL/SITE`. */
 export const records = defineFeatureMap('readings', amendedSchema, { maxKeys: 16_384, maxBytes: 16_777_216 })
 
-/**
- * Replaces the root of a record and changes its pins in one compare-and-swap. `copies` are the keys of the copies that
- * hosts are to keep. The proposer applies the rules, so they can change without a new command.
- */
-export const readingsSet = defineCommand({
+/** As `readings-amend`, for a record without amendments. Release 0.8.0 proposes it. */
+const readingsSet = defineCommand({
   type: 'readings-set',
   since: 7,
   schema: {
@@ -48,8 +45,12 @@ export const readingsSet = defineCommand({
   apply: (draft, change) => applyChange(draft, change, 7),
 })
 
-/** Like `readings-set`, for a record with series or amendments. `wasAmended` is the CID of the amendments before. */
-export const readingsAmend = defineCommand({
+/**
+ * Replaces the root of a record and changes its pins in one compare-and-swap. `wasAmended` is the CID of the amendments
+ * before, and `copies` are the keys of the copies that hosts are to keep. The proposer applies the rules, so they can
+ * change without a new command.
+ */
+const readingsAmend = defineCommand({
   type: 'readings-amend',
   since: 8,
   schema: {
@@ -92,18 +93,14 @@ function applyChange(
     draft.discard()
     return refused
   }
-  // An earlier release would let a light node end these claims, or misread the record.
   requireVersion(draft, since)
   noteShared(draft)
   return writePins()
 }
 
-/** Chooses the released command where it is enough, so that a cell with older members can keep plain signals. */
-export function changeRequest(before: AgreedRecord | undefined, change: Omit<Change, 'was'>, hasSeries = false) {
+export function changeRequest(before: AgreedRecord | undefined, change: Omit<Change, 'was'>) {
   const { root: was = null, amendments: wasAmended = null } = before ?? {}
-  return hasSeries || wasAmended !== null || change.record?.amendments !== undefined
-    ? requestOf(readingsAmend, { ...change, was, wasAmended })
-    : requestOf(readingsSet, { ...change, was })
+  return requestOf(readingsAmend, { ...change, was, wasAmended })
 }
 
 export const COMMANDS = [readingsSet, readingsAmend]

@@ -267,7 +267,6 @@ export const importReadings = defineRoute({
   params: z.strictObject({
     name,
     tag: tags.exactOptional().describe('The tags of the series, if the signal has series'),
-    named: z.boolean().exactOptional().describe('The body may name series, so a node of 0.6.0 is to refuse it unread'),
   }),
   accepts: [BYTES_TYPE],
   answers: { rows: z.object({ name: z.string(), readings: count }) },

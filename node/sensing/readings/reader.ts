@@ -49,8 +49,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       signal.throwIfAborted()
       if (!this.#isAdmitted(cell)) return
       if (codeOf(error) === 'E_FORBIDDEN') throw error
-      // A cell agrees on no record until all of its full nodes know the command.
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.add(cell)
+      silent.add(cell)
       if (codeOf(error) === 'E_CONTENT_NOT_FOUND') lacking.add(cell)
     }
     const ask = async (cell: string): Promise<void> => {

@@ -143,7 +143,7 @@ function answererOf(
     if (request.op === 'open' || request.op === 'open-series' || request.op === 'hand-in') {
       requireRight(asker.allow, ['readings.read'], request.signal)
       const kept = site.signals.get(request.signal)
-      if (request.op === 'hand-in') return (await kept?.answerHandIn(signal), null)
+      if (request.op === 'hand-in') return (await kept?.handInNow(signal), null)
       const table = (await kept?.open(request, signal)) ?? NO_TABLE
       if (request.op === 'open-series') return tableToBytes(table)
       if (table.keys().every((series) => series === PLAIN)) return toBytes(table.get(PLAIN) ?? NO_READINGS)
@@ -162,7 +162,7 @@ function answererOf(
 function notLengthened(cause: unknown): number {
   if (codeOf(cause) === 'E_NOT_KEPT') return 0
   throw new CodedError(codeOf(cause), `the cell did not give the kept readings a longer time: ${messageOf(cause)}`, {
-    hint: 'the settings are unchanged; try again when the cell can be reached and all of its full nodes are upgraded',
+    hint: 'the settings are unchanged; try again when the cell can be reached',
     cause,
   })
 }

@@ -16,7 +16,6 @@ import { endSession, subscribe } from './mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
 import { addImpliedSettings, brokerOf, changedSettings, checkSettings } from './settings.ts'
-import { requireReadableAfterRollback } from './trial.ts'
 import type { SlotEvent } from './types.ts'
 import { readings } from './optional.ts'
 
@@ -218,7 +217,6 @@ export class Registry {
   #check(settings: SignalSettings): void {
     checkSettings(settings)
     checkHosts(this.#node, settings)
-    requireReadableAfterRollback(settings)
     // An oscillator that cannot hear the others would only pull them away.
     if (settings.oscillator === true) requireRight(this.#node.membership.self.allow, ['signal.read'], settings.name)
   }

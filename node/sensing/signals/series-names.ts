@@ -11,7 +11,7 @@ const NO_LABEL = /^(?:field|measurement|topic|name|(?:engine_)?host|cpu|device|n
 const TELLING_LABEL = /^[^.]+$|\.(?:service|project|(?:service|pod|container)\.name|namespace)$/
 
 /**
- * Returns the name of a series. The labels of a container can have kilobytes, and released nodes refuse a segment with
+ * Returns the name of a series. The labels of a container can have kilobytes, and nodes refuse a segment with
  * such a name. So the labels that do not fit are folded into one tag with their hash, which keeps the series apart.
  */
 export function nameSeries(tags: readonly Pair[]): string {

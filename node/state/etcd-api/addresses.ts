@@ -80,7 +80,7 @@ export class Addresses {
         break
       }
     } catch {
-      // The member is away, or runs a release that announces nothing.
+      // The member is away.
     }
     this.#heard.set(peer, answer ?? this.#heard.get(peer))
     return this.#heard.get(peer)

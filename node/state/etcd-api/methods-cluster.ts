@@ -1,4 +1,3 @@
-import { MAX_STORE_BYTES } from '../../../consensus/kv/index.ts'
 import type { Addresses } from './addresses.ts'
 import { etcdIdOf, type Backend, type UnaryMethods } from './backend.ts'
 import { GrpcError } from './status.ts'
@@ -22,7 +21,7 @@ export function clusterMethods(
         storageVersion: VERSION,
         dbSize: bytes + historyBytes,
         dbSizeInUse: bytes + historyBytes,
-        dbSizeQuota: quotaBytes ?? MAX_STORE_BYTES,
+        dbSizeQuota: quotaBytes,
         leader: cell?.leader ? etcdIdOf(cell.leader) : '',
         raftIndex: cell?.commitIndex,
         raftTerm: cell?.term,

@@ -43,12 +43,6 @@ export function encodeRequest(request: object): Uint8Array {
   return body
 }
 
-/** Whether a request or one of its values is too large for the commands of version 5. */
-export function needsVersion6(request: object, body: Uint8Array): boolean {
-  const { valueBytes, requestBytes } = kv.LIMITS_V5
-  return body.length > requestBytes || (body.length > valueBytes && !kv.parseRequest(request, kv.LIMITS_V5).success)
-}
-
 export function isOperation(request: { type: string }): request is kv.Operation {
   const { type } = request
   return type === 'range' || type === 'put' || type === 'deleteRange' || type === 'txn'

@@ -45,7 +45,6 @@ export function registerLeases(kv: Command, io: Io): void {
   examples(renew, `kairos kv lease renew ${ID} --keep`)
   routeVerb(lease, io, getLease, {
     name: 'show',
-    alias: 'get',
     arguments: ['id'],
     description: 'show the remaining time of a lease, and its keys',
     examples: [`kairos kv lease show ${ID}`],

@@ -86,7 +86,7 @@ function withConditions(command: Command): Command {
 
 function registerPut(kv: Command, io: Io): void {
   type Flags = Conditions & { ttl?: number; lease?: string; file?: string }
-  const command = withConditions(kv.command('set <key> [value]').alias('put'))
+  const command = withConditions(kv.command('set <key> [value]'))
     .description('set a key; without a value, read the value from stdin')
     .option('--file <path>', 'read the value from a file')
     .option('--ttl <duration>', 'delete the key after this long (30s, 1h)', durationArgument)

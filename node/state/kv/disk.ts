@@ -99,7 +99,7 @@ export class KeyDisk implements Disk {
       await this.#store.purge(signal)
       return undefined
     } catch (error) {
-      if (['E_MEMBER_OUTDATED', 'E_NO_QUORUM'].includes(codeOf(error))) return error as CodedError
+      if (codeOf(error) === 'E_NO_QUORUM') return error as CodedError
       throw error
     }
   }

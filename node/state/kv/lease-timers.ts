@@ -80,7 +80,7 @@ export class LeaseTimers {
     }
     const [renewed, remainingMs] = [lease[2], Math.ceil(this.remainingMs(lease))]
     if (remainingMs === 0) return requests.push({ type: 'revoke', id, renewed })
-    // A half-upgraded cell refuses the checkpoint, and the lease must still expire in time.
+    // The lease must expire in time even if no checkpoint is agreed.
     this.#soon.set(id, { dueAt: now + Math.min(remainingMs, intervalOf(lease)), endsAt: now + remainingMs })
     if (remainingMs >= MIN_REMAINING_MS) requests.push({ type: 'checkpoint', id, renewed, remainingMs })
     return requests.length

@@ -28,10 +28,7 @@ export interface Disk {
 
 /** Throws to refuse values before they are proposed. */
 export type Validate = (puts: { key: Uint8Array; value: Uint8Array }[]) => Promise<void>
-type Cell = Pick<
-  AttestingState,
-  'tree' | 'applied' | 'read' | 'submit' | 'requireKnown' | 'subscribe' | 'isLeader' | 'leadership'
->
+type Cell = Pick<AttestingState, 'tree' | 'applied' | 'read' | 'submit' | 'subscribe' | 'isLeader' | 'leadership'>
 
 /** The keys of the cell on a full node. */
 export class LocalStore implements Store {
@@ -97,9 +94,9 @@ export class LocalStore implements Store {
     return this.hub.watch(request, signal)
   }
 
-  status(): Required<StoreStatus> {
+  status(): StoreStatus {
     const { revision, compacted, keys, bytes, eventBytes: historyBytes, leases } = this.view.meta
-    const { keys: maxKeys, storeBytes: quotaBytes, valueBytes } = this.#proposer.limits
+    const [{ keys: maxKeys, valueBytes }, { quotaBytes }] = [kv.LIMITS, this.#proposer]
     const isFull = keys >= maxKeys || bytes > quotaBytes - Math.min(valueBytes, quotaBytes / 100) || this.disk.isFull
     const compactRevision = Math.max(0, compacted)
     return { revision, compactRevision, keys, bytes, historyBytes, leases, isFull, maxKeys, quotaBytes }
@@ -125,9 +122,7 @@ export class LocalStore implements Store {
       const requests = this.#timers.due(this.view, EXPIRED_AT_ONCE)
       if (!isRestarting && !this.#isResting && kv.needsSweep(this.view, now)) requests.push({ type: 'sweep' })
       if (requests.length === 0) return
-      await Promise.all(
-        requests.map((request) => this.#proposer.propose(request).catch((error) => unlessHarmless(request, error))),
-      )
+      await Promise.all(requests.map((request) => this.#proposer.propose(request).catch(unlessHarmless)))
     }
   }
 
@@ -221,10 +216,9 @@ export class LocalStore implements Store {
   }
 }
 
-/** A client may revoke a lease just as it expires, and a half-upgraded cell does without checkpoints. */
-function unlessHarmless({ type }: kv.Request, error: unknown): void {
-  const code = codeOf(error)
-  if (code !== 'E_KV_LEASE_NOT_FOUND' && !(code === 'E_MEMBER_OUTDATED' && type === 'checkpoint')) throw error
+/** A client may revoke a lease just as it expires. */
+function unlessHarmless(error: unknown): void {
+  if (codeOf(error) !== 'E_KV_LEASE_NOT_FOUND') throw error
 }
 
 function leaseState(view: kv.KeyView, id: kv.LeaseId): LeaseState {

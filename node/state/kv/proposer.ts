@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import * as kv from '../../../consensus/kv/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { asPreparation } from '../../base/http/call-changes.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { encodeRequest, isOperation, kvError, leavesOf, needsVersion6 } from './check.ts'
+import { encodeRequest, kvError } from './check.ts'
 import { ERRORS } from './errors.ts'
 
 /** Half of what a node may have in flight, so that keys cannot starve pins and membership. */
@@ -25,7 +25,6 @@ const BATCH_BYTES = 131_072
 const WRITE_BYTES = 64
 
 interface Pending extends PromiseWithResolvers<kv.Answer> {
-  readonly request: kv.Request
   readonly write: kv.Write
 }
 
@@ -44,10 +43,8 @@ function busy(): CodedError {
 
 /** Proposes requests to the cell. Concurrent requests share a command, and a large one takes several. */
 export class Proposer {
-  /** The limits that held for the last command. They are those of version 5 while a member knows no later one. */
-  limits: kv.Limits
-  readonly #current: kv.Limits
-  readonly #cell: Pick<CellState, 'submit' | 'requireKnown'>
+  readonly quotaBytes: number
+  readonly #cell: Pick<CellState, 'submit'>
   readonly #now: () => number
   readonly #salt = randomBytes(6).toString('base64url')
   readonly #commands = new Semaphore(MAX_IN_FLIGHT)
@@ -59,18 +56,17 @@ export class Proposer {
   #gatherMs = GATHER_MS.least
   #timer: NodeJS.Timeout | undefined
 
-  constructor(cell: Pick<CellState, 'submit' | 'requireKnown'>, now: () => number, quotaBytes: number) {
+  constructor(cell: Pick<CellState, 'submit'>, now: () => number, quotaBytes: number) {
     this.#cell = cell
     this.#now = now
-    this.limits = this.#current = { ...kv.LIMITS, storeBytes: quotaBytes }
+    this.quotaBytes = quotaBytes
   }
 
   propose(request: kv.Request, subject?: string): Promise<kv.Answer> {
     const body = encodeRequest(request)
-    if (body.length <= kv.PART_BYTES) return this.#gather(request, subject === undefined ? { body } : { body, subject })
+    if (body.length <= kv.PART_BYTES) return this.#gather(subject === undefined ? { body } : { body, subject })
     return inSlot(this.#large, 128, async () => {
-      if (needsVersion6(request, body)) await this.#cell.requireKnown(kv.kvBatch.type).catch(explainSize)
-      return this.#gather(request, { ...(await this.#stage(body)), ...(subject !== undefined && { subject }) })
+      return this.#gather({ ...(await this.#stage(body)), ...(subject !== undefined && { subject }) })
     })
   }
 
@@ -82,9 +78,9 @@ export class Proposer {
     await this.#submit(requestOf(kv.kvDiscard, { from }))
   }
 
-  #gather(request: kv.Request, write: kv.Write): Promise<kv.Answer> {
+  #gather(write: kv.Write): Promise<kv.Answer> {
     if (this.#pending >= MAX_PENDING) return Promise.reject(busy())
-    const pending = { request, write, ...Promise.withResolvers<kv.Answer>() }
+    const pending = { write, ...Promise.withResolvers<kv.Answer>() }
     this.#add(pending)
     return pending.promise
   }
@@ -116,9 +112,8 @@ export class Proposer {
   /** Settles every request of the batch or gathers it again, and never rejects. */
   async #proposeBatch(batch: readonly Pending[]): Promise<void> {
     try {
-      const fields = { salt: this.#salt, quota: this.#current.storeBytes, writes: batch.map(({ write }) => write) }
+      const fields = { salt: this.#salt, quota: this.quotaBytes, writes: batch.map(({ write }) => write) }
       const outcomes = await this.#answerTo<kv.Outcome[]>(requestOf(kv.kvBatch, fields))
-      this.limits = this.#current
       for (const [at, pending] of batch.entries()) {
         const outcome = outcomes[at]
         if (outcome === undefined) this.#add(pending)
@@ -126,26 +121,7 @@ export class Proposer {
         else pending.resolve(outcome)
       }
     } catch (error) {
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') return batch.forEach(({ reject }) => reject(error))
-      this.limits = kv.LIMITS_V5
-      await Promise.all(batch.map((one) => this.#proposeAlone(one, error as CodedError).then(one.resolve, one.reject)))
-    }
-  }
-
-  /** Uses the command of version 5. If only its limits refuse the request, the error names the member to upgrade. */
-  async #proposeAlone({ request, write }: Pending, outdated: CodedError): Promise<kv.Answer> {
-    if (request.type === 'checkpoint') throw outdated
-    try {
-      return await this.#answerTo<kv.Answer>(requestOf(kv.kvWrite, { salt: this.#salt, ...write }))
-    } catch (error) {
-      const code = codeOf(error)
-      if (code === 'E_COMMAND_MALFORMED') explainSize(outdated)
-      const leaves = isOperation(request) ? [...leavesOf(request)] : []
-      if (code === 'E_KV_FULL' && leaves.length > 0)
-        throw untilUpgraded(code, 'the store holds at most 500,000 keys and 2 GiB', outdated)
-      if (code === 'E_KV_TOO_MANY_KEYS' && leaves.some(({ type }) => type === 'deleteRange'))
-        throw untilUpgraded(code, 'a request may delete at most 16,384 keys', outdated)
-      throw error
+      for (const { reject } of batch) reject(error)
     }
   }
 
@@ -182,14 +158,4 @@ export class Proposer {
 function refusalOf(code: string): CodedError {
   if (code === 'E_CELL_BUSY') return busy()
   return kvError(code, ERRORS[code]?.meaning ?? 'the cell refused the request')
-}
-
-/** Keeps the code that programs know from the earlier release. */
-function untilUpgraded(code: string, limit: string, outdated: CodedError): CodedError {
-  return kvError(code, `${limit} until every member is upgraded: ${messageOf(outdated)}`, outdated.hint)
-}
-
-function explainSize(error: unknown): never {
-  if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-  throw untilUpgraded('E_KV_TOO_LARGE', 'a value may have at most 1 MiB and a request 1.5 MiB', error as CodedError)
 }

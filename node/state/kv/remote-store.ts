@@ -4,7 +4,7 @@ import { askKeys } from '../../../protocols/kv/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { askCell, type AskRules, askLast, type PeerNode } from '../../mesh/membership/index.ts'
-import { checkRange, checkRequest, encodeRequest, isOperation, kvError, needsVersion6 } from './check.ts'
+import { checkRange, checkRequest, encodeRequest, isOperation, kvError } from './check.ts'
 import { isPageable, pagedRange } from './listing.ts'
 import { fullNodesOf, openKeyStream } from './peers.ts'
 import { MAX_ANSWER_BYTES } from './responses.ts'
@@ -18,7 +18,7 @@ const ASKING: AskRules = {
   failure(cell, failures) {
     const why = failures.length === 0 ? 'none is known' : messageOf(failures.at(-1)!.error)
     return new CodedError('E_PEER_UNREACHABLE', `no full node of the cell ${cell} serves keys: ${why}`, {
-      hint: '`kairos peers` shows who is connected; the full nodes must run this release',
+      hint: '`kairos peers` shows who is connected',
     })
   },
 }
@@ -96,17 +96,10 @@ export class RemoteStore implements Store {
       for await (const message of askKeys((ended) => this.#open(asked, ended), question, options))
         yield dagCbor.decode<T>(message)
     } catch (error) {
-      if (codeOf(error) === 'E_INVALID_INPUT' && needsVersion6(call, question.body)) throw this.#tooLargeFor(asked.peer)
       if (BROKEN.has(codeOf(error)) || /^E_(NO_QUORUM|OUTCOME_UNKNOWN)$/.test(codeOf(error)))
         askLast(this.#node, ASKING, this.#node.membership.self.cell, asked.peer)
       throw error
     }
-  }
-
-  /** A full node of an earlier release takes a larger value for an invalid request. */
-  #tooLargeFor(peer: string): CodedError {
-    const name = this.#node.membership.member(peer)?.name ?? peer
-    return kvError('E_KV_TOO_LARGE', `${name} accepts values of at most 1 MiB`, `upgrade ${name}, and try again`)
   }
 
   #open(asked: { peer: string }, signal: AbortSignal): Promise<Stream> {

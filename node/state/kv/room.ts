@@ -6,10 +6,7 @@ import type { StoreStatus } from './types.ts'
 const NEARLY_FULL = 0.8
 
 /** Compares the store with its limits. */
-export function checkRoom(
-  { keys, bytes, maxKeys, quotaBytes, isFull }: Required<StoreStatus>,
-  isDiskFull = false,
-): Finding {
+export function checkRoom({ keys, bytes, maxKeys, quotaBytes, isFull }: StoreStatus, isDiskFull = false): Finding {
   const use = `${keys} of ${maxKeys} keys, ${humanSize(bytes)} of ${humanSize(quotaBytes)}`
   if (isDiskFull) return bad('keys', `the disk is full, so puts are refused: ${use}`, FREE_DISK)
   if (isFull) return bad('keys', `the store is full: ${use}`, MAKE_ROOM)

@@ -133,6 +133,6 @@ export const statusDocument = z.object({
   historyBytes: count,
   leases: count,
   isFull: z.boolean(),
-  maxKeys: count.exactOptional(),
-  quotaBytes: count.exactOptional(),
+  maxKeys: count,
+  quotaBytes: count,
 })

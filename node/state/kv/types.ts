@@ -58,9 +58,9 @@ export interface StoreStatus {
   readonly historyBytes: number
   readonly leases: number
   readonly isFull: boolean
-  /** The limits of `keys` and `bytes`. A full node of an earlier release does not tell them. */
-  readonly maxKeys?: number
-  readonly quotaBytes?: number
+  /** The limits of `keys` and `bytes`. */
+  readonly maxKeys: number
+  readonly quotaBytes: number
 }
 
 /** The size of the cell's files on one node, before and after a defragmentation. */

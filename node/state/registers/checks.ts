@@ -1,6 +1,5 @@
 import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
-import { isOnTrial } from '../../base/host/trial.ts'
 import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS, storedBytes } from './limits.ts'
 import type { Replication } from './replication.ts'
 import { fullName, type Space, type Spaces } from './spaces.ts'
@@ -15,9 +14,6 @@ export function checksOf(held: Spaces, views: Views, replication: Replication): 
   if (spaces.length === 0) return findings
   findings.push(...spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space))))
   findings.push(...roomOf(spaces))
-  const outdated = replication.outdated().join(', ')
-  if (outdated !== '' && !isOnTrial() && held.hasRemovals)
-    findings.push(warning(CHECK, `the release of ${outdated} may still write to removed spaces`, `upgrade ${outdated}`))
   const { length } = replication.neighbours()
   const summary = `spaces on this node: ${spaces.length}; connected replicas: ${length}`
   return findings.length > 0 ? findings : [good(CHECK, summary)]

@@ -104,11 +104,6 @@ async function removeSpace(parts: Parts, { params, caller }: CallOf<'removeSpace
     })
   demand(caller, 'reg.write', { prefix: `${label}/` })
   for (const key of replica.keys('')) demand(caller, 'reg.write', `${label}/${key}`)
-  const outdated = replication.outdated().join(', ')
-  if (outdated !== '')
-    throw new CodedError('E_MEMBER_OUTDATED', `the release of ${outdated} cannot remove a space yet`, {
-      hint: `finish the upgrade of ${outdated} and try again; \`kairos peer rm NAME\` removes a node that is gone for good`,
-    })
   const document = views.space(space)
   if (document.keys > document.deletedKeys && params.force !== true)
     throw new CodedError('E_SPACE_NOT_EMPTY', `the space ${label} still holds values`, {

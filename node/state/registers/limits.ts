@@ -1,10 +1,9 @@
-import { MAX_HELD_WRITERS } from '../../../protocols/registers/index.ts'
 import type { Entry } from './entry.ts'
 import type { Space } from './spaces.ts'
 
 const MIB = 1_048_576
 const MAX_KEYS = 100_000
-/** Earlier releases let this many nodes write in a space, and an entry names up to this many without choosing. */
+/** An entry names up to this many writers without choosing. */
 export const MAX_WRITERS = 64
 /** A node learns at most this many spaces from one cell, so that no cell can use up the room for the others. */
 export const MAX_SPACES_FROM_CELL = 128
@@ -30,26 +29,9 @@ export function limitFor({ replica }: Space, entry: Entry, limits: Limits, all: 
   const growth = bytes.length - replica.replaceableBytes(writer, keys)
   if (growth <= 0 && !isReviving) return undefined
   const total = all.reduce((sum, space) => sum + space.replica.bytes, growth)
-  return sizeLimit(replica.bytes + growth, total, limits)
-}
-
-/** Like `limitFor`, but counts as earlier releases do: with deleted keys, and with the writers of the whole space. */
-export function earlierLimitFor(space: Space, entry: Entry, limits: Limits, all: readonly Space[]): string | undefined {
-  const { replica, archive } = space
-  const keys = entry.writes.map(({ key }) => key)
-  const writers = limits.writers > OWN_LIMITS.writers ? MAX_HELD_WRITERS : MAX_WRITERS
-  if (!replica.writers.has(entry.writer) && replica.writers.size >= writers) return `${writers} writing nodes`
-  const newKeys = keys.filter((key) => !replica.hasKey(key)).length
-  if (newKeys > 0 && replica.keyCount + archive.keyCount + newKeys > limits.keys) return `${limits.keys} keys`
-  const growth = entry.bytes.length - replica.replaceableBytes(entry.writer, keys)
-  const total = all.reduce((sum, one) => sum + storedBytes(one), growth)
-  return growth <= 0 ? undefined : sizeLimit(storedBytes(space) + growth, total, limits)
+  if (replica.bytes + growth > limits.bytes) return `${limits.bytes / MIB} MiB`
+  return total > limits.nodeBytes ? `${limits.nodeBytes / MIB} MiB for all spaces of a node` : undefined
 }
 
 export const storedBytes = ({ replica, archive }: Space): number => replica.bytes + archive.bytes
 export const archivedBytes = (all: readonly Space[]): number => all.reduce((sum, { archive }) => sum + archive.bytes, 0)
-
-function sizeLimit(bytes: number, nodeBytes: number, limits: Limits): string | undefined {
-  if (bytes > limits.bytes) return `${limits.bytes / MIB} MiB`
-  return nodeBytes > limits.nodeBytes ? `${limits.nodeBytes / MIB} MiB for all spaces of a node` : undefined
-}

@@ -15,7 +15,6 @@ import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { isOnTrial } from '../../base/host/trial.ts'
 import { createAuthorLookup, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../mesh/network/index.ts'
 import { allAnswers, answersTo, holds, missingEntries, type Ask } from './compare.ts'
 import { decodeEntry, peerOfWriter, toHex, type Entry } from './entry.ts'
@@ -47,8 +46,6 @@ export class Replication {
   readonly #stopped = new AbortController()
   readonly #pulls = new Map<string, { isDue: boolean; done: Promise<void> }>()
   readonly #work = new Set<Promise<void>>()
-  /** The peers that ran an earlier release at the last comparison. */
-  readonly #outdated = new Set<string>()
   #outbox: Uint8Array[] = []
   #hasMore = false
   #isSending = false
@@ -118,18 +115,6 @@ export class Replication {
 
   neighbours(): PeerId[] {
     return this.#node.network.pubsub.getSubscribers(this.#topic)
-  }
-
-  /** Names the replicas that know no removals and still count deleted keys, even if they are offline now. */
-  outdated(): string[] {
-    const { membership } = this.#node
-    const names = isOnTrial() ? [membership.self.name] : []
-    for (const peerId of this.#outdated) {
-      const member = membership.member(peerId)
-      if (member === undefined) this.#outdated.delete(peerId)
-      else names.push(member.name)
-    }
-    return names
   }
 
   /** Pulls from a few neighbours. It never fails, and a slow neighbour does not hold it up for long. */
@@ -233,21 +218,10 @@ export class Replication {
 
   /** @returns the number of removals that were new */
   async #pullRemovals(peer: PeerId, ask: Ask): Promise<number> {
-    if (isOnTrial()) return 0
-    const [peerId, connections] = [peer.toString(), this.#node.network.libp2p.getConnections(peer)]
-    let [kept, hasAnswered] = [0, false]
-    const noting: Ask = async function* (request) {
-      for await (const answer of ask(request)) {
-        hasAnswered = true
-        yield answer
-      }
-    }
-    for await (const entries of missingEntries(this.#spaces.removals, noting))
+    const peerId = peer.toString()
+    let kept = 0
+    for await (const entries of missingEntries(this.#spaces.removals, ask))
       kept += await this.intake.takeRemovals(entries, peerId, (by, definition) => mayRemove(this.#node, by, definition))
-    // A connection that ends also leaves a question unanswered, so silence counts only if one outlasts a second question.
-    if (!hasAnswered && !this.#outdated.has(peerId)) hasAnswered = await holds(REMOVALS_ID, ask)
-    if (hasAnswered) this.#outdated.delete(peerId)
-    else if (connections.some(({ status }) => status === 'open')) this.#outdated.add(peerId)
     return kept
   }
 

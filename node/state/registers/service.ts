@@ -27,7 +27,7 @@ export function create(node: NodeContext): RunningFeature {
     writes.inc()
     replication.announce(entry)
   }
-  const writer = new Writer(node, spaces, send, () => replication.outdated())
+  const writer = new Writer(node, spaces, send)
   const measure = (name: MetricName, help: string, of: (space: Space) => number): void => {
     const gauge = metrics.gauge(name, help)
     metrics.beforeScrape(() => gauge.set(spaces.all().reduce((sum, space) => sum + of(space), 0)))

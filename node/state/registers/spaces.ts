@@ -4,7 +4,6 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
-import { isOnTrial } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { Archive } from './archive.ts'
 import { decodeEntry, type Entry } from './entry.ts'
@@ -101,9 +100,8 @@ export class Spaces {
     return [...this.#byId.values()]
   }
 
-  /** A release on trial shares no removals, because the program that it has replaced may have to run again. */
   byId(id: string): Space | undefined {
-    return id === REMOVALS_ID && !isOnTrial() ? this.removals : this.#byId.get(id)
+    return id === REMOVALS_ID ? this.removals : this.#byId.get(id)
   }
 
   get hasRemovals(): boolean {
@@ -168,7 +166,6 @@ export class Spaces {
 
   /** Archives the deleted keys of each space that has at least so many, and the removals. They then no longer count. */
   async archive(least = ARCHIVE_BATCH): Promise<void> {
-    if (isOnTrial()) return
     await this.#lock.run(async () => {
       for (const { id, replica, archive } of [...this.all(), this.removals]) {
         // Removals have room of their own, because removing a space is what frees the room for deleted keys.

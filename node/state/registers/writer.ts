@@ -2,7 +2,7 @@ import { MAX_VALUE_BYTES, MAX_WRITE_BYTES } from '../../../protocols/registers/i
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { signEntry, toHex, type Entry } from './entry.ts'
-import { earlierLimitFor, HELD_LIMITS, OWN_LIMITS } from './limits.ts'
+import { HELD_LIMITS, OWN_LIMITS } from './limits.ts'
 import { bodyFor, type Plan } from './plans.ts'
 import type { Space, Spaces } from './spaces.ts'
 
@@ -11,13 +11,10 @@ export class Writer {
   readonly #node: Pick<NodeContext, 'privateKey' | 'clock' | 'membership'>
   readonly #spaces: Spaces
   readonly #send: (entry: Entry) => void
-  readonly #outdated: () => string[]
   /** The writes that are not on disk yet, by `SPACE/KEY`. */
   readonly #writing = new Map<string, Promise<unknown>>()
 
-  /** @param outdated - names the replicas that run an earlier release */
-  constructor(node: NodeContext, spaces: Spaces, send: (entry: Entry) => void, outdated: () => string[]) {
-    this.#outdated = outdated
+  constructor(node: NodeContext, spaces: Spaces, send: (entry: Entry) => void) {
     this.#node = node
     this.#spaces = spaces
     this.#send = send
@@ -65,24 +62,13 @@ export class Writer {
 
   async #requireRoom(space: Space, entry: Entry, { isTidying }: Plan): Promise<void> {
     const limits = isTidying === true ? HELD_LIMITS : OWN_LIMITS
-    const full = (limit: string, hint: string) =>
-      new CodedError('E_SPACE_FULL', `the space ${space.label} has reached the limit of ${limit}`, { hint })
-    if (this.#spaces.limitFor(space, entry, limits) !== undefined) {
-      await this.#spaces.archive(1)
-      const limit = this.#spaces.limitFor(space, entry, limits)
-      if (limit !== undefined)
-        throw full(
-          limit,
-          'delete registers with `kairos reg rm` or a space with `kairos space rm`, or use another space',
-        )
-    }
-    const outdated = this.#outdated()
-    const limit = outdated.length === 0 ? undefined : earlierLimitFor(space, entry, limits, this.#spaces.all())
+    if (this.#spaces.limitFor(space, entry, limits) === undefined) return
+    await this.#spaces.archive(1)
+    const limit = this.#spaces.limitFor(space, entry, limits)
     if (limit !== undefined)
-      throw full(
-        limit,
-        `upgrade ${outdated.join(', ')}, because earlier releases also count deleted keys and former writers`,
-      )
+      throw new CodedError('E_SPACE_FULL', `the space ${space.label} has reached the limit of ${limit}`, {
+        hint: 'delete registers with `kairos reg rm` or a space with `kairos space rm`, or use another space',
+      })
   }
 }
 

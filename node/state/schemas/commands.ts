@@ -61,8 +61,8 @@ const defineAdd = (type: string, since: number) =>
   })
 
 export const schemaAdd = defineAdd('schema-add', 5)
-/** Adds a version that members of earlier releases could not check. */
-export const schemaAddExtended = defineAdd('schema-add-extended', 6)
+/** Does what `schema-add` does. Only old logs have it. */
+const schemaAddExtended = defineAdd('schema-add-extended', 6)
 
 /** The number of a schema's dropped versions is kept among its parts, so that `schema-remove` deletes it too. */
 const droppedKey = (name: string): string => `${name}/dropped`

@@ -10,9 +10,7 @@ const REFERENCE = /^(?:(?:ipfs:\/\/)?(b[a-z2-7]{58}))?(?:#(\/.*)?|#([\w.:-]+))?$
 
 const words = (text: string): Set<string> => new Set(text.split(/\s+/))
 const ANNOTATIONS = words(`$schema $comment $defs definitions title description default examples deprecated readOnly
-  writeOnly format contentEncoding contentMediaType`)
-/** Nodes that know commands only up to version 5 refuse these. */
-const NEWER_ANNOTATIONS = words('$anchor contentSchema discriminator')
+  writeOnly format contentEncoding contentMediaType $anchor contentSchema discriminator`)
 const PLAIN = words(`type enum const multipleOf minimum maximum exclusiveMinimum exclusiveMaximum minLength maxLength
   pattern minItems maxItems uniqueItems minContains maxContains minProperties maxProperties required dependentRequired`)
 const WITH_SCHEMA = words(`items contains additionalProperties propertyNames not if then else unevaluatedItems
@@ -31,8 +29,6 @@ export function invalidSchema(problem: string): CodedError {
 export interface Expanded {
   expanded: Schema
   definitions: Definition[]
-  /** Whether nodes that know commands only up to version 5 would refuse the schema. */
-  isExtended: boolean
 }
 
 type Find = (cid: string) => unknown
@@ -77,12 +73,10 @@ class Expansion {
   /** The definitions that each definition applies to its own value. */
   readonly #inPlace = new Map<Definition, Definition[]>()
   #count = 0
-  #isExtended: boolean
 
   constructor(find: Find, isLinked: boolean) {
     this.#find = find
     this.#isLinked = isLinked
-    this.#isExtended = isLinked
   }
 
   run(document: unknown): Expanded {
@@ -100,7 +94,7 @@ class Expansion {
     }
     const definitions = [...this.#inPlace.keys()]
     definitions.forEach(visit)
-    return { expanded, definitions, isExtended: this.#isExtended }
+    return { expanded, definitions }
   }
 
   #schema(given: unknown, place: Place): Schema {
@@ -131,14 +125,11 @@ class Expansion {
     if ('$schema' in given && !CURRENT_DRAFT.test(draft) && !(isEarlier && EARLIER_DRAFT.test(draft)))
       throw invalidSchema(`${path}/$schema must name the draft 2020-12, draft-07 or draft-06, or be left out`)
     const modern = modernized(given)
-    this.#isExtended ||= isEarlier || modern !== given
     if (isEarlier && '$ref' in given) return []
     return Object.entries(modern).filter(([keyword, value]) => {
       if (ANNOTATIONS.has(keyword) || keyword.startsWith('x-') || keyword === '$ref') return false
       if (keyword === '$id' && given === root) return false
-      const isIgnored = NEWER_ANNOTATIONS.has(keyword) || (keyword === '$id' && String(value).startsWith('#'))
-      this.#isExtended ||= isIgnored
-      return !isIgnored
+      return !(keyword === '$id' && String(value).startsWith('#'))
     })
   }
 
@@ -166,7 +157,6 @@ class Expansion {
     const match = typeof reference === 'string' ? REFERENCE.exec(reference) : null
     if (match === null) throw invalidSchema(`${path} must be a local reference such as #/$defs/item, or a CID`)
     const [, cid, pointer = '', anchor] = match
-    this.#isExtended ||= isOwn || anchor !== undefined
     const root = cid === undefined ? place.root : this.#find(cid)
     if (root === undefined) throw invalidSchema(`${path} names ${cid}, which is not a schema of this cell`)
     const target = anchor === undefined ? pointedAt(root, pointer) : anchored(root, anchor)

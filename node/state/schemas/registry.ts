@@ -8,7 +8,6 @@ import {
   parts,
   schemaAdd,
   schemaAddDropping,
-  schemaAddExtended,
   schemaBind,
   schemaRemove,
   schemaUnbind,
@@ -76,8 +75,8 @@ export class Registry {
   /** Checks a new version against all earlier ones, because values that were written under any of them may still exist. */
   review({ name, schema, compatibility }: Proposal): { version: Version; mode: Compatibility; problem?: string } {
     const version = createVersion(schema, (cid) => this.#documentsOf(cid))
-    // Earlier releases refuse the patterns whose cost has no bound.
-    if (validatorOf(version).weight === Infinity) version.isExtended = true
+    // This refuses a schema that does not compile.
+    validatorOf(version)
     const known = subjects.get(this.#cell.tree, name)
     const mode = compatibility ?? known?.compatibility ?? 'backward'
     if (known === undefined || mode === 'none' || known.versions.at(-1) === version.cid) return { version, mode }
@@ -106,10 +105,9 @@ export class Registry {
     const versions = subjects.get(this.#cell.tree, name)?.versions ?? []
     const was = versions.at(-1) ?? null
     const isFull = was !== version.cid && versions.length >= MAX_VERSIONS
-    const add = version.isExtended ? schemaAddExtended : schemaAdd
     for (const target of bind) this.#requireFree(target, name)
     const fields = { name, cid: version.cid, was, compatibility: mode, packed: pack(version), bind }
-    await this.#cell.submit(requestOf(isFull ? schemaAddDropping : add, fields))
+    await this.#cell.submit(requestOf(isFull ? schemaAddDropping : schemaAdd, fields))
   }
 
   async bind(name: string, given: string): Promise<void> {

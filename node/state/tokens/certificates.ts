@@ -30,8 +30,7 @@ export class Certificates {
   /** Adds a client certificate to a token. A request that is refused neither creates nor replaces the authority. */
   async certify(issue: () => Promise<IssuedToken>, replacesAuthority = false): Promise<IssuedToken> {
     const { certifyClient } = await import('./x509.ts')
-    // No token is issued if a member is outdated, or if this node does not have the cell's secret yet.
-    await this.#cell.requireKnown(tokenCertify.type)
+    // No token is issued if this node does not have the cell's secret yet.
     const present = await this.#authority()
     if (present === undefined) await this.#sealing.all()
     const issued = await issue()

@@ -21,7 +21,6 @@ export const register: Register = (program, io) => {
   examples(set, 'kairos policy set rules.cedar', 'kairos policy set /dev/null')
   routeVerb(policy, io, showPolicy, {
     name: 'get',
-    alias: 'show',
     description: 'print the rules of the cell',
     examples: ['kairos policy get'],
     text: ({ text }) => (text === '' ? '// The cell has no policy.' : printableLines(text)),

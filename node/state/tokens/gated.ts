@@ -6,8 +6,6 @@ import type { Policy } from './policy.ts'
 export interface PolicyGates {
   /** Whether the gate of a signal is open on this node. */
   isOpen(signal: string): boolean
-  /** Keeps earlier releases out of the cell. @throws {CodedError} E_MEMBER_OUTDATED */
-  require(): Promise<void>
 }
 
 export const policyGates = optionalService<PolicyGates>('gates')

@@ -8,7 +8,6 @@ import { checkAction, type Actions } from './actions.ts'
 import type { Grant } from './blocks.ts'
 import type { Certificates } from './certificates.ts'
 import { policySet } from './commands.ts'
-import type { PolicyGates } from './gated.ts'
 import type { Ledger } from './ledger.ts'
 import { parseRules, validateRules } from './policy-rules.ts'
 import { partsOf, type Policy } from './policy.ts'
@@ -63,13 +62,12 @@ export function tokenHandlers({
   ]
 }
 
-export function policyHandlers({ cell, events, actions, policy }: Parts, gates: PolicyGates): Handler[] {
+export function policyHandlers({ cell, events, actions, policy }: Parts): Handler[] {
   return [
     serve(route.setPolicy, async ({ params }) => {
       const text = params.text.replace(/^\uFEFF/, '').toWellFormed()
       const rules = parseRules(text)
       validateRules(rules, [...(await actions()).keys()])
-      if (rules.some(({ signals }) => signals !== undefined)) await gates.require()
       await cell.submit(requestOf(policySet, { parts: partsOf(text) }))
       events.publish('policy', { rules: rules.length })
       return { text, rules: rules.map(({ name }) => name) }

@@ -108,7 +108,6 @@ export class Ledger {
 
   async endIssuedBy(peerId: string): Promise<void> {
     await this.#cell.read()
-    // Without tokens nothing is proposed, so that this also works in a cell that is not yet upgraded.
     if (records.use(this.#cell.tree).keys === 0) return
     await this.#cell.submit(requestOf(tokenStolen, { peerId })).catch((error: unknown) => {
       if (!isFull(error)) throw error

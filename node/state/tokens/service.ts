@@ -72,7 +72,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
   return {
     provides,
     stop: async () => void unsubscribe(),
-    handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts, node.use(policyGates))],
+    handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts)],
     answers: { tokens: answerTokenStatus(node) },
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },

@@ -1,7 +1,7 @@
 // How a light node asks a full node of its cell about a token (protocols/query/spec.md, `tokens`).
 import { hash } from 'node:crypto'
 import { z } from 'zod'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
@@ -31,7 +31,7 @@ const ASKING: AskRules = {
   failure(_cell, failures) {
     if (failures.length === 0) return unchecked('it knows no full node of its cell')
     const { name, error } = failures.at(-1)!
-    return codeOf(error) === 'E_QUERY_UNKNOWN' ? outdated(name) : unchecked(`${name}: ${messageOf(error)}`)
+    return unchecked(`${name}: ${messageOf(error)}`)
   },
 }
 
@@ -68,7 +68,7 @@ export class TokenStatusAsker {
     this.#node = node
   }
 
-  /** @throws {CodedError} E_NO_QUORUM, E_CELL_BUSY, E_MEMBER_OUTDATED */
+  /** @throws {CodedError} E_NO_QUORUM, E_CELL_BUSY */
   async ask(grant: Grant): Promise<Verdict> {
     const name = `${recordName(grant)} ${grant.key}`
     if (!this.#unsent.has(name)) {
@@ -107,11 +107,5 @@ export class TokenStatusAsker {
 export function unchecked(reason: string): CodedError {
   return new CodedError('E_NO_QUORUM', `this light node cannot check the token (${reason})`, {
     hint: 'try again when it reaches a quorum of its cell, or use this node’s own api.token',
-  })
-}
-
-function outdated(name: string): CodedError {
-  return new CodedError('E_MEMBER_OUTDATED', `${name} runs a release that checks no tokens for light nodes`, {
-    hint: `upgrade ${name}, or call it directly with --api URL`,
   })
 }

@@ -127,7 +127,7 @@ export class Household {
   async admit(name: string, by: string): Promise<void> {
     const terms = ['--name', name, '--cell', name, '--weight', '1', '--member', await this.peerId(name)]
     await this.succeeds(by, 'validator', 'move', 'operator', ...terms)
-    await this.succeeds(name, 'kv', 'put', 'founded', '1')
+    await this.succeeds(name, 'kv', 'set', 'founded', '1')
   }
 
   #program(name: string): { bin?: string } {

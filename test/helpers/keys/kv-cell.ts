@@ -5,7 +5,6 @@ import { Commands } from '../../../node/mesh/cell/commands.ts'
 import { COMMANDS } from '../../../node/state/kv/commands.ts'
 import { LeaseTimers } from '../../../node/state/kv/lease-timers.ts'
 import { LocalStore } from '../../../node/state/kv/local-store.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
 
 /** The real commands. With `deletedAtOnce`, a few keys are enough for a deletion that hides them. */
@@ -26,8 +25,6 @@ export class KvCell {
   leadership = { term: 1, leader: 1 }
   /** Appends every command twice, as a retry would. */
   repeats = false
-  /** The newest version of the commands that all members know. */
-  version = 7
   readonly store: LocalStore
   readonly #listeners = []
   readonly #commands: Commands
@@ -35,9 +32,7 @@ export class KvCell {
 
   constructor({ deletedAtOnce = undefined, quotaBytes = LIMITS.storeBytes } = {}) {
     const now = () => this.time
-    const require = async (version) => {
-      if (version > this.version) throw new CodedError('E_MEMBER_OUTDATED', 'old-1 is outdated', { hint: 'upgrade it' })
-    }
+    const require = async () => {}
     this.#table = tableOf(deletedAtOnce)
     this.#commands = new Commands(this, () => {}, this.#table, { now, require })
     this.store = new LocalStore(this, steadyClock(now), async () => {}, quotaBytes, new LeaseTimers(now))
@@ -56,10 +51,6 @@ export class KvCell {
 
   submit(request) {
     return this.#commands.submit(request)
-  }
-
-  requireKnown(type) {
-    return this.#commands.requireKnown(type)
   }
 
   async propose(_id, data) {

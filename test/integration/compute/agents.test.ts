@@ -132,7 +132,7 @@ describe('agents in a cell', () => {
     expect(JSON.parse(stdout).missing.map(({ member, code }) => [member, code])).to.deep.equal([
       ['jury.1', 'E_FORBIDDEN'],
     ])
-    expect((await as('collective', 'stop', 'jury')).code).to.equal(8)
+    expect((await as('collective', 'rm', 'jury', '--yes')).code).to.equal(8)
     await did('token', 'revoke', 'press')
     expect(await ask('jury.0', 'verdict')).to.equal('E_AGENT_SUSPENDED')
     expect(await did('collective', 'ls')).to.match(/jury is suspended.*collective update jury FILE/)

@@ -36,7 +36,7 @@ describe('functions in a cell', () => {
   after(() => cell?.close())
 
   it('serves a Hono application on every member, within its rights', async () => {
-    await did('kv', 'put', 'shop/tea', '3.50')
+    await did('kv', 'set', 'shop/tea', '3.50')
     await deploy('shop', SHOP, '--allow', 'kv.read:shop/')
     for (const node of ['a', 'b', 'c'])
       expect((await visit(await urlOf(node, 'shop'), '/price/tea')).text).to.include('3.50')
@@ -214,7 +214,7 @@ describe('functions in a cell', () => {
     let printed = ''
     dev.child.stdout.on('data', (chunk) => (printed += chunk))
     const url = new URL(await dev.until('it serves', async () => /http:\S+\/\n/.exec(printed)?.[0]))
-    await did('kv', 'put', 'shop/milk', '1.20')
+    await did('kv', 'set', 'shop/milk', '1.20')
     expect((await visit(url, '/price/milk')).text).to.include('1.20')
     await file('dev.ts', 'let 1')
     await dev.until('the mistake is reported', async () => /not reloaded: .*dev\.ts:1: SyntaxError/.test(printed))

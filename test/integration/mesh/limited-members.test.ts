@@ -108,7 +108,7 @@ describe('limited members in a mesh of two cells', () => {
     await eventually('the report', async () =>
       JSON.parse(await did('beta', 'coherence', '--json')).reports.some(({ name }) => name === 'sensor'),
     )
-    await did('sensor', 'kv', 'put', 'hall/mode', 'on', '--ttl', '1h')
+    await did('sensor', 'kv', 'set', 'hall/mode', 'on', '--ttl', '1h')
     expect(await did('sensor', 'kv', 'ls', 'hall/')).to.equal('hall/mode = on')
   })
 
@@ -144,7 +144,7 @@ describe('limited members in a mesh of two cells', () => {
       'content.read': ['cat', cid],
       'pin.write': ['pin', 'rm', cid],
       'status.read': ['stable'],
-      'kv.write:door': ['kv', 'put', 'door', 'open'],
+      'kv.write:door': ['kv', 'set', 'door', 'open'],
       'topic.pub': ['topic', 'pub', 'door', 'open'],
       'signal.write:roof': ['signal', 'add', 'roof', '--push', '--level', '--slot', '1s'],
     }
@@ -155,8 +155,8 @@ describe('limited members in a mesh of two cells', () => {
   it('gives a limited node no more by an invitation or a token', async () => {
     expect(await refused('sensor', 'invite', '--role', 'light')).to.include('E_TICKET_RIGHTS')
     const token = await did('alpha', 'token', 'create', 'app', '--allow', 'kv.write', '-q')
-    await did('sensor', '--token', token, 'kv', 'put', 'hall/app', 'on')
-    expect(await refused('sensor', '--token', token, 'kv', 'put', 'door', 'open')).to.include('lacks the right')
+    await did('sensor', '--token', token, 'kv', 'set', 'hall/app', 'on')
+    expect(await refused('sensor', '--token', token, 'kv', 'set', 'door', 'open')).to.include('lacks the right')
   })
 
   it('has full nodes refuse keys and leases outside the limit', async () => {

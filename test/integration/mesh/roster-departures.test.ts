@@ -17,7 +17,7 @@ describe('a founder that has left its cell', function () {
     await cp(mesh.stage.path('old'), mesh.stage.path('copy'), { recursive: true })
     await mesh.run('old')
     await mesh.leave('old')
-    await mesh.did('new', 'kv', 'put', 'later', '1')
+    await mesh.did('new', 'kv', 'set', 'later', '1')
   })
   after(() => mesh.close())
 
@@ -41,7 +41,7 @@ describe('a founder that has left its cell', function () {
     await mesh.join('guest', 'copy', '--role', 'light')
     for (const member of ['new', 'sensor']) expect(await mesh.dial('guest', member)).to.include('E_MEMBER_LEFT')
     await Promise.all([mesh.end('copy'), mesh.end('guest')])
-    await mesh.did('new', 'kv', 'put', 'later', '2')
+    await mesh.did('new', 'kv', 'set', 'later', '2')
   })
 
   it('joins again with a new ticket, and can be revoked after it has left again', async () => {

@@ -15,7 +15,7 @@ describe('a member that returns to its cell', function () {
     await mesh.found('a')
     await mesh.join('laptop', 'a', '--sleeps')
     await mesh.join('sensor', 'a', '--role', 'light')
-    await mesh.succeeds('laptop', 'kv', 'put', 'key', 'before')
+    await mesh.succeeds('laptop', 'kv', 'set', 'key', 'before')
     await mesh.succeeds('sensor', 'kv', 'get', 'key')
     await Promise.all([mesh.end('laptop'), mesh.end('sensor')])
     for (const [old, next] of ['ab', 'bc', 'cd']) {
@@ -24,7 +24,7 @@ describe('a member that returns to its cell', function () {
       await mesh.leave(old)
       await mesh.succeeds(next, 'member', 'rm', old)
     }
-    await mesh.did('d', 'kv', 'put', 'key', 'after')
+    await mesh.did('d', 'kv', 'set', 'key', 'after')
     const returns = async (name) => {
       await mesh.run(name)
       const read = async () => (await mesh.kairos(name, 'kv', 'get', 'key')).stdout
@@ -45,7 +45,7 @@ describe('a member that returns to its cell', function () {
     await mesh.join('b', 'a', '--rights', 'issue')
     await mesh.signers('b', ['a', 'b'])
     await mesh.succeeds('b', 'member', 'sleeps', 'a')
-    await mesh.succeeds('a', 'kv', 'put', 'key', 'before')
+    await mesh.succeeds('a', 'kv', 'set', 'key', 'before')
     await mesh.end('a')
     await mesh.join('a', 'b')
     await mesh.succeeds('a', 'kv', 'get', 'key')
@@ -60,7 +60,7 @@ describe('a member that returns to its cell', function () {
     await mesh.did('desk', 'backup', '--secrets', '-o', mesh.stage.path('backup'))
     await mesh.join('laptop', 'desk', '--sleeps')
     await mesh.join('sensor', 'desk', '--role', 'light')
-    await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
+    await mesh.succeeds('laptop', 'kv', 'set', 'key', '1')
     await Promise.all(['desk', 'early', 'laptop'].map((name) => mesh.end(name)))
     await rm(mesh.stage.path('desk'), { recursive: true })
     await mesh.did('desk', 'restore', mesh.stage.path('backup'))
@@ -68,10 +68,10 @@ describe('a member that returns to its cell', function () {
     for (const name of ['early', 'laptop']) {
       await mesh.did(name, 'cell', 'rejoin', '--yes')
       await mesh.run(name)
-      await mesh.succeeds(name, 'kv', 'put', name, '1')
+      await mesh.succeeds(name, 'kv', 'set', name, '1')
     }
     await mesh.connect('sensor', 'desk')
-    await mesh.succeeds('desk', 'kv', 'put', 'key', '2')
+    await mesh.succeeds('desk', 'kv', 'set', 'key', '2')
     await Promise.all(['laptop', 'sensor', 'desk'].map((name) => mesh.end(name)))
     await mesh.run('desk')
     await mesh.succeeds('desk', 'members')
@@ -89,7 +89,7 @@ describe('a member that returns to its cell', function () {
     await mesh.join('beta', 'desk', '--cell', 'beta', '--rights', 'issue', 'found')
     await mesh.admit('beta', 'desk')
     await mesh.signers('laptop', ['desk', 'beta'])
-    await mesh.succeeds('laptop', 'kv', 'put', 'key', '1')
+    await mesh.succeeds('laptop', 'kv', 'set', 'key', '1')
     await Promise.all([mesh.end('desk'), mesh.end('laptop')])
     await mesh.did('laptop', 'cell', 'recover', '--rm', 'desk', '--yes')
     await mesh.run('laptop')

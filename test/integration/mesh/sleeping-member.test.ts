@@ -21,7 +21,7 @@ describe('a laptop that sleeps', function () {
     return (await did(node, 'add', '-Q', path('file'), '--pin', '--wait', ...flags)).trim()
   }
   async function decidesAlone(node: string): Promise<void> {
-    await did(node, 'kv', 'put', 'key', node)
+    await did(node, 'kv', 'set', 'key', node)
     const { height } = (await json(node, 'status')).chain
     await did(node, 'validator', 'move', 'policy', 'maxValidators=6')
     await eventually('an epoch follows', async () => (await json(node, 'status')).chain.height > height)

@@ -16,14 +16,14 @@ describe('a lone node whose clock is unconfirmed', () => {
   const start = async () => (node = await stage.runApart('one', [], { env: calendar.envOf('one') }))
   const tokenFor = (time: string) => did('token', 'create', 'guest', '--allow', 'kv.write', '--for', time, '-q')
   const writes = async (token: string) =>
-    (await stage.kairos('one', ['kv', 'put', 'a', 'b', '--token', token])).code === 0
+    (await stage.kairos('one', ['kv', 'set', 'a', 'b', '--token', token])).code === 0
   const url = async () => new URL(await readFile(stage.path('one', 'api'), 'utf8'))
   const setClock = (days: number) => (calendar.setError('one', days), calendar.shownBy('one'))
 
   /** Stores a pin and a key for 30 days. @returns a function that tells how many days each has left */
   async function keepForAMonth(name: string): Promise<() => Promise<number[]>> {
     const cid = (await stage.did('one', ['add', '-Q', '-', '--pin', '--expire-in', '30d'], { input: name })).trim()
-    await did('kv', 'put', name, 'value', '--for', '30d')
+    await did('kv', 'set', name, 'value', '--for', '30d')
     return async () =>
       [await did('pin', 'ls', cid, '--json'), await did('kv', 'get', name, '--json')].map((text) =>
         Math.round((Date.parse(/"expires": ?"([^"]+)"/.exec(text)![1]) - calendar.now) / DAY_MS),
@@ -77,7 +77,7 @@ describe('a lone node whose clock is unconfirmed', () => {
     await setClock(3650)
     const [left, isNewSession] = [await keepForAMonth('jump'), await signIn()]
     await expectUnconfirmedClock()
-    expect(await refusal('kv', 'put', 'a', 'b', '--token', token)).to.match(/expired[^]*unconfirmed/)
+    expect(await refusal('kv', 'set', 'a', 'b', '--token', token)).to.match(/expired[^]*unconfirmed/)
     expect((await join()).stderr).to.include('E_TICKET_EXPIRED')
     expect([await isOldSession(), await isNewSession()]).to.deep.equal([false, true])
     await did('task', 'run', 'forget-expired-tokens')

@@ -41,7 +41,7 @@ describe('a successor of the only node', function () {
 
   it('is withdrawn by `recover` when it fails, and stays a learner when it returns', async () => {
     await mesh.end('failing')
-    await mesh.did('desk', 'kv', 'put', 'later', '1')
+    await mesh.did('desk', 'kv', 'set', 'later', '1')
     expect(await mesh.did('desk', 'recover', '--yes')).to.include('Cancel the replacement, and keep desk.')
     await mesh.run('failing')
     await eventually('it says so', async () => /member always-on desk-\w{4}/.test(await warnings('failing')))

@@ -63,7 +63,7 @@ for (const source of ['store', 'backup'])
 
     it('takes back its sleeping member', async () => {
       await startMember('laptop')
-      await did('kv', 'put', 'greeting', 'awake')
+      await did('kv', 'set', 'greeting', 'awake')
       const get = () => stage.kairos('laptop', ['kv', 'get', 'greeting'])
       await eventually('the laptop reads the key', async () => (await get()).stdout.includes('awake'))
     })

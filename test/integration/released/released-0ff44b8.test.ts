@@ -67,8 +67,8 @@ for (const source of ['store', 'backup'])
 
     it('admits its light node, and keeps the removed one out', async () => {
       await Promise.all([startMember('east'), startMember('gone')])
-      await stage.did('east', ['kv', 'put', 'from', 'east'])
-      expect((await stage.kairos('gone', ['kv', 'put', 'from', 'gone', '--timeout', '2s'])).code).to.not.equal(0)
+      await stage.did('east', ['kv', 'set', 'from', 'east'])
+      expect((await stage.kairos('gone', ['kv', 'set', 'from', 'gone', '--timeout', '2s'])).code).to.not.equal(0)
       expect(await did('peers'))
         .to.include('east')
         .and.not.include('gone')

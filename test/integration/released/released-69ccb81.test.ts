@@ -65,7 +65,7 @@ for (const source of ['store', 'backup'])
 
     it('admits its light node', async () => {
       await stage.run('site', { KAIROS_NETWORK_BOOTSTRAP: `${address}/p2p/${contents.one}` })
-      await stage.did('site', ['kv', 'put', 'from', 'site'])
+      await stage.did('site', ['kv', 'set', 'from', 'site'])
       expect(await did('kv', 'get', 'from')).to.equal('site')
     })
   })

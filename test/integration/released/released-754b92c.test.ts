@@ -54,12 +54,12 @@ for (const source of ['store', 'backup'])
       expect(await did('kv', 'get', 'app/mode')).to.equal('fast')
       expect(await did('kv', 'get', 'shared/price')).to.equal('3')
       expect((await stage.kairos(node, ['kv', 'get', 'app/gone'])).code).not.to.equal(0)
-      expect((await stage.kairos(node, ['kv', 'put', 'orders/9', '{}'])).stderr).to.include('E_SCHEMA_MISMATCH')
+      expect((await stage.kairos(node, ['kv', 'set', 'orders/9', '{}'])).stderr).to.include('E_SCHEMA_MISMATCH')
       expect(await did('reg', 'get', contents.register)).to.include('north')
     })
 
     it('has its policy, its channel, its signal and its data set', async () => {
-      expect(await did('policy', 'show')).to.include('no token changes prod')
+      expect(await did('policy', 'get')).to.include('no token changes prod')
       expect(await did('channel', 'ls')).to.include(contents.channel)
       expect(await did('signal', 'ls')).to.include(contents.signal)
       expect(await did('data', 'ls')).to.include(contents.data)
@@ -79,7 +79,7 @@ for (const source of ['store', 'backup'])
     it('accepts its token within the rights and the policy, and refuses the revoked one', async () => {
       expect((await withToken('shop.token', 'kv', 'get', 'app/mode')).stdout).to.include('fast')
       expect((await withToken('shop.token', 'kv', 'get', 'shared/price')).code).to.equal(8)
-      expect((await withToken('shop.token', 'kv', 'put', 'prod/mode', 'off')).code).to.equal(8)
+      expect((await withToken('shop.token', 'kv', 'set', 'prod/mode', 'off')).code).to.equal(8)
       expect((await withToken('former.token', 'kv', 'get', 'app/mode')).stderr).to.include('revoked')
     })
 

@@ -1,7 +1,4 @@
-import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
-import { buffer } from 'node:stream/consumers'
 import { expect } from 'chai'
 import { parseCid, verifyReadings } from '../../../node/app/library/verify.ts'
 import { decodeProof, encodeFrame, encodeSegment } from '../../../node/sensing/readings/proof/file.ts'
@@ -71,26 +68,6 @@ describe('many series in one signal', function () {
     await did(`signal export home -o ${file}`)
     expect(await did(`signal import copy ${file}`)).to.contain('imported 12 readings of 4 series')
     expect((await did('signal export copy')).trim().split('\n').slice(1)).to.have.members(await exported({}))
-  })
-
-  it('sends one series without its name to a node that answers as 0.6.0 does', async () => {
-    let body: Buffer | undefined
-    const old = createServer().on('checkContinue', async (request, response) => {
-      const error = { code: 'E_PARAMETER', message: 'Unrecognized key: "named"' }
-      if (request.url!.includes('named'))
-        return void response.writeHead(400, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
-      response.writeContinue()
-      body = await buffer(request)
-      response.writeHead(200, { 'content-type': 'application/x-ndjson' }).end('{"name":"plain","readings":1}\n')
-    })
-    await once(old.listen(0, '127.0.0.1'), 'listening')
-    await writeFile(stage.path('one.csv'), `time,series,value\n${iso(0)},k=1,7\n`)
-    try {
-      await did(`signal import plain ${stage.path('one.csv')} --token any --api http://127.0.0.1:${old.address().port}`)
-    } finally {
-      old.close()
-    }
-    expect([body!.length, body!.readDoubleLE(8)]).to.deep.equal([16, 7])
   })
 
   it('takes a line of Docker, and refuses to erase by a label that was folded', async () => {

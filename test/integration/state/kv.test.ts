@@ -30,10 +30,10 @@ describe('keys in a mesh of two cells and a light node', () => {
   after(() => mesh.close())
 
   it('puts, compares, lists and deletes, also through the light node', async () => {
-    expect(await did('lamp', 'kv', 'put', 'app/mode', 'fast', '--was', 'none', '--ttl', '1h')).to.equal('revision 2')
-    expect(await refused('lamp', 'kv', 'put', 'app/mode', 'slow', '--was', 'none')).to.include('E_KV_CHANGED')
-    await did('alpha', 'kv', 'put', 'app/mode', 'slow', '--was', 'fast')
-    await did('alpha', 'kv', 'put', 'app/ünï', 'a\u001b[2J')
+    expect(await did('lamp', 'kv', 'set', 'app/mode', 'fast', '--was', 'none', '--ttl', '1h')).to.equal('revision 2')
+    expect(await refused('lamp', 'kv', 'set', 'app/mode', 'slow', '--was', 'none')).to.include('E_KV_CHANGED')
+    await did('alpha', 'kv', 'set', 'app/mode', 'slow', '--was', 'fast')
+    await did('alpha', 'kv', 'set', 'app/ünï', 'a\u001b[2J')
     expect(await did('lamp', 'kv', 'ls', 'app/')).to.equal('app/mode = slow\napp/ünï = a�[2J')
     expect(await did('alpha', 'kv', 'get', 'app/mode', '--revision', '2')).to.equal('fast')
     expect(await did('lamp', 'kv', 'rm', 'app/', '--prefix')).to.equal('deleted 2 keys, revision 5')
@@ -43,28 +43,28 @@ describe('keys in a mesh of two cells and a light node', () => {
   it('carries a binary value of 1.5 MiB, and refuses one more byte', async () => {
     const [file, value] = [mesh.stage.path('value'), randomBytes(1_572_864)]
     await writeFile(file, value)
-    await did('lamp', 'kv', 'put', 'large', '--file', file)
+    await did('lamp', 'kv', 'set', 'large', '--file', file)
     const entry = await mesh.stage.json('lamp', ['kv', 'get', 'large'])
     expect(value.equals(Buffer.from(entry.value, entry.encoding))).to.equal(true)
     await writeFile(file, 'x', { flag: 'a' })
-    expect(await refused('alpha', 'kv', 'put', 'large', '--file', file)).to.include('E_KV_TOO_LARGE')
+    expect(await refused('alpha', 'kv', 'set', 'large', '--file', file)).to.include('E_KV_TOO_LARGE')
   })
 
   it('shows the present keys and then their changes, including an expiry, to a watch on the light node', async () => {
-    await did('alpha', 'kv', 'put', 'seen/a', '1')
+    await did('alpha', 'kv', 'set', 'seen/a', '1')
     const child = startKairos(['--path', mesh.stage.path('lamp'), 'kv', 'watch', 'seen/'])
     const watching = mesh.stage.watch(child)
     let text = ''
     child.stdout.on('data', (chunk) => (text += chunk))
     await watching.until('the present key', async () => text.includes('present'))
-    await did('alpha', 'kv', 'put', 'seen/b', '2', '--ttl', '1s')
+    await did('alpha', 'kv', 'set', 'seen/b', '2', '--ttl', '1s')
     await watching.until('the expiry', async () => text.includes('delete'))
     await watching.stop('SIGINT')
     expect(text).to.match(/^\d+ present seen\/a = 1\n\d+ put seen\/b = 2\n\d+ delete seen\/b\n$/)
   })
 
   it('lets another cell read shared keys, and no others', async () => {
-    await did('alpha', 'kv', 'put', 'shared/price', '3')
+    await did('alpha', 'kv', 'set', 'shared/price', '3')
     const read = () => tried('beta', 'kv', 'get', 'shared/price', '--cell', 'alpha')
     await eventually('the proof', async () => (await read()).stdout === '3\n')
     expect(await refused('beta', 'kv', 'get', 'seen/a', '--cell', 'alpha')).to.include('begin with shared/')
@@ -92,7 +92,7 @@ describe('keys in a mesh of two cells and a light node', () => {
       ['--token', await create('other')],
     ]
     const lease = await did('alpha', ...shop, 'kv', 'lease', 'grant', '1m')
-    await did('alpha', ...shop, 'kv', 'put', 'shop/tea', '3', '--lease', lease)
+    await did('alpha', ...shop, 'kv', 'set', 'shop/tea', '3', '--lease', lease)
     expect(await did('alpha', ...other, 'kv', 'ls', 'shop/')).to.equal('shop/tea = 3')
     expect(await refused('alpha', ...other, 'kv', 'lease', 'revoke', lease)).to.include('E_KV_LEASE_FOREIGN')
     const txn = mesh.stage.path('txn.json')
@@ -105,7 +105,7 @@ describe('keys in a mesh of two cells and a light node', () => {
       'forbid (principal == App::"other", action == Action::"kv.write", resource == Area::"shop");',
     )
     await did('alpha', 'policy', 'set', policy)
-    expect(await refused('alpha', ...other, 'kv', 'put', 'shop/tea', '0')).to.include('E_FORBIDDEN')
+    expect(await refused('alpha', ...other, 'kv', 'set', 'shop/tea', '0')).to.include('E_FORBIDDEN')
   })
 
   it('runs the holders of a lock one at a time, with growing revisions and their own exit codes', async () => {
@@ -169,7 +169,7 @@ describe('keys in a mesh of two cells and a light node', () => {
     expect(format).to.equal(2)
     // The leases of earlier cases may expire meanwhile.
     expect(keys).to.be.within(await count(), most)
-    let revision = Number(await did('alpha', 'kv', 'put', 'late', '1', '-q'))
+    let revision = Number(await did('alpha', 'kv', 'set', 'late', '1', '-q'))
     for (const [node, ...args] of [
       ['alpha', 'cell', 'recover', '--yes'],
       ['alpha', 'restore', backup, '--yes'],
@@ -179,7 +179,7 @@ describe('keys in a mesh of two cells and a light node', () => {
       await mesh.run(node, SILENT)
       expect(await did(node, 'kv', 'get', 'seen/a')).to.equal('1')
       expect(await refused(node, 'kv', 'watch', '--from', `${revision + 1}`)).to.include('E_KV_COMPACTED')
-      const next = Number(await did(node, 'kv', 'put', 'late', '2', '-q'))
+      const next = Number(await did(node, 'kv', 'set', 'late', '2', '-q'))
       expect(next).to.be.above(revision + 1000)
       revision = next
     }

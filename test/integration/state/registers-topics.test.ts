@@ -120,7 +120,7 @@ describe('registers, topics and schemas in a mesh', () => {
       await mesh.call('beta', 'kv/txn', { success: [put('other', '1')], failure: [put('orders/1', 'no JSON')] }),
     ]
     expect(answers.map(({ code }) => code)).to.deep.equal(['E_SCHEMA_MISMATCH', 'E_SCHEMA_MISMATCH'])
-    expect(await did('beta', 'kv', 'put', 'orders/1', '{"id":1,"name":"tea"}')).to.equal('revision 2')
+    expect(await did('beta', 'kv', 'set', 'orders/1', '{"id":1,"name":"tea"}')).to.equal('revision 2')
     expect(await refused('beta', 'schema', 'rm', 'order')).to.include('E_SCHEMA_BOUND')
     await did('beta', 'schema', 'unbind', 'order', 'reg:crew/ö')
     await did('beta', 'reg', 'set', 'crew/ö1', 'anything')

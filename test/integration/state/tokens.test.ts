@@ -172,7 +172,7 @@ describe('capability tokens in a cell', () => {
       forbid (principal, action == Action::"name.set", resource == Area::"prod")
       unless { principal == App::"deploy" };\n`
     expect((await setPolicy(rule)).stdout).to.include('1 rule')
-    expect(await cell.stage.did('b', ['policy', 'show'])).to.equal(rule)
+    expect(await cell.stage.did('b', ['policy', 'get'])).to.equal(rule)
     await refused(8, 'rule 1 (line 2) of the policy forbids', 'b', '--token', other, 'name', 'set', 'prod', cid)
     await did('b', '--token', other, 'name', 'set', 'test', cid)
     await did('b', '--token', deploy, 'name', 'set', 'prod', cid)

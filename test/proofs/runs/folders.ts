@@ -24,7 +24,6 @@ class Cell {
   }
 
   async read() {}
-  async requireKnown() {}
 
   async submit(request) {
     const { overtake } = this

@@ -246,6 +246,10 @@ export class SimulatedMember {
       async *ask(peer, { cid }, signal) {
         yield await asked(peer.toString(), String(cid), signal)
       },
+      async askCopies(peerId, cids, signal) {
+        const unlessUnknown = (error) => (error.code === 'E_PIN_UNKNOWN' ? [] : Promise.reject(error))
+        return (await Promise.all(cids.map((cid) => asked(peerId, cid, signal).catch(unlessUnknown)))).flat()
+      },
     }
   }
 

@@ -50,7 +50,7 @@ const alert = (more: Partial<Alert> = {}) =>
     ...more,
   }) as Alert
 const BY_HAND = { state: 'paused', reason: 'any words', causes: ['paused-by-hand'] } as const
-const CUT_OFF = { state: 'failed', reason: "no full node of the folder's home cell a can be reached" } as const
+const CUT_OFF = { state: 'failed', reason: 'waiting for nas', causes: ['home-unreachable'] } as const
 
 describe('the tray of the desktop application', () => {
   const cases: [string, View, string][] = [

@@ -4,7 +4,7 @@ import { withoutSuggestion } from '../../../node/base/http/rights.ts'
 import { problemOf } from '../../../node/mesh/chain/documents.ts'
 import { aheadOfEpochs } from '../../../node/mesh/chain/wal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { readDetails, readFolderCauses } from '../../../protocols/shared/released-texts.ts'
+import { readDetails } from '../../../protocols/shared/released-texts.ts'
 
 describe('the sentences of released nodes', () => {
   it('become the details of an error', () => {
@@ -15,12 +15,6 @@ describe('the sentences of released nodes', () => {
     expect(read('E_MESH_WAL_AHEAD', 'this node may have voted on epoch 4 and has no record of it')).to.equal(undefined)
     expect(read('E_PARAMETER', 'Unrecognized key: "tier"')).to.eql({ kind: 'unknown-parameter', subject: 'tier' })
     expect(read('E_PARAMETER', 'wait.copies: Too big')).to.eql({ kind: 'invalid-parameter', subject: 'wait.copies' })
-  })
-
-  it('become the causes of a folder, unless the node names them', () => {
-    const folder = { reason: 'it was paused by hand', skipped: [{ reason: 'the disk is full' }] }
-    expect(readFolderCauses(folder)).to.eql(['paused-by-hand', 'disk-full'])
-    expect(readFolderCauses({ ...folder, causes: [] })).to.eql([])
   })
 })
 

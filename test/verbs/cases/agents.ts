@@ -42,7 +42,6 @@ export const CASES: Cases = {
   'agent pause': { args: started('agent'), says: /paused/, has: 'isPaused' },
   'agent resume': { args: started('agent'), says: /resumed/, has: 'isPaused' },
   'agent rm': { args: started('agent'), says: /removed/, has: 'unhandled' },
-  'agent stop': { args: started('agent'), says: /stopped/, has: 'unhandled' },
   'agent test': { args: async (s) => [await script(s), 'add=2'], says: /add -> 2/, has: 'state' },
   'agent new': { args: async (s) => [await s.file()], says: /wrote/, has: 'file' },
   'collective start': { args: async (s) => [s.name(), await script(s)], says: /has 3 members/, has: 'members' },
@@ -53,5 +52,4 @@ export const CASES: Cases = {
   'collective autoscale': { args: started('collective', '--max', '4'), says: /scales from 1 to 4/, has: 'scaling' },
   'collective send': { args: queued, says: /sent to/, has: 'isRepeated' },
   'collective rm': { args: started('collective'), says: /removed/, has: 'members' },
-  'collective stop': { args: started('collective'), says: /stopped/, has: 'members' },
 }

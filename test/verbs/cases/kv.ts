@@ -2,7 +2,7 @@ import type { Cases } from '../scene.ts'
 
 async function stored(s) {
   const key = s.name()
-  await s.did('kv', 'put', key, 'fast')
+  await s.did('kv', 'set', key, 'fast')
   return [key]
 }
 
@@ -24,7 +24,7 @@ export const CASES: Cases = {
   'kv rm': { args: stored, says: /deleted 1 key/, has: 'deleted' },
   'kv txn': { args: async (s) => [await s.file('{"success":[{"get":{}}]}')], says: /success/, has: 'succeeded' },
   'kv compact': {
-    args: async (s) => [await s.did('kv', 'put', s.name(), 'fast', '-q')],
+    args: async (s) => [await s.did('kv', 'set', s.name(), 'fast', '-q')],
     says: /discarded/,
     has: 'compactRevision',
   },

@@ -82,24 +82,14 @@ function registerScaling(group: Command, io: Io): void {
   examples(send, `kairos collective send jury rate '"text"'`)
 }
 
-/** `stop` is the name in earlier releases, and never asks. */
 function registerRemoval(group: Command, io: Io): void {
-  const removal = {
+  routeVerb(group, io, route.stopCollective, {
+    name: 'rm',
     description: 'remove all members, and delete their state',
     arguments: ['name'],
     examples: ['kairos collective rm jury'],
-  } as const
-  routeVerb(group, io, route.stopCollective, {
-    ...removal,
-    name: 'rm',
     warning: ({ name }) => printable(`The state of all members of ${name} will be deleted.`),
     text: ({ name, members }) => `removed ${name} and deleted the state of ${counted(members, 'member')}`,
-  })
-  routeVerb(group, io, route.stopCollective, {
-    ...removal,
-    name: 'stop',
-    isHidden: true,
-    text: ({ name, members }) => `stopped ${name} and deleted the state of ${counted(members, 'member')}`,
   })
 }
 

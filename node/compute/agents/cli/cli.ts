@@ -172,25 +172,14 @@ function registerChanges(parent: Command, io: Io): void {
   })
 }
 
-/** `stop` is the name in earlier releases, and never asks. */
 function registerRemoval(parent: Command, io: Io): void {
-  const removal = {
+  routeVerb(parent, io, route.stopAgent, {
+    name: 'rm',
     description: 'remove an agent, and delete its state, timers and messages',
     arguments: ['name'],
     examples: ['kairos agent rm counter'],
-  } as const
-  const deleted = (unhandled: number): string =>
-    `deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`
-  routeVerb(parent, io, route.stopAgent, {
-    ...removal,
-    name: 'rm',
     warning: ({ name }) => printable(`The state, timers and messages of ${name} will be deleted.`),
-    text: ({ name, unhandled }) => `removed ${name} and ${deleted(unhandled)}`,
-  })
-  routeVerb(parent, io, route.stopAgent, {
-    ...removal,
-    name: 'stop',
-    isHidden: true,
-    text: ({ name, unhandled }) => `stopped ${name} and ${deleted(unhandled)}`,
+    text: ({ name, unhandled }) =>
+      `removed ${name} and deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`,
   })
 }

@@ -35,7 +35,7 @@ export function scalingHandlers(context: Context): Handler[] {
     }),
     serve(sendToCollective, async ({ params, caller }) => {
       const { name, method, arg, id, sentAt = null } = params
-      await checkMessage(context, params)
+      checkMessage(context, params)
       checkMethod(name, settingsOf(await find(context, name)), method)
       const queue = queues.get(cell.tree, name)
       if (queue === undefined)

@@ -43,7 +43,7 @@ export function sizeOf({ writes, sends, reply }: Step): number {
   return entries.reduce((sum, [key, value]) => sum + key.length + (value?.length ?? 0) + 8, 200)
 }
 
-/** What differs between the commands of version 5 and those of version 6. */
+/** Only old logs have the commands of the form `SMALL`. */
 interface Form {
   /** More than one item can add to a map. */
   reserveBytes: number

@@ -72,8 +72,7 @@ export class Stepper {
   async run(message: Message, stepContext: StepContext): Promise<Outcome> {
     try {
       const done = await this.#ports.engine.run(this.#sandboxed, message)
-      const excess = this.work.check(done, stepContext)
-      if (excess !== undefined) await this.#ports.requireLarge(excess)
+      this.work.check(done, stepContext)
       if (done.timers.some(({ delay }) => delay !== null) && !this.#settings.methods.includes('timer'))
         throw stepFailed('me.after needs a method named timer')
       for (const effect of done.effects) await this.#ports.skills.check(effect)

@@ -10,7 +10,7 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../state/kv/index.ts'
-import { ENGINE_RUNTIME, HOST_RUNTIME } from '../../sandbox/index.ts'
+import { HOST_RUNTIME } from '../../sandbox/index.ts'
 import type { End, Terms } from '../commands.ts'
 import { askPeer, probe } from '../peers.ts'
 import { resultCid, storeFile, storeResult, type Exited } from '../results.ts'
@@ -25,13 +25,7 @@ interface Commitment {
 
 type SignedVote = Vote & { node: string; signature: string }
 
-/** A node of an earlier release names no runtime. */
-const runtimeRow = z.object({
-  runtime: z
-    .string()
-    .regex(/^[\w ,.]{1,64}$/)
-    .default(ENGINE_RUNTIME),
-})
+const runtimeRow = z.object({ runtime: z.string().regex(/^[\w ,.]{1,64}$/) })
 
 /** The cells of the other operators. */
 export function otherCells({ chain, membership }: NodeContext): string[] {

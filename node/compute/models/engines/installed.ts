@@ -64,7 +64,7 @@ export class Installed {
 
 const findEspeak = (): string | undefined => findProgram('espeak-ng', undefined)
 
-/** Returns what a member must list among its formats to run this model. Earlier releases never list `piper`. */
+/** Returns what a member must list among its formats to run this model. */
 export function engineFormatOf({ format, task }: Manifest): string {
   return task === SPEECH_TASK ? 'piper' : format
 }

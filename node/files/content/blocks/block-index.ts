@@ -21,7 +21,7 @@ const COMPACTED_AT_ONCE_BYTES = 64 * MIB
 export interface Totals {
   bytes: number
   blocks: number
-  /** The growth of the blocks in the database itself. Older releases drop this count and the next. */
+  /** The growth of the blocks in the database itself. An old store lacks this count and the next. */
   innerBytes?: number
   /** The blocks that were deleted from the database itself since its last compaction. */
   staleBytes?: number
@@ -170,7 +170,7 @@ export class BlockIndex {
     return (await this.#readable()).checksums.get(key).catch(nullIfDamaged)
   }
 
-  /** From now on, releases that know no packs refuse the store. @throws {CodedError} E_UPDATE_TRIAL */
+  /** Records in the version of the index that the store has packs. */
   async allowPacks(): Promise<void> {
     await setVersion((await this.#writable()).database, VERSION_WITH_PACKS)
   }

@@ -1,10 +1,8 @@
 import { existsSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import * as raw from 'multiformats/codecs/raw'
-import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { isOnTrial } from '../../../base/host/trial.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import { syncFailed } from './block-files.ts'
 import { counted, type BlockIndex, type Change, type PackEntry, type Totals } from './block-index.ts'
@@ -13,7 +11,7 @@ import { encodeHeader, findGaps, findRecords, type Range } from './pack-format.t
 import { ignoreDiskError } from './refusals.ts'
 import { isSamePlace, type Row } from './row.ts'
 
-/** The index holds this much of small blocks cheaply, and until then older releases can open the store. */
+/** The index holds this much of small blocks cheaply. */
 const PACKS_FROM_BYTES = 8_388_608
 /** A pack is sealed when it reaches one of these. */
 const FULL = { bytes: 8_388_608, records: 8192 }
@@ -58,8 +56,7 @@ export class Packs {
   readonly #pending = new Map<string, Change>()
   readonly #changedPacks = new Set<number>()
   #pendingTotals = NOTHING
-  /** `barred`: there are packs, but a trial keeps the index from referring to them until a later start. */
-  #state: 'unused' | 'used' | 'barred' = 'unused'
+  #areUsed = false
   #open: OpenPack | undefined
   #lastPack = 0
   /** The last batch has failed, and may or may not be in the index. */
@@ -82,8 +79,7 @@ export class Packs {
       for (const pack of [...packs].sort((a, b) => a - b)) await this.#replay((this.#lastPack = pack))
       await this.#flush().catch(ignoreDiskError)
     } catch (error) {
-      if (codeOf(error) !== 'E_UPDATE_TRIAL') throw this.#explain(error)
-      this.#state = 'barred'
+      throw this.#explain(error)
     }
   }
 
@@ -95,13 +91,13 @@ export class Packs {
   }
 
   get areUsed(): boolean {
-    return this.#state === 'used'
+    return this.#areUsed
   }
 
   /** Lists the packs that are not as the store has left them, and those that it does not know. */
   async listChanged(): Promise<number[]> {
     const listed = await this.files.list()
-    if (this.#state === 'unused' && listed.length > 0 && !isOnTrial()) await this.#turn.run(() => this.#begin())
+    if (!this.#areUsed && listed.length > 0) await this.#turn.run(() => this.#begin())
     const packs = this.areUsed ? new Set([...this.entries.keys(), ...listed]) : []
     // The open pack grows during a turn.
     return this.#turn.run(async () => [...packs].filter((pack) => this.hasChanged(pack)))
@@ -130,7 +126,7 @@ export class Packs {
 
   /** Reads a block with as few lookups as possible. @returns the bytes of a small one (null if damaged), or else the row */
   async read(key: Uint8Array): Promise<{ small?: Uint8Array | null; row?: Row | undefined }> {
-    const small = this.#state === 'used' ? undefined : await this.index.packed(key)
+    const small = this.#areUsed ? undefined : await this.index.packed(key)
     if (small != null) return { small }
     const row = await this.row(key)
     return row?.packed === true ? { small: (await this.readSmall(key, row)) ?? null } : { row }
@@ -188,15 +184,15 @@ export class Packs {
 
   #concernsPacks(changes: readonly Change[]): boolean {
     const isPut = changes[0]?.bytes !== undefined
-    if (this.#state === 'used')
+    if (this.#areUsed)
       return isPut || changes.length === 0 || changes.some(({ row, before }) => row?.place ?? before?.place)
     const isDue = (this.index.totals.innerBytes ?? 0) >= PACKS_FROM_BYTES
-    return isPut && isDue && this.#state === 'unused' && !isOnTrial()
+    return isPut && isDue
   }
 
   async #begin(): Promise<void> {
     await this.index.allowPacks()
-    this.#state = 'used'
+    this.#areUsed = true
   }
 
   /** Deletions do not share the fate of puts, because they must work on a disk that takes no more blocks. */

@@ -130,7 +130,8 @@ export async function catchUpWithHosts(device: Device, address: FolderAddress, s
   for (;;) {
     const { version: head } = await vault.open(signal)
     if (!isOwner(head)) return
-    const { isBehindHost, awaitsMerges } = vault.answered!
+    const { isBehindHost, restoredAt } = vault.answered!
+    const awaitsMerges = restoredAt !== undefined
     const ahead = await aheadOf(device, address, head, signal)
     if (ahead === undefined && isBehindHost && awaitsMerges && !(await mergeOvertaken(device, vault, signal))) continue
     if (ahead === undefined || !isOwner(ahead.newer)) return

@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
+import { namesOf } from '../../../mesh/cell/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import {
   formatIdentity,
@@ -14,7 +15,6 @@ import {
   writeAccess,
   type Blocks,
 } from '../format/index.ts'
-import { namesOf } from '../home/releases.ts'
 import { adviceOnOrphan, adviseOnOwners, orphansOf } from '../home/restored.ts'
 import type { FolderAddress } from '../home/types.ts'
 import { markFolder, unmarkFolder } from '../sync/marker.ts'
@@ -205,9 +205,9 @@ export class Folders {
   async #homeStore(address: FolderAddress, signal: AbortSignal): Promise<Place[]> {
     const { node, home } = this.device
     const head = await home.head(address, signal).catch(() => null)
-    if (head?.freeBytes === undefined) return []
+    if (head === null) return []
     const isSelf = head.peerId === node.membership.self.peerId
-    const name = isSelf ? "this node's store" : `the store of ${namesOf(node, [head.peerId])}`
+    const name = isSelf ? "this node's store" : `the store of ${namesOf(node)(head.peerId)}`
     const remedy = `Raise content.quota_bytes${isSelf ? '' : ' there'} with "kairos config set", or free room on its disk.`
     return [{ name, freeBytes: head.freeBytes, remedy }]
   }
@@ -280,8 +280,8 @@ export class Folders {
   /** @param silent - receives the cells that did not answer */
   async #sharedIn(cells: readonly string[], silent: string[], signal: AbortSignal): Promise<FoundFolder[]> {
     const ask = (cell: string): Promise<FoundFolder[]> =>
-      this.#shared(cell, signal).catch((error: unknown) => {
-        if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.push(cell)
+      this.#shared(cell, signal).catch(() => {
+        silent.push(cell)
         return []
       })
     return (await Promise.all(cells.map(ask))).flat()

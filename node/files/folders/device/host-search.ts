@@ -42,8 +42,8 @@ export interface Search {
   valid: Verified[]
   /** The versions that hosts know of and cannot give. */
   lacking: Offer[]
-  /** The cells that answered only with their confirmed heads, as releases before 0.5.0 do. */
-  older: string[]
+  /** The cells that answered only with their confirmed heads, because the search of their other versions failed. */
+  unsearched: string[]
   warnings: string[]
 }
 
@@ -127,16 +127,17 @@ async function offersFor(
     const { heads, silent } = await service.find(locator, signal)
     const offers = heads.map((head): Offer => ({ ...head, state: 'head' }))
     offers.push(...(await orphansFor(device.node, locator, further, signal)))
-    const older: string[] = []
+    const unsearched: string[] = []
     const ask = async (host: string): Promise<void> => {
       const rows = await askCell(device, host, [Buffer.from(locator).toString('hex'), further], signal)
-      if (rows === undefined) older.push(host)
+      if (rows === undefined) unsearched.push(host)
       for (const row of rows ?? [])
         if (!offers.some((one) => one.host === host && one.version === row.version)) offers.push({ ...row, host })
     }
     const answering = knownCells(device.node).filter((cell) => !silent.includes(cell))
     await Promise.all(answering.map((cell) => turns.run(() => ask(cell))))
-    if (offers.length > 0 || silent.length === 0 || performance.now() > deadlineMs) return { offers, silent, older }
+    if (offers.length > 0 || silent.length === 0 || performance.now() > deadlineMs)
+      return { offers, silent, unsearched }
   }
 }
 
@@ -148,7 +149,7 @@ async function searchUnder(
   signal: AbortSignal,
 ): Promise<Search> {
   const [own, further] = [(await signingKeyOf(key)).publicKey.raw, peerIdOfKey(key)]
-  const { offers, silent, older } = await offersFor(device, locator, further, deadlineMs, signal)
+  const { offers, silent, unsearched } = await offersFor(device, locator, further, deadlineMs, signal)
   const warnings = new Set(silent.map((cell) => `The cell ${cell} did not answer. It may hold a newer version.`))
   const lacking = offers.filter(({ state }) => state === 'lacking')
   const verify = async (offer: Offer): Promise<Verified[]> => {
@@ -174,31 +175,29 @@ async function searchUnder(
   for (const { host, verified } of read)
     if (verified.id !== id) warnings.add(`The host ${host} offered a version that this key does not open.`)
   const valid = read.filter(({ verified }) => verified.id === id).sort((a, b) => newestFirst(a.verified, b.verified))
-  return { valid, lacking, older, warnings: [...warnings] }
+  return { valid, lacking, unsearched, warnings: [...warnings] }
 }
 
 /** Returns what the hosts have for the first of the keys that finds a folder. */
 export async function searchHosts(
   device: Device,
-  { keys, locators }: { keys: Identity[]; locators: Uint8Array[] },
+  keys: Identity[],
   signal: AbortSignal,
 ): Promise<Search & { key: Identity }> {
   const deadlineMs = performance.now() + CONNECTING_MS
   let found: Search | undefined
-  for (const key of keys)
-    for (const locator of [...locators, (await signingKeyOf(key)).publicKey.raw]) {
-      found = await searchUnder(device, key, locator, deadlineMs, signal)
-      const first = found.valid[0]?.verified.access.recoveryKey
-      if (first === undefined) continue
-      // Hosts keep their heads under the first key, which a further key has only now revealed.
-      if (Buffer.compare(first, locator) !== 0) found = await searchUnder(device, key, first, deadlineMs, signal)
-      if (found.valid.some(({ state }) => state !== 'lacking')) return { ...found, key }
-    }
-  const upgrades = found!.older.map(
-    (cell) => `The cell ${cell} may need an upgrade to find a part of a folder, or a further key without its locator.`,
-  )
+  for (const key of keys) {
+    const locator = (await signingKeyOf(key)).publicKey.raw
+    found = await searchUnder(device, key, locator, deadlineMs, signal)
+    const first = found.valid[0]?.verified.access.recoveryKey
+    if (first === undefined) continue
+    // Hosts keep their heads under the first key, which a further key has only now revealed.
+    if (Buffer.compare(first, locator) !== 0) found = await searchUnder(device, key, first, deadlineMs, signal)
+    if (found.valid.some(({ state }) => state !== 'lacking')) return { ...found, key }
+  }
+  const doubts = found!.unsearched.map((cell) => `The cell ${cell} could not be searched fully; try again in a minute.`)
   const advice = 'check that this is the right key, and that "kairos peers" lists a node of the host.'
   throw new CodedError('E_FOLDER_KEY', 'no host that answered keeps a folder for this key', {
-    hint: [advice, ...found!.warnings, ...upgrades].join(' '),
+    hint: [advice, ...found!.warnings, ...doubts].join(' '),
   })
 }

@@ -31,13 +31,13 @@ const record = z.strictObject({
   marker: z.string(),
   /** The hashes of the access lists that this device has seen. */
   lists: z.array(z.string()),
-  /** The paths that this device holds. It is absent for a whole folder, so that earlier releases can read the record. */
+  /** The paths that this device holds. It is absent for a whole folder. */
   only: z.array(z.string()).exactOptional(),
 })
 const codec = defineCodec('folder record', 655_360, record)
 export type FolderRecord = z.infer<typeof record>
 
-/** A folder with this file beside its index sends no litter. Earlier releases could not read a record that said so. */
+/** A folder with this file beside its index sends no litter. */
 const IGNORES_LITTER = 'ignores-litter'
 
 const storeOf = (node: NodeContext) => node.store('folder-devices')

@@ -8,7 +8,8 @@ import type { Io } from '../../../base/cli/io.ts'
 import { isStdout, refuseExisting, writeNew } from '../../../base/cli/output.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
-import { findKeys, formatKeys } from '../format/key-text.ts'
+import { formatIdentity } from '../format/age-keys.ts'
+import { findKeys } from '../format/key-text.ts'
 import { isWithin } from './paths.ts'
 import { listFolders } from './routes.ts'
 import { fileOfStdout } from '../../../base/system/output.ts'
@@ -32,7 +33,9 @@ export async function readKey(io: Io, file: string): Promise<string> {
       hint: 'name the file that holds the key from "kairos folder add"',
     })
   }
-  return formatKeys(findKeys(text, file === '-' ? 'the input' : `the key file ${file}`))
+  return findKeys(text, file === '-' ? 'the input' : `the key file ${file}`)
+    .map(formatIdentity)
+    .join('\n')
 }
 
 const isFile = (file: string | undefined): file is string => file !== undefined && !isStdout(file)

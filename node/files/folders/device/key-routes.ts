@@ -14,8 +14,6 @@ export type KeyRow = z.output<typeof key>
 const named = z.object({ name: z.string(), id: z.string() })
 const warnings = z.array(z.string())
 
-export const force = z.boolean().optional().describe('Go on even if older devices must then be upgraded to sync')
-
 export const listFolderKeys = defineRoute({
   method: 'GET',
   path: '/api/v1/folders/{name}/keys',
@@ -35,12 +33,7 @@ export const addFolderKey = defineRoute({
   summary: 'Issues a further recovery key, which is stored nowhere.',
   params: z.strictObject({ name }),
   answers: {
-    document: named.extend({
-      key: z.string(),
-      recoveryKey: z.string(),
-      locator: z.string().describe('A line to keep with the key, by which hosts before 0.5.0 find the folder'),
-      warnings,
-    }),
+    document: named.extend({ key: z.string(), recoveryKey: z.string(), warnings }),
   },
 })
 
@@ -50,6 +43,6 @@ export const revokeFolderKey = defineRoute({
   policy: 'admin',
   subject: [],
   summary: 'Revokes a further recovery key, so that it opens no later change.',
-  params: z.strictObject({ name, key: z.string().min(1).max(64).describe('The id of the key'), force }),
+  params: z.strictObject({ name, key: z.string().min(1).max(64).describe('The id of the key') }),
   answers: { document: named.extend({ key: z.string(), warnings }) },
 })

@@ -4,9 +4,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
-import { fullNodesOf } from '../../../mesh/membership/index.ts'
-import { formatIdentity, formatKeys, identityOf, markOf, peerIdOfKey, readVersion, roleOf } from '../format/index.ts'
-import { namesOf } from '../home/releases.ts'
+import { formatIdentity, identityOf, markOf, peerIdOfKey, readVersion, roleOf } from '../format/index.ts'
 import type { Folders } from './folders.ts'
 import { addFolderKey, listFolderKeys, revokeFolderKey, type KeyRow } from './key-routes.ts'
 import { changeAccess, keyIdOf } from './sharing.ts'
@@ -16,7 +14,7 @@ const FIRST: KeyRow = { key: 'first', issuer: null, issuerName: null, issued: nu
 const HOSTS_WAIT_MS = 10_000
 
 /** A key recovers nothing until a host has a version that lists it, so this waits for the hosts, and names the others. */
-async function hostWarnings({ node, home }: Device, vault: Vault, peerId: string, ended: AbortSignal) {
+async function hostWarnings({ home }: Device, vault: Vault, peerId: string, ended: AbortSignal) {
   const signal = anySignal([ended, AbortSignal.timeout(HOSTS_WAIT_MS)])
   for (; ; await rest(250, signal)) {
     signal.throwIfAborted()
@@ -27,11 +25,7 @@ async function hostWarnings({ node, home }: Device, vault: Vault, peerId: string
       if (copy.version === null || !roleOf((await readVersion(vault.get(signal), copy.version)).access, peerId))
         behind.push(copy)
     if (behind.some(({ state }) => state === 'fetching')) continue
-    const older = namesOf(node, home.releases.older(hosts.flatMap(({ host }) => fullNodesOf(node, host).map(String))))
-    return [
-      ...behind.map(({ host, state }) => `The host ${host} has not confirmed a version with this key (${state}).`),
-      ...(older === '' ? [] : [`Keep the locator line with the key. Until an upgrade it is needed at ${older}.`]),
-    ]
+    return behind.map(({ host, state }) => `The host ${host} has not confirmed a version with this key (${state}).`)
   }
 }
 
@@ -45,11 +39,10 @@ async function issue(device: Device, vault: Vault, signal: AbortSignal) {
     (access) => (roleOf(access, peerId) === undefined ? { members: [...access.members, entry] } : undefined),
     signal,
   )
-  const locator = formatKeys({ keys: [], locators: [vault.opened!.version.access.recoveryKey] })
   const warnings = await hostWarnings(device, vault, peerId, signal).catch(() => [
     'The key works at a host once "kairos folder status" shows that copy as held.',
   ])
-  return { key: keyIdOf(entry), recoveryKey: formatIdentity(key), locator, warnings: [...notes, ...warnings] }
+  return { key: keyIdOf(entry), recoveryKey: formatIdentity(key), warnings: [...notes, ...warnings] }
 }
 
 export function keyHandlers(folders: Folders): Handler[] {
@@ -71,7 +64,7 @@ export function keyHandlers(folders: Folders): Handler[] {
       const { name, id, vault } = await folders.find(params.name, signal)
       return { name, id, ...(await issue(device, vault, signal)) }
     }),
-    serve(revokeFolderKey, async ({ params: { key, force, ...params }, signal }) => {
+    serve(revokeFolderKey, async ({ params: { key, ...params }, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
       if (key === FIRST.key)
         throw new CodedError('E_FOLDER_DENIED', 'the first recovery key cannot be revoked', {
@@ -82,8 +75,7 @@ export function keyHandlers(folders: Folders): Handler[] {
         vault,
         ({ keys, members }, isRepeat) => {
           const revoked = keys.find((one) => keyIdOf(one) === key.toLowerCase())
-          if (revoked !== undefined)
-            return { members: members.filter(({ peerId }) => peerId !== revoked.peerId), force }
+          if (revoked !== undefined) return { members: members.filter(({ peerId }) => peerId !== revoked.peerId) }
           if (isRepeat) return undefined
           throw new CodedError('E_FOLDER_UNKNOWN', 'the folder has no recovery key with this id', {
             hint: `"kairos folder key ls ${name}" lists the ids`,

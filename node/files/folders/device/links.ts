@@ -7,9 +7,8 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
-import { fullNodesOf } from '../../../mesh/membership/index.ts'
+import { namesOf } from '../../../mesh/cell/index.ts'
 import { linkIdOf, openLabel, sealLabel, Tree, writeLink, type Entry, type FileEntry } from '../format/index.ts'
-import { namesOf } from '../home/releases.ts'
 import { realDisk } from '../sync/disk.ts'
 import { noPut, putUnder } from './blocks.ts'
 import type { Folders, FoundFolder } from './folders.ts'
@@ -27,27 +26,15 @@ function rowOf({ node }: Device, vault: Vault, link: FolderAnswers['links'][numb
     cid: link.cid,
     ...openLabel(vault.opened!.keyring, link.label),
     maker: link.by,
-    makerName: namesOf(node, [link.by]),
+    makerName: namesOf(node)(link.by),
     created: new Date(link.created).toISOString(),
     expires: new Date(link.expires).toISOString(),
   }
 }
 
-/** A full node of an earlier release cannot decode a request about links, and so cannot say what is wrong. */
-function orOutdated<T>({ node, home }: Device, { address }: Vault, answer: Promise<T>): Promise<T> {
-  return answer.catch((cause: unknown) => {
-    const older = namesOf(node, home.releases.older(fullNodesOf(node, address.cell).map(String)))
-    if (older === '') throw cause
-    throw new CodedError('E_MEMBER_OUTDATED', `links need release 0.5.0 on every full node of ${address.cell}`, {
-      hint: `upgrade ${older}`,
-      cause,
-    })
-  })
-}
-
 async function rowsOf(device: Device, vault: Vault, signal: AbortSignal): Promise<LinkRow[]> {
   await vault.open(signal)
-  const links = await orOutdated(device, vault, device.home.listLinks(vault.address, signal))
+  const links = await device.home.listLinks(vault.address, signal)
   return links.toSorted((a, b) => b.created - a.created).map((link) => rowOf(device, vault, link))
 }
 
@@ -137,7 +124,7 @@ export function linkHandlers(folders: Folders): Handler[] {
         const { root, cid, key } = await writeLink(blocks, keyring, fileName, file)
         const label = sealLabel(keyring, path, file.size)
         const wanted = { root, label, lifetimeMs: Math.round(params.expiresInSeconds * 1000) }
-        const { origin, ...times } = await orOutdated(device, vault, home.link(vault.address, wanted, signal))
+        const { origin, ...times } = await home.link(vault.address, wanted, signal)
         const row = rowOf(device, vault, { cid, label, by: node.membership.self.peerId, ...times })
         return { name, id, ...row, url: `${origin}/s/${cid}#${key}` }
       } finally {

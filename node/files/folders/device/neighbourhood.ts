@@ -97,7 +97,7 @@ export class Neighbourhood {
     if (!this.#isConnected(peerId)) await network.connect(peerId, signal).catch(() => undefined)
     return openStream(network.libp2p, memberId(peerId), DIRECT_SYNC.id, { signal }).catch((cause: unknown) => {
       if (!isUnsupported(cause)) throw cause
-      throw new CodedError('E_MEMBER_OUTDATED', 'it has an earlier release, is a phone, or syncs no folder', { cause })
+      throw new CodedError('E_FOLDER_DENIED', 'it is a phone, or syncs no folder', { cause })
     })
   }
 

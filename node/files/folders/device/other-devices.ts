@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { DeviceReport } from '../../../../protocols/folders/index.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { LEVEL } from '../home/releases.ts'
 import type { SyncStatus } from '../sync/ports.ts'
 import type { FolderStatus } from './routes.ts'
 import { membersOf } from './sharing.ts'
@@ -56,7 +55,7 @@ export class Reporter {
   }
 }
 
-/** Asks the home cell about each device but this one. @returns undefined if no node of release 0.6.0 has answered */
+/** Asks the home cell about each device but this one. @returns undefined if none of its nodes has answered */
 export async function otherDevices(
   { node, home }: Device,
   vault: Vault,
@@ -70,12 +69,10 @@ export async function otherDevices(
   return others.map(({ peerId, name }) => {
     const rows = answers.flat().filter((row) => row.peerId === peerId)
     const [last] = rows.flatMap(({ report }) => report ?? []).sort((a, b) => b.at - a.at)
-    const level = Math.max(...rows.map((row) => row.level), LEVEL.unknown)
-    const isOlder = level !== LEVEL.unknown && level < LEVEL['0.6.0']
-    if (last === undefined || isOlder) return { peerId, name, isOlder, progress: null }
+    if (last === undefined) return { peerId, name, progress: null }
     const { sequence, at, ...said } = last
     const versionsBehind = last.version === head.cid ? 0 : sequence < head.sequence ? head.sequence - sequence : null
     const when = { at: new Date(at).toISOString(), ageSeconds: Math.max(0, Math.round((node.clock.now() - at) / 1000)) }
-    return { peerId, name, isOlder, progress: { ...said, versionsBehind, ...when } }
+    return { peerId, name, progress: { ...said, versionsBehind, ...when } }
   })
 }

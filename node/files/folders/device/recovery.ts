@@ -220,14 +220,14 @@ function gapAfterRestore(chosen: Verified, { valid, lacking }: Search): string[]
   return [`${restored} The host ${refused.host} has refused them; "kairos folder status" on a device says what helps.`]
 }
 
-function hostWarnings({ valid, older, warnings }: Search, chosen: Verified): string[] {
+function hostWarnings({ valid, unsearched, warnings }: Search, chosen: Verified): string[] {
   const whole = valid.filter(({ state }) => state !== 'lacking')
   const behind = [...Map.groupBy(whole, ({ host }) => host)].filter(([, [best]]) => best!.version !== whole[0]!.version)
-  const unsure = `The host ${chosen.host} cannot tell whether later files are missing, as hosts from 0.5.0 on do.`
+  const unsure = `The host ${chosen.host} did not say whether later files are missing.`
   return [
     ...warnings,
     ...behind.map(([host]) => `The host ${host} holds only an older version.`),
-    ...(older.includes(chosen.host) ? [unsure] : []),
+    ...(unsearched.includes(chosen.host) ? [unsure] : []),
   ]
 }
 
@@ -241,8 +241,8 @@ export async function recover(
   const saved = findKeys(given.key)
   const directory = await usableDirectory(node.paths, given.directory)
   const found = await searchHosts(device, saved, signal)
-  if (saved.keys.length > 1)
-    found.warnings.push(`The file holds ${saved.keys.length} keys. Only the first folder that was found is recovered.`)
+  if (saved.length > 1)
+    found.warnings.push(`The file holds ${saved.length} keys. Only the first folder that was found is recovered.`)
   const get = hostBlocks(node, [...new Set(found.valid.map(({ host }) => host))], signal)
   const write = async (chosen: Verified): Promise<Recovered> => {
     const keyring = await keyringFor(chosen.verified, found, get)

@@ -7,7 +7,6 @@ import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
 import { directStatus } from './direct-routes.ts'
 import { retention } from './history-routes.ts'
-import { force } from './key-routes.ts'
 import { only } from './selection-routes.ts'
 
 export { listFolderChanges } from './change-routes.ts'
@@ -69,7 +68,6 @@ const copy = z.object({ host: z.string(), state: z.string(), message: z.string()
 const device = z.object({
   peerId: z.string(),
   name: z.string().nullable(),
-  isOlder: z.boolean().describe('It was last seen with a release before 0.6.0, which reports no progress'),
   progress: z
     .object({
       state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed', 'left']),
@@ -106,7 +104,6 @@ const status = folder
       .optional()
       .describe('Absent if the home cell did not report it'),
     members: z.array(member),
-    olderDevices: z.array(member).optional().describe('The nodes that were last seen with a release before 0.5.0'),
     warnings: z.array(z.string()).optional(),
     copies: z
       .object({ holders: z.number().describe('Nodes of the home cell that hold everything'), hosts: z.array(copy) })
@@ -378,7 +375,6 @@ export const shareFolder = defineRoute({
     node,
     as: role.default('writer').describe('The role of the node'),
     dryRun: z.boolean().optional().describe('Only show which node is meant'),
-    force,
   }),
   answers: { document: members.extend({ peerId: z.string(), dryRun: z.boolean() }) },
 })
@@ -389,7 +385,7 @@ export const unshareFolder = defineRoute({
   policy: 'admin',
   subject: [],
   summary: 'Removes a node and the recovery keys that it issued from a folder, and makes a new key for later changes.',
-  params: z.strictObject({ name, node, force }),
+  params: z.strictObject({ name, node }),
   answers: { document: members },
 })
 

@@ -2,7 +2,6 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { isOnTrial } from '../../../base/host/trial.ts'
 import { OWN_DIRECTORY } from '../sync/names.ts'
 import type { StoredEntry } from '../sync/ports.ts'
 import { pathInFolder } from './paths.ts'
@@ -52,14 +51,5 @@ export async function selectionOf(
       })
     paths.add(names.join('/'))
   }
-  if (paths.size === 0 || paths.has('')) return []
-  if (isOnTrial())
-    throw new CodedError(
-      'E_MEMBER_OUTDATED',
-      'this release is on trial, and the one before it holds only whole folders',
-      {
-        hint: 'try again when `kairos update status` shows that the update is confirmed',
-      },
-    )
-  return [...paths].sort()
+  return paths.has('') ? [] : [...paths].sort()
 }

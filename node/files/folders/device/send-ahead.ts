@@ -1,6 +1,5 @@
 import { CID } from 'multiformats/cid'
 import type { Push } from '../../../../protocols/blocks/index.ts'
-import { LANE_PROTOCOL } from '../../../../protocols/lane/constants.ts'
 import { asError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -36,7 +35,7 @@ export class SendAhead {
   }
 
   /** @returns undefined if a file of this size has to wait for its commit */
-  senderFor(size: number, { peerId, freeBytes = 0 }: HomeHead, { signal, onSent }: Ahead): Send | undefined {
+  senderFor(size: number, { peerId, freeBytes }: HomeHead, { signal, onSent }: Ahead): Send | undefined {
     const { self } = this.#node.membership
     const mayPush = self.cell === this.#cell && self.allow === undefined && self.peerId !== peerId
     // The blocks of a failed push are held for minutes, and must leave room for other changes.
@@ -45,7 +44,7 @@ export class SendAhead {
     const send = async (cid: CID, copy: Uint8Array): Promise<void> => {
       const { length } = copy
       this.#backlogBytes += length
-      const opening = (this.#push ??= this.#open(peerId, signal).catch(() => undefined))
+      const opening = (this.#push ??= this.#node.content.pushTo(memberId(peerId), signal).catch(() => undefined))
       const push = await opening
       const isSent = push !== undefined && (await succeeds(push, push.push(cid, copy)))
       this.#backlogBytes -= length
@@ -76,13 +75,6 @@ export class SendAhead {
 
   committed(): void {
     this.#uncommittedBytes = 0
-  }
-
-  /** A release without lanes would hold the blocks of every push for minutes after their commit. */
-  async #open(peerId: string, signal: AbortSignal): Promise<Push | undefined> {
-    const { network, content } = this.#node
-    const { protocols } = await network.libp2p.peerStore.get(memberId(peerId))
-    return protocols.includes(LANE_PROTOCOL) ? content.pushTo(memberId(peerId), signal) : undefined
   }
 }
 

@@ -57,14 +57,14 @@ function reading(folders: Folders): Handler[] {
       const status = await folder.scanned(waits ? signal : briefly(signal), { mayDelay: !waits })
       // The scan has just waited for the home cell in vain.
       const isAway = folder.row(status).waitingFor !== undefined
-      const [copies, devices, access] = await Promise.all([
+      const [copies, devices] = await Promise.all([
         isAway ? null : home.copies(folder.vault.address, briefly(signal)).catch(() => null),
         otherDevices(folders.device, folder.vault, briefly(signal)),
-        accessStatus(folders.device, folder.vault, signal),
         folder.reporter.settled(),
       ])
       const { conflicts, skipped, delayed } = status
       const direct = folder.directStatus()
+      const { members, warnings } = accessStatus(node, folder.vault)
       return {
         ...folder.row(status),
         conflicts,
@@ -74,10 +74,10 @@ function reading(folders: Folders): Handler[] {
         ...(direct && { direct }),
         ...(folder.vault.opened?.keyring.syncsLinks && { symlinks: true }),
         trash: folder.trashed(),
-        ...access,
-        warnings: [...(access.warnings ?? []), ...(await liveDataWarnings(folder))],
+        members,
+        warnings: [...warnings, ...(await liveDataWarnings(folder))],
         copies: copies && { holders: copies.holders, hosts: copies.hosts },
-        ...(copies?.history && { history: { bytes: copies.history.bytes, ...inSeconds(copies.history) } }),
+        ...(copies && { history: { bytes: copies.history.bytes, ...inSeconds(copies.history) } }),
       }
     }),
     serve(routes.folderHistory, ({ params, caller, signal }) => {
@@ -151,15 +151,15 @@ function sharing(folders: Folders): Handler[] {
   return [
     serve(routes.shareFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
-      const { dryRun = false, as: role, force } = params
+      const { dryRun = false, as: role } = params
       const peerId = peerIdFor(node, params.node)
       if (dryRun) requireOwner(node, (await vault.open(signal)).version.access)
-      const warnings = dryRun ? [] : await setRole(folders.device, vault, { peerId, role, force }, signal)
+      const warnings = dryRun ? [] : await setRole(folders.device, vault, { peerId, role }, signal)
       return { name, id, peerId, dryRun, members: membersOf(node, vault), warnings }
     }),
     serve(routes.unshareFolder, async ({ params, signal }) => {
       const { name, id, vault } = await folders.find(params.name, signal)
-      const removal = { peerId: peerIdFor(node, params.node, true), role: undefined, force: params.force }
+      const removal = { peerId: peerIdFor(node, params.node, true), role: undefined }
       const warnings = await setRole(folders.device, vault, removal, signal)
       return { name, id, members: membersOf(node, vault), warnings }
     }),

@@ -15,9 +15,9 @@ import {
   type Member,
 } from '../format/index.ts'
 import { catchUpWithHosts } from './catch-up.ts'
-import { requireRoom, type NextList } from './list-room.ts'
+import { requireRoom } from './list-room.ts'
 import type { FolderStatus } from './routes.ts'
-import { checkNewcomer, requireLinkReaders, withoutLinks } from './symlinks.ts'
+import { withoutLinks } from './symlinks.ts'
 import type { Device, Vault } from './vault.ts'
 
 export const keyIdOf = ({ peerId }: { peerId: string }): string => hash('sha256', peerId).slice(0, 12)
@@ -68,7 +68,8 @@ export function requireOwner({ membership }: NodeContext, access: Access, deed =
     })
 }
 
-interface Plan extends NextList, Pick<Keyring, 'syncsLinks' | 'isDirect'> {
+interface Plan extends Pick<Keyring, 'syncsLinks' | 'isDirect'> {
+  members: readonly Member[]
   /** The keys that a removed node issued stay valid, with this node as their issuer. */
   adoptsKeys?: true
 }
@@ -101,10 +102,8 @@ export async function changeAccess(
     const orphans = access.keys.filter(({ issuer }) => roleOf(next, issuer) === undefined)
     const members = next.members.filter(({ peerId }) => !orphans.some((key) => key.peerId === peerId))
     const [adopted, revoked] = next.adoptsKeys ? [orphans.map(markAgain), []] : [[], orphans]
-    warnings = [
-      ...(await requireRoom(device, vault.address, version, { ...next, members }, signal)),
-      ...revoked.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`),
-    ]
+    requireRoom(version, members)
+    warnings = revoked.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`)
     const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
     const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
     const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
@@ -127,10 +126,10 @@ export async function changeAccess(
 export async function setRole(
   device: Device,
   vault: Vault,
-  { peerId, role, force }: { peerId: string; role: Member['role'] | undefined } & Pick<NextList, 'force'>,
+  { peerId, role }: { peerId: string; role: Member['role'] | undefined },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const plan = (access: Access, isRepeat: boolean): NextList | undefined => {
+  const plan = (access: Access, isRepeat: boolean): Plan | undefined => {
     if (roleOf(access, peerId) === role) {
       if (role !== undefined || isRepeat) return undefined
       throw new CodedError('E_INVALID_INPUT', `the folder is not shared with ${peerId}`, {
@@ -141,16 +140,10 @@ export async function setRole(
       throw new CodedError('E_FOLDER_DENIED', 'an owner cannot change its own role', {
         hint: 'make another node an owner, and run the command there',
       })
-    // The node's release is noted now, because the node may be away when it matters.
-    device.home.releases.of(peerId)
     const others = access.members.filter((member) => member.peerId !== peerId)
-    return { members: role === undefined ? others : [...others, { peerId, role }], force }
+    return { members: role === undefined ? others : [...others, { peerId, role }] }
   }
-  const { version, keyring } = await vault.open(signal)
-  requireOwner(device.node, version.access)
-  const isNewcomer = role !== undefined && roleOf(version.access, peerId) === undefined
-  const warnings = isNewcomer && keyring.syncsLinks ? await checkNewcomer(device, vault, peerId, signal) : []
-  return [...warnings, ...(await changeAccess(device, vault, plan, signal))]
+  return changeAccess(device, vault, plan, signal)
 }
 
 export async function setDirectSync(device: Device, vault: Vault, isDirect: boolean, signal: AbortSignal) {
@@ -162,20 +155,12 @@ export async function setDirectSync(device: Device, vault: Vault, isDirect: bool
   await changeAccess(device, vault, plan, signal)
 }
 
-/** Turning links off takes them out of the newest version, so that older releases can read it. They stay on the disks. */
+/** Turning links off takes them out of the newest version. They stay on the disks. */
 export async function setSymlinks(device: Device, vault: Vault, isOn: boolean, signal: AbortSignal): Promise<void> {
-  const isDone = (): boolean => (vault.opened!.keyring.syncsLinks === true) === isOn
-  // A node that was added during the check must be checked too.
-  for (await vault.open(signal); ;) {
-    const { access: checked } = vault.opened!.version
-    requireOwner(device.node, checked, 'turn symbolic links on or off')
-    if (isDone()) return
-    const devices = membersOf(device.node, vault).map(({ peerId }) => peerId)
-    if (isOn) await requireLinkReaders(device, vault, devices, signal)
-    const plan = ({ cid, members }: Access) =>
-      cid === checked.cid
-        ? { members: members.map(({ peerId, role }) => ({ peerId, role })), syncsLinks: isOn }
-        : undefined
-    await changeAccess(device, vault, plan, signal)
-  }
+  requireOwner(device.node, (await vault.open(signal)).version.access, 'turn symbolic links on or off')
+  const plan = ({ members }: Access) =>
+    (vault.opened!.keyring.syncsLinks === true) === isOn
+      ? undefined
+      : { members: members.map(({ peerId, role }) => ({ peerId, role })), syncsLinks: isOn }
+  await changeAccess(device, vault, plan, signal)
 }

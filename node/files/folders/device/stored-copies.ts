@@ -5,7 +5,6 @@ import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { checkStored } from '../../pins/index.ts'
 import { leavesOf, readVersion, Tree, type Get } from '../format/index.ts'
-import { RETENTION_MS } from '../home/records.ts'
 import type { CopyState, Damage, Located, StoredCopies, StoredFile, SurveyDepth } from '../sync/ports.ts'
 import { noPut, piecesOf } from './blocks.ts'
 import type { Device, Vault } from './vault.ts'
@@ -28,8 +27,6 @@ export class HomeCopies implements StoredCopies {
   #surveyed: string | undefined
   /** A block that failed, by the reference of its file. It is checked first, so that the rest need not be hashed again. */
   readonly #faults = new Map<string, string>()
-  /** The references of the files that have failed a check since the last survey. */
-  readonly #failed = new Set<string>()
 
   constructor(device: Device, vault: Vault) {
     this.#device = device
@@ -42,7 +39,7 @@ export class HomeCopies implements StoredCopies {
 
   async keptMs(signal: AbortSignal): Promise<number> {
     const { history } = await this.#device.home.copies(this.#vault.address, signal)
-    return history === undefined ? RETENTION_MS : Math.min(history.keepMs, history.thinAfterMs)
+    return Math.min(history.keepMs, history.thinAfterMs)
   }
 
   async check(version: string, places: readonly Located[], signal: AbortSignal): Promise<CopyState[]> {
@@ -63,11 +60,7 @@ export class HomeCopies implements StoredCopies {
   async survey(depth: SurveyDepth, files: () => Iterable<StoredFile>, signal: AbortSignal): Promise<Damage> {
     const { answered: head, address } = this.#vault
     const suspects = new Set(head?.damaged)
-    // A home cell before 0.6.0 reports nothing, so only the checks of this device reveal its damage.
-    for (const file of this.#failed.size > 0 ? files() : [])
-      if (this.#failed.has(file.ref)) for (const cid of cidsOf(file)) suspects.add(cid)
-    this.#failed.clear()
-    if (head?.damaged !== undefined && depth !== 'one node')
+    if (head !== undefined && depth !== 'one node')
       for (const cid of await this.#device.home.damageElsewhere(address, head, signal)) suspects.add(cid)
     if (head !== undefined && depth === 'every block')
       for (const cid of await this.#scrub(head.version, files, signal)) suspects.add(cid)
@@ -100,10 +93,7 @@ export class HomeCopies implements StoredCopies {
     if (first.state !== 'readable') return first.state
     this.#faults.delete(file.ref)
     const found = await this.#hash(cidsOf(file), signal)
-    if (found.state === 'unreadable' && this.#faults.size < MAX_FAULTS) {
-      this.#faults.set(file.ref, alone(found.block))
-      this.#failed.add(file.ref)
-    }
+    if (found.state === 'unreadable' && this.#faults.size < MAX_FAULTS) this.#faults.set(file.ref, alone(found.block))
     return found.state
   }
 

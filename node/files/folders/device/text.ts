@@ -83,8 +83,8 @@ function trashText({ name, trash }: FolderStatus): string {
 
 const DEVICE_STATES = { syncing: 'syncing', paused: 'paused', failed: 'cannot sync', 'in sync': '', incomplete: '' }
 
-function progressText({ isOlder, progress }: NonNullable<FolderStatus['devices']>[number]): string {
-  if (progress === null) return isOlder ? 'reports its progress from release 0.6.0 on' : 'has not reported any progress'
+function progressText({ progress }: NonNullable<FolderStatus['devices']>[number]): string {
+  if (progress === null) return 'has not reported any progress'
   const { state, versionsBehind, skipped, isPartial, ageSeconds } = progress
   const age = `reported ${humanDuration(ageSeconds)} ago`
   if (state === 'left') return `has stopped syncing the folder (${age})`
@@ -121,7 +121,7 @@ function nodeLines({ members, devices, direct }: FolderStatus): string[] {
   })
   // A device that has started without its home cell knows only the writers.
   if (members.length === 0) return neighbours.map((one) => `${one.name}: ${neighbourText(one)}`)
-  const unknown = 'their progress is unknown, because no node of the home cell with release 0.6.0 has answered'
+  const unknown = 'their progress is unknown, because no node of the home cell has answered'
   return devices === undefined && members.length > 1 && neighbours.length === 0 ? [...lines, unknown] : lines
 }
 
@@ -153,8 +153,7 @@ export function statusText(status: FolderStatus): string {
   if (status.symlinks === true) pairs.push(['symbolic links', 'synced'])
   if (pending.files > 0) pairs.push(['pending', pendingText(pending)])
   if (status.history !== undefined) pairs.push(['history', historyText(status.history)])
-  // A node of release 1d45bbe reports no trash.
-  if (status.trash !== undefined) pairs.push(['trash', trashText(status)])
+  pairs.push(['trash', trashText(status)])
   if (version !== null) pairs.push(['version', version])
   return [
     list(pairs.map(([label, value]) => [label, printable(value)])).trimEnd(),

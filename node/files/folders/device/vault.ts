@@ -4,6 +4,7 @@ import { MAX_HISTORY_ROWS } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { namesOf } from '../../../mesh/cell/index.ts'
 import type { Lease } from '../../content/index.ts'
 import {
   openAsNode,
@@ -18,7 +19,6 @@ import {
   type TreeChange,
   type Version,
 } from '../format/index.ts'
-import { namesOf } from '../home/releases.ts'
 import { roomOf } from '../home/room.ts'
 import type { FolderAddress, FolderHome, HomeHead } from '../home/types.ts'
 import {
@@ -205,7 +205,7 @@ export class Vault implements VersionStore {
   async room(): Promise<Room> {
     const { node } = this.#device
     const { peerId = '', freeBytes = Infinity } = this.#head ?? {}
-    const home = { freeBytes, node: peerId === node.membership.self.peerId ? 'this node' : namesOf(node, [peerId]) }
+    const home = { freeBytes, node: peerId === node.membership.self.peerId ? 'this node' : namesOf(node)(peerId) }
     return { own: { freeBytes: await roomOf(node), node: 'this node' }, home }
   }
 

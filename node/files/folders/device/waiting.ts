@@ -17,7 +17,7 @@ export function summariseDirect(direct: DirectStatus | undefined): Pick<FolderRo
 export const neighboursOf = (direct: DirectStatus | undefined): string[] =>
   (direct?.devices ?? []).flatMap(({ name, state }) => (state === 'absent' ? [] : name)).sort()
 
-/** Programs that were written before `causes` know this situation by the state `failed` and the words "can be reached". */
+/** Says for which nodes a folder waits, if its home cell does not answer. */
 export function waitingOf(
   node: NodeContext,
   cell: string,

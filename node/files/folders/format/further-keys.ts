@@ -1,5 +1,5 @@
 /**
- * A further recovery key stands in the access list as a reader, so owners of every release seal new identities to it. The
+ * A further recovery key stands in the access list as a reader, so every owner seals new identities to it. The
  * list that adds it marks it with a stanza in the sealed identity, which other readers of age files pass over.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'

@@ -22,7 +22,7 @@ export interface FileEntry {
   executable: boolean
   /** Only its owner could read it. */
   isPrivate?: true
-  /** It is a symbolic link, and the pieces hold its target. Releases before 0.6.0 refuse a listing that has one. */
+  /** It is a symbolic link, and the pieces hold its target. */
   isLink?: true
   hash: string
 }
@@ -47,7 +47,7 @@ const FILE = /^(file|link)\/(\w+(?: \w+)*)\/([^/]+)\/(\d{1,15})\/(-?\d{1,16})\/(
 const DIRECTORY = /^directory\/(\w+)\/([^/]+)\/(\d{1,9})$/
 const PART = /^part\/(\w+)\/([0-9a-f])\/(\d{1,9})\/(\d{1,9})$/
 
-/** Release 1d45bbe reads past both marks of a private entry: a suffix of a file's last hash, and a 0 before a count. */
+/** A private entry has one of two marks: a suffix of a file's last hash, or a 0 before a count. */
 const PRIVATE_FILE = /(?<=[\w-]{43})-private$/
 const PRIVATE_DIRECTORY = /^0\d/
 /** It also reads past the length that follows a piece's hash. */

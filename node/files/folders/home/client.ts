@@ -24,7 +24,6 @@ const ASKING: AskRules = {
       ? undefined
       : unreachable(`no full node of the folder's home cell ${cell} can be reached`),
 }
-const REPORTS_FROM_LEVEL = 3
 const OTHERS_MS = 1500
 
 /** Sends requests to the home cell: to this node if it is one of its full nodes, else to the one that answered last. */
@@ -61,25 +60,24 @@ class HomeCalls {
   /** Returns the answers of the other connected full nodes. */
   async askOthers(
     cell: string,
-    isAsked: (peerId: string) => boolean,
     request: FolderRequest,
     ended: AbortSignal,
+    except?: string,
   ): Promise<Partial<FolderAnswers>[]> {
     const { libp2p } = this.#node.network
     const others = fullNodesOf(this.#node, cell).filter(
-      (peer) => isAsked(`${peer}`) && libp2p.getConnections(peer).length > 0,
+      (peer) => `${peer}` !== except && libp2p.getConnections(peer).length > 0,
     )
     const signal = anySignal([ended, AbortSignal.timeout(OTHERS_MS)])
     return Promise.all(others.map((peer) => this.#call(peer, request, signal).catch(() => ({}))))
   }
 
-  /** Returns the answers of the connected full nodes that can decode the request, including this one. */
+  /** Returns the answers of the connected full nodes, including this one. */
   async devices(cell: string, request: FolderRequest & { op: 'devices' }, signal: AbortSignal) {
-    const { network, membership } = this.#node
-    const knowsIt = (peerId: string): boolean => Number(network.status(peerId)?.heads['folders']) >= REPORTS_FROM_LEVEL
+    const { membership } = this.#node
     const server = cell === membership.self.cell ? this.#server : undefined
     const own = server?.answer(request, membership.self.peerId, signal).catch(() => undefined)
-    const answers = [...(await this.askOthers(cell, knowsIt, request, signal)), await own]
+    const answers = [...(await this.askOthers(cell, request, signal)), await own]
     return answers.map((answer) => answer?.devices).filter((devices) => devices !== undefined)
   }
 
@@ -100,7 +98,7 @@ function answerIn<Op extends keyof FolderAnswers>(answers: Partial<FolderAnswers
 export function createClient(
   node: NodeContext,
   server: HomeServer | undefined,
-): Omit<FolderHome, 'isSharedWith' | 'releases' | 'hosted'> {
+): Omit<FolderHome, 'isSharedWith' | 'hosted'> {
   const home = new HomeCalls(node, server)
   // The home cell drops a node's commit when the node sends another, so the loop and the verbs take turns.
   const commits = new KeyedLock()
@@ -110,8 +108,8 @@ export function createClient(
       return answer && { ...answer, peerId }
     },
     async damageElsewhere({ id, cell }, { peerId, version }, signal) {
-      const answers = await home.askOthers(cell, (other) => other !== peerId, { op: 'head', id }, signal)
-      return answers.flatMap(({ head }) => (head?.version === version ? (head.damaged ?? []) : []))
+      const answers = await home.askOthers(cell, { op: 'head', id }, signal, peerId)
+      return answers.flatMap(({ head }) => (head?.version === version ? head.damaged : []))
     },
     async watch({ id, cell }, known, signal) {
       while (!(await home.ask<'watch'>(cell, { op: 'watch', id, known }, signal)).answer) continue

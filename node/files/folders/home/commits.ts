@@ -119,7 +119,6 @@ async function commit(
   const cell = node.cellState!
   const head = (): string | null => folders.get(cell.tree, id)?.version ?? null
   if (head() !== base) return head() === version
-  await cell.requireKnown('folder-change')
   const lease = node.content.local.hold()
   try {
     const fetch = getterOf(node, id, signal, peerId)

@@ -2,9 +2,9 @@
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
 import type { DeviceReport, FolderAnswers } from '../../../../protocols/folders/index.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { FOLDER_HEADS } from '../../../../protocols/status/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { folderRoles, folders } from './commands.ts'
-import type { Releases } from './releases.ts'
 
 const keyOf = (id: string, peerId: string): string => `${id}/${peerId}`
 const listedIn = (tree: Tree, id: string): string[] =>
@@ -12,12 +12,10 @@ const listedIn = (tree: Tree, id: string): string[] =>
 
 export class DeviceReports {
   readonly #node: NodeContext
-  readonly #releases: Releases
   readonly #writing = new Semaphore(1)
 
-  constructor(node: NodeContext, releases: Releases) {
+  constructor(node: NodeContext) {
     this.#node = node
-    this.#releases = releases
   }
 
   async answer(id: string, peerId: string, report: DeviceReport | null): Promise<FolderAnswers['devices']> {
@@ -26,7 +24,7 @@ export class DeviceReports {
     const rowOf = async (device: string): Promise<FolderAnswers['devices'][number]> => {
       const stored = await store.get(keyOf(id, device))
       const last = stored === undefined ? null : JSON.parse(Buffer.from(stored).toString())
-      return { peerId: device, level: this.#releases.levelOf(device), report: last }
+      return { peerId: device, level: Number(FOLDER_HEADS.folders), report: last }
     }
     return Promise.all(listedIn(this.#node.cellState!.tree, id).map(rowOf))
   }

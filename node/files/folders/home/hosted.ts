@@ -35,10 +35,7 @@ interface Summary {
 const delta = z.object({ version: z.string().max(128), at: z.number() })
 
 /** Returns the version that a root completes or outlines. A host takes roots in their order, so it has those before it. */
-export async function versionOfRoot(
-  root: string,
-  get: Get,
-): Promise<{ version: string; at: number; sequence?: number }> {
+async function versionOfRoot(root: string, get: Get): Promise<{ version: string; at: number; sequence?: number }> {
   const cid = CID.parse(root)
   if (cid.code !== dagCbor.code) return { version: root, at: 0 }
   const decoded = dagCbor.decode(await get(cid))

@@ -50,7 +50,6 @@ export class Links {
     const { id, root, label, lifetimeMs } = request
     const { clock, content, membership } = this.#node
     requireAwake(this.#node)
-    await this.#cell.requireKnown(folderLink.type)
     if (clock.isUnconfirmed)
       throw new CodedError('E_CLOCK_UNTRUSTED', `the clock of ${membership.self.name} is unconfirmed`, {
         hint: 'a link needs it for its expiry; run `kairos time` on that node',

@@ -7,21 +7,17 @@ import type { KeptHead } from '../../../../protocols/host/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { continuesAccess, newestFirst, readVersion } from '../format/index.ts'
-import { folderRoles } from './commands.ts'
 import { versionsOf, type Get } from './deltas.ts'
 import type { NumberedRoot } from './records.ts'
 
 /** Tells whether a host would give up its version for the head, although the history shows that the head does not descend from it. */
 export async function isOvertaken(
-  { cellState, network }: NodeContext,
+  { cellState }: NodeContext,
   { id, version, roots }: { id: string; version: string; roots: readonly NumberedRoot[] },
   kept: KeptHead,
   get: Get,
 ): Promise<boolean> {
-  const { tree } = cellState!
-  // An owner before 0.7.0 never confirms its merge, so the head would be held back for good.
-  const isOlder = (peerId: string): boolean => /^0\.[0-6]\./.test(network.status(peerId)?.version ?? '')
-  if (generationOf(tree) === undefined || folderRoles.get(tree, id)?.owner.some(isOlder)) return false
+  if (generationOf(cellState!.tree) === undefined) return false
   try {
     const head = await readVersion(get, version, id)
     // Each commit adds one to the sequence, which tells how far back the host's version must be.

@@ -3,18 +3,16 @@ import { folderAnswerCodec, FOLDERS } from '../../../../protocols/folders/index.
 import { serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
-import type { Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
-import { folderRoles, folders } from './commands.ts'
+import { folders } from './commands.ts'
 import { DeviceReports } from './device-reports.ts'
 import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
 import { Pruning } from './pruning.ts'
 import { foldersOf } from './records.ts'
-import { Releases } from './releases.ts'
 import { checkOrphans } from './restored.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
@@ -24,24 +22,14 @@ import { Upkeep } from './upkeep.ts'
 const UPKEEP_EVERY_MS = 2000
 
 export function create(node: NodeContext): RunningFeature<FolderHome> {
-  const releases = new Releases(node)
-  // The network ends with the node, as this feature does.
-  node.network.events.on('status', releases.onStatus)
-  if (node.cellState !== undefined) return onFullNode(node, node.cellState, releases)
+  if (node.cellState !== undefined) return onFullNode(node, node.cellState)
   return {
-    provides: { ...createClient(node, undefined), releases, hosted: async () => [], isSharedWith: async () => false },
+    provides: { ...createClient(node, undefined), hosted: async () => [], isSharedWith: async () => false },
     answers: { async *folders() {}, async *'hosted-folders'() {} },
   }
 }
 
-function checkDevices({ tree }: CellState, releases: Releases): Finding[] {
-  return folderRoles
-    .entries(tree)
-    .flatMap(([id, roles]) => releases.check(id, Object.values(roles).flat()))
-    .toArray()
-}
-
-function onFullNode(node: NodeContext, cell: CellState, releases: Releases): RunningFeature<FolderHome> {
+function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHome> {
   const { network, membership } = node
   const versions = new HostedVersions(node)
   const hosted: FolderHome['hosted'] = (keys, signal) => versions.find(keys, undefined, signal)
@@ -49,7 +37,7 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
   const links = new Links(node, shared)
-  const reports = new DeviceReports(node, releases)
+  const reports = new DeviceReports(node)
   const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links, reports)
   const [upkeep, pruning] = [new Upkeep(node, (id) => links.sweep(id)), new Pruning(node)]
   let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
@@ -62,17 +50,13 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
     }
   }
   return {
-    provides: { ...createClient(node, server), releases, hosted, isSharedWith, pruning, links },
+    provides: { ...createClient(node, server), hosted, isSharedWith, pruning, links },
     async start() {
       await serveCalls(
         network.libp2p,
         FOLDERS,
-        async (request, peer, signal) => {
-          const answer = await server.answer(request, peer.toString(), signal)
-          // The device's release is noted now, because the device may be away when an owner asks for it.
-          if (answer.head) releases.levelOf(peer.toString())
-          return folderAnswerCodec.encode(answer)
-        },
+        async (request, peer, signal) =>
+          folderAnswerCodec.encode(await server.answer(request, peer.toString(), signal)),
         stopped.signal,
       )
       const prefix = featureMapKeys('folders')
@@ -97,6 +81,6 @@ function onFullNode(node: NodeContext, cell: CellState, releases: Releases): Run
         yield* foldersOf(cell.tree, peer?.toString() ?? membership.self.peerId)
       },
     },
-    checks: () => [...upkeep.checks(), ...checkDevices(cell, releases), ...checkOrphans(node)],
+    checks: () => [...upkeep.checks(), ...checkOrphans(node)],
   }
 }

@@ -3,7 +3,6 @@ import type { DeviceReport, FolderAnswers } from '../../../../protocols/folders/
 import type { HostedRow } from './hosted.ts'
 import type { Links } from './links.ts'
 import type { Pruning } from './pruning.ts'
-import type { Releases } from './releases.ts'
 
 /** A folder's id and the name of its home cell. */
 export interface FolderAddress {
@@ -14,16 +13,14 @@ export interface FolderAddress {
 export interface HomeHead {
   version: string
   hosts: string[]
-  /** The room for files on the node that answered. A node before 0.5.0 does not tell it. */
-  freeBytes?: number | undefined
-  /** When the cell was last restored or recovered, in Unix milliseconds. A node before 0.6.0 does not tell it. */
+  /** The room for files on the node that answered. */
+  freeBytes: number
+  /** When the cell was last restored or recovered, in Unix milliseconds. It must then be told when a host's version is merged. */
   restoredAt?: number | undefined
   /** Whether a host refuses the head, because it has a later one. */
   isBehindHost?: boolean | undefined
-  /** Whether the node must be told when a host's version is merged. A node before 0.7.0 cannot decode that request. */
-  awaitsMerges?: boolean | undefined
-  /** The pieces and other blocks of this version that the node lacks. A node before 0.6.0 does not tell them. */
-  damaged?: string[] | undefined
+  /** The pieces and other blocks of this version that the node lacks. */
+  damaged: string[]
   /** The full node that answered, from which the version's blocks can be fetched. */
   peerId: string
 }
@@ -75,7 +72,6 @@ export interface FolderHome {
   links?: Pick<Links, 'read'>
   /** Returns the folders of a cell that list this node. */
   list(cell: string, signal: AbortSignal): Promise<(FolderAddress & { version: string; peerId: string })[]>
-  releases: Releases
   /** Only a full node has it, for the folders of its own cell. */
   pruning?: Pruning
   /** Returns the versions that this node keeps as a host under any of these public keys. */

@@ -11,7 +11,6 @@ import { beginPeriod, claimsOn, hashAtHolders, staysPut } from '../../pins/index
 import { readVersion } from '../format/index.ts'
 import { folders, type Folder } from './commands.ts'
 import { getterOf } from './commits.ts'
-import { versionOfRoot } from './hosted.ts'
 import {
   changeFolder,
   noteHostVersion,
@@ -199,15 +198,11 @@ export class Upkeep {
     await this.#releaseHosts(id, hosts, signal)
     if (hosts.length === 0) return true
     const get = getterOf(this.#node, id, signal)
-    const headOf = async (cid: string) => {
-      const { access, sequence } = await readVersion(get, cid, id)
-      return { key: access.recoveryKey, version: cid, lists: access.hashes, sequence }
-    }
+    const { access, sequence } = await readVersion(get, version, id)
     const wanted = {
       subject: subjectOf(id),
       roots: await this.#rootsForHosts(id, signal),
-      head: await headOf(version),
-      headAt: async (root: string) => headOf((await versionOfRoot(root, get)).version),
+      head: { key: access.recoveryKey, version, lists: access.hashes, sequence },
     }
     const hosted = await this.#node.load(hosting)
     const states = hosts.map(async ({ host, version: had }) => {

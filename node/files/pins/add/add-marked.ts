@@ -30,7 +30,7 @@ export async function addMarked(
   signal: AbortSignal,
 ): Promise<PinDocument> {
   const pins = pinsOf(node)
-  const proposer = { cell: await cellForMarks(node.cellState), self: node.membership.self.peerId }
+  const proposer = { cell: cellForMarks(node.cellState), self: node.membership.self.peerId }
   const { cell, self } = proposer
   if (marks.outside !== true && marks.public === true) return addPublished(node, path, { options, marks }, signal)
   const cid =

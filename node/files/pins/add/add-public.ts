@@ -11,7 +11,7 @@ export async function* addPublic(
   add: () => AsyncIterable<AddRow | AddPinRow>,
 ): AsyncGenerator<AddRow | AddPinRow> {
   if (!isPinned) throw new CodedError('E_PARAMETER', 'public: only a pin can be public, so set pin as well')
-  const proposer = { cell: await cellForMarks(cellState), self: membership.self.peerId }
+  const proposer = { cell: cellForMarks(cellState), self: membership.self.peerId }
   const marked = new Set<string>()
   for await (const row of add()) {
     if ('cid' in row) {

@@ -19,7 +19,7 @@ import { guardPublicClaims } from './public-claims.ts'
 import type { PinRemoval, PinUpdate } from '../schemas.ts'
 
 // What `pin add`, `pin rm`, `pin update` and expiry propose to a cell. A pin with one ordinary claim gets the commands of
-// version 1, which cost less and which every release knows.
+// version 1, which cost less.
 
 /** @param follows - the name that claims the CID, and that is followed from now on */
 export async function addClaim(proposer: Proposer, cid: string, request: PinRequest, follows?: string): Promise<void> {
@@ -117,7 +117,7 @@ export async function expireClaims(proposer: Proposer, now: number): Promise<num
       })
   } catch (error) {
     // Whole pins must still expire.
-    if (/^E_(MEMBER_OUTDATED|STATE_FULL)$/.test(codeOf(error))) return 0
+    if (codeOf(error) === 'E_STATE_FULL') return 0
     throw error
   }
   return cids.length

@@ -40,7 +40,7 @@ export function followersOf(tree: Tree, cid: string): readonly (readonly [name: 
   return followersByTree.get(tree)!.get(cid) ?? []
 }
 
-/** Returns the claims on a pin. If none are stored, they are read from the pin and the names as earlier releases meant them. */
+/** Returns the claims on a pin. If none are stored, they are read from the pin and the names that follow it. */
 export function claimsOn(tree: Tree, pin: AgreedPin): Claim[] {
   const stored = storedClaims(tree, pin)
   if (stored.length > 0) return stored
@@ -142,16 +142,16 @@ export class ClaimEdit {
   }
 
   /**
-   * Returns the records of names that change. `isOurs` tells earlier releases whether the pin goes with the name.
+   * Returns the records of names that change. `isOurs` tells whether a pin without stored claims goes with the name.
    *
-   * @param options.isReleased - for the released commands, to which `next` means that nobody else claims that version
+   * @param options.isPlain - for `name-follow`, to which `next` means that nobody else claims that version
    */
-  followChanges({ isReleased = false } = {}): FollowChange[] {
+  followChanges({ isPlain = false } = {}): FollowChange[] {
     const touched = [...this.pins.keys()].flatMap((cid) => followersOf(this.tree, cid).map(([name]) => name))
     return [...new Set([...this.#follows.keys(), ...touched])].flatMap((name) => {
       const [was, follow] = [follows.get(this.tree, name) ?? null, this.follow(name)]
       const is = follow === undefined ? null : { ...follow, isOurs: isOnlyForNames(this.get(follow.held)) }
-      if (isReleased && typeof is?.next === 'string' && !isOnlyForNames(this.get(is.next))) is.next = null
+      if (isPlain && typeof is?.next === 'string' && !isOnlyForNames(this.get(is.next))) is.next = null
       return isSameFollow(was, is) ? [] : [{ name, was, is }]
     })
   }

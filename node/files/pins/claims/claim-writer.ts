@@ -65,7 +65,7 @@ export function isPlain(tree: Tree, cid: string): boolean {
 
 /**
  * Tells whether `pin-set` makes this change exactly, and cannot shorten a claim that somebody makes at the same time.
- * Most changes are of this kind. They avoid the new command, after which no node of an earlier release can join the cell.
+ * Most changes are of this kind. It costs less than `pin-claims-set`.
  */
 function suitsPinSet(edit: ClaimEdit, cid: string, pin: ClaimedPin | undefined): boolean {
   if (pin === undefined || !isImplied(cid, pin) || !isPlain(edit.tree, cid)) return false
@@ -84,15 +84,15 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   await guardPublicClaims(proposer, changes)
   const follows = edit.followChanges()
   if (!proposer.keepRecursive && follows.length === 0 && changed.every(([cid, pin]) => suitsPinSet(edit, cid, pin)))
-    return proposeAsReleased(proposer, edit)
+    return proposePlainly(proposer, edit)
   const hasStored = changed.some(([cid]) => {
     const pin = pinOf(tree, cid)
     return pin !== undefined && storedClaims(tree, pin).length > 0
   })
   const crowded = changed.find(([, pin]) => pin !== undefined && pin.claims.length > MAX_CLAIMS)
   if (crowded !== undefined) {
-    // An earlier release let any number of names follow to one CID.
-    if (!hasStored) return proposeAsReleased(proposer, edit)
+    // A pinset from before claims were stored may have any number of names that follow to one CID.
+    if (!hasStored) return proposePlainly(proposer, edit)
     throw new CodedError('E_FEATURE_FULL', `${crowded[0]} has ${MAX_CLAIMS} claims already`, {
       hint: '`kairos pin ls CID` lists them',
     })
@@ -101,15 +101,8 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   try {
     await proposer.cell.submit(requestOf(claimsSet, { pins, follows }))
   } catch (error) {
-    if (codeOf(error) === 'E_STATE_FULL' && hasStored) {
-      await proposer.cell.submit(requestOf(claimsReduce, { pins, follows })).catch((other: unknown) => {
-        throw codeOf(other) === 'E_MEMBER_OUTDATED' ? error : other
-      })
-      return
-    }
-    // The released commands cannot change stored claims.
-    if (codeOf(error) !== 'E_MEMBER_OUTDATED' || hasStored) throw error
-    await proposeAsReleased(proposer, edit)
+    if (codeOf(error) !== 'E_STATE_FULL' || !hasStored) throw error
+    await proposer.cell.submit(requestOf(claimsReduce, { pins, follows }))
   }
 }
 
@@ -129,24 +122,24 @@ function specOf(cid: string, { claims, origins, allocations, ...pin }: ClaimedPi
   return { cid, owner, ...pin, origins: [...origins], ...preferred, expires: null, ...strongestTerms(claims) }
 }
 
-function releasedSpecOf(cid: string, pin: ClaimedPin, owner: string): PinSpec {
+function plainSpecOf(cid: string, pin: ClaimedPin, owner: string): PinSpec {
   const isShared = claimOf(pin, GLYPH) !== undefined && claimOf(pin, OWNER) !== undefined
   return specOf(cid, isShared ? { ...pin, metadata: withOwnerMark(cid, pin.metadata) } : pin, owner)
 }
 
 /**
- * Makes the same change with the commands that every release knows. They keep one set of terms for each pin, so all
+ * Makes the same change with the commands that store no claims. They keep one set of terms for each pin, so all
  * claims get the strongest. Pins are set before any is removed, so a crash between two commands loses nothing.
  */
-async function proposeAsReleased({ cell, self }: Proposer, edit: ClaimEdit): Promise<void> {
-  const specs = [...edit.pins].flatMap(([cid, pin]) => (pin === undefined ? [] : [releasedSpecOf(cid, pin, self)]))
+async function proposePlainly({ cell, self }: Proposer, edit: ClaimEdit): Promise<void> {
+  const specs = [...edit.pins].flatMap(([cid, pin]) => (pin === undefined ? [] : [plainSpecOf(cid, pin, self)]))
   const set = async (pins: PinSpec[]) => pins.length > 0 && cell.submit({ type: 'pin-set', pins })
   const isChanged = (spec: PinSpec): boolean => {
     const before = edit.before(spec.cid)
-    return before === undefined || !isDeepStrictEqual(releasedSpecOf(spec.cid, before, self), spec)
+    return before === undefined || !isDeepStrictEqual(plainSpecOf(spec.cid, before, self), spec)
   }
   await set(specs.filter(isChanged))
-  const follows = edit.followChanges({ isReleased: true })
+  const follows = edit.followChanges({ isPlain: true })
   for (const { name, was, is } of follows) {
     await cell.submit(
       is === null ? requestOf(nameUnfollow, { name }) : requestOf(nameFollow, { name, was: was?.held ?? null, ...is }),

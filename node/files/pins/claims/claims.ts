@@ -54,12 +54,12 @@ function isPinOfGlyph(cid: string, metadata: Metadata | undefined, expires: numb
   return canBeGlyph(cid) && metadata?.['type'] === GLYPH && 'version' in metadata && expires === undefined
 }
 
-/** Tells whose claim a request is. `glyph add` is known by its metadata, also when a node of an earlier release asks. */
+/** Tells whose claim a request is. `glyph add` is known by its metadata. */
 export function claimantFor(cid: string, { name, metadata, expires }: PinRequest): string {
   return name !== undefined && isPinOfGlyph(cid, metadata, expires) ? GLYPH : OWNER
 }
 
-/** Returns the one claim of a pin for which no claims are stored, such as every pin of an earlier release. */
+/** Returns the one claim of a pin for which no claims are stored. */
 export function impliedClaim(cid: string, metadata: Metadata, terms: Terms): Claim {
   return { ...terms, by: isPinOfGlyph(cid, metadata, terms.expires) ? GLYPH : OWNER }
 }

@@ -84,7 +84,7 @@ export function ownerOf(by: string): Owner {
 }
 
 /**
- * Returns the claims that features have on a pin. Epochs and models use the claims that every release knows, and are
+ * Returns the claims that features have on a pin. Epochs and models use the owner's claim, and are
  * recognised by the pin's name and metadata. The other claims of the owner and of followed names need only `pin.write`.
  */
 export function featureClaims(pin: ClaimedPin | undefined): Map<string, Terms> {

@@ -1,5 +1,5 @@
 import { requestOf, type Claim, type Tree } from '../../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { byName, claimOf, OWNER } from './claims.ts'
 import type { ClaimChange } from './owners.ts'
 import {
@@ -46,7 +46,7 @@ export async function guardPublicClaims(
   for (const [cid, before, after] of changes)
     for (const was of before?.claims ?? [])
       if (isMarked(tree, markKeyOf(cid, was))) refuseExtension(cid, was, claimOf(after, was.by) ?? was, leave)
-  // The mark ends with the owner's claim. One that an earlier release left behind must not apply to a new claim.
+  // The mark ends with the owner's claim. One that was left behind must not apply to a new claim.
   for (const [cid, before, after] of changes)
     if (after !== undefined && isMarked(tree, cid) && !(claimOf(before, OWNER) && claimOf(after, OWNER)))
       await cell.submit(requestOf(publicSet, { key: cid, mark: null }))
@@ -92,12 +92,7 @@ async function recordTerms(cell: Pick<PinCell, 'tree' | 'submit'>, key: string, 
   const isUnlimited = !terms.isDirect && terms.expires === null
   const isSame = old?.isDirect === terms.isDirect && old.expires === terms.expires
   if (old === undefined ? isUnlimited : isSame && isMarked(cell.tree, key)) return
-  try {
-    await cell.submit(requestOf(publicTermsSet, { key, terms: isUnlimited ? null : terms }))
-  } catch (error) {
-    // Until every member is upgraded, the claim alone decides.
-    if (codeOf(error) !== 'E_MEMBER_OUTDATED' || old !== undefined) throw error
-  }
+  await cell.submit(requestOf(publicTermsSet, { key, terms: isUnlimited ? null : terms }))
 }
 
 function refuseExtension(cid: string, was: Claim, is: Claim, { mayProlong, mayWiden }: PublicLeave): void {

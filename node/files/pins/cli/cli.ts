@@ -291,12 +291,7 @@ function registerLs(pin: Command, io: Io): void {
     const role = await askRole(client)
     noteOwnView(io, role, OWN_PINS)
     await pages(io, flags, {
-      load: (page) =>
-        client.ask(listPins, io.flags.quiet ? page : { ...page, sizes: true }).catch((error: unknown) => {
-          // A node of 0.5.0 knows no sizes.
-          if (codeOf(error) !== 'E_PARAMETER') throw error
-          return client.ask(listPins, page)
-        }),
+      load: (page) => client.ask(listPins, io.flags.quiet ? page : { ...page, sizes: true }),
       rowsOf: ({ pins }: PinListDocument) => pins,
       text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
     })

@@ -12,10 +12,9 @@ import {
   type CopiesAnswer,
   type CopiesRequest,
 } from '../../../../protocols/copies/index.ts'
-import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { isUnsupported, openStream } from '../../../../protocols/shared/open-stream.ts'
+import { openStream } from '../../../../protocols/shared/open-stream.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import { Semaphore, Semaphores } from '../../../../protocols/shared/semaphore.ts'
 import type { Handler } from '../../../../protocols/shared/serve.ts'
@@ -23,12 +22,10 @@ import type { Content } from '../../content/index.ts'
 import { blockOf, readerOf } from '../audit/sample.ts'
 
 const READERS = 4
-/** An earlier release sends the blocks, which may take long on a slow link. */
-const SENT_BLOCK_MS = 120_000
 
 export interface CopyCheckInit {
   libp2p: Libp2p
-  content: Pick<Content, 'stored' | 'isSentBy' | 'local'>
+  content: Pick<Content, 'stored' | 'local'>
   /** Whether a full node of this node's cell is a member that sleeps. */
   sleeps(peerId: string): boolean
 }
@@ -47,38 +44,19 @@ export async function hashAt(
   const { libp2p } = init
   const request = { blocks: blocks.map(({ multihash }) => multihash.bytes) }
   if (peerId === libp2p.peerId.toString()) return hashHere(init, request.blocks, signal)
-  try {
-    const answer = copiesAnswerCodec.decode(await call(libp2p, peerId, request, signal))
-    if (answer.blocks.length === blocks.length) return answer
-    throw new CodedError(COPIES.brokenCode, 'the holder answered for other blocks')
-  } catch (error) {
-    if (!isOfEarlierRelease(error)) throw error
-    return { blocks: await sentBy(init, peerId, blocks, signal), sleeps: init.sleeps(peerId) }
-  }
+  const answer = copiesAnswerCodec.decode(await call(libp2p, peerId, request, signal))
+  if (answer.blocks.length === blocks.length) return answer
+  throw new CodedError(COPIES.brokenCode, 'the holder answered for other blocks')
 }
 
 /** Asks a member that is being drained whether the other holders can read its blocks of a pin. */
 export function askDrained(libp2p: Libp2p, peerId: string, cid: string, signal: AbortSignal): Promise<boolean> {
-  return call(libp2p, peerId, { drained: cid }, signal).then(drainedAnswerCodec.decode, isOfEarlierRelease)
+  return call(libp2p, peerId, { drained: cid }, signal).then(drainedAnswerCodec.decode)
 }
 
 function call(libp2p: Libp2p, peerId: string, request: CopiesRequest, signal: AbortSignal): Promise<Uint8Array> {
   const open = (opening: AbortSignal) => openStream(libp2p, memberId(peerId), COPIES.id, { signal: opening })
   return callPeer(open, COPIES, request, { signal, maxBytes: copiesAnswerCodec.maxBytes })
-}
-
-function isOfEarlierRelease(error: unknown): boolean {
-  return error instanceof CodedError && isUnsupported(error.cause)
-}
-
-/** An earlier release cannot be asked to hash, but it sends blocks only from its own store. */
-function sentBy({ content }: CopyCheckInit, peerId: string, blocks: readonly CID[], ended: AbortSignal) {
-  const sending = new Semaphore(READERS)
-  const stateOf = async (cid: CID): Promise<BlockState> => {
-    const signal = anySignal([ended, AbortSignal.timeout(SENT_BLOCK_MS)])
-    return (await content.isSentBy(peerId, cid, signal)) ? 'pinned' : 'missing'
-  }
-  return Promise.all(blocks.map((cid) => sending.run(() => stateOf(cid), ended)))
 }
 
 async function hashHere(init: CopyCheckInit, asked: readonly Uint8Array[], signal: AbortSignal): Promise<CopiesAnswer> {

@@ -1,4 +1,4 @@
-// `add --pin` notes the name of what it has added in the pin's metadata, which every release can store. The name of the
+// `add --pin` notes the name of what it has added in the pin's metadata. The name of the
 // pin stays empty, because programs read it, and a document shows the note as a field of its own.
 import { metadataSchema } from '../../../../consensus/cell-state/index.ts'
 import { withoutKey } from './marks.ts'

@@ -1,13 +1,13 @@
-// Some facts about claims are kept in a pin's metadata, because the commands of every release can store that.
+// Some facts about claims are kept in a pin's metadata, which needs no stored claims.
 
 import { isMemoryPin } from '../../../../consensus/cell-state/index.ts'
 
 type Metadata = Readonly<Record<string, string>>
 
-/** A half-upgraded cell cannot store claims. There, this key says that the owner claims a glyph too. */
+/** On a pin without stored claims, this key says that the owner claims a glyph too. */
 const OWNER_MARK = 'claimed-by-owner'
 
-/** The value is the pin's CID, because an earlier release copies all metadata to the next version of a glyph. */
+/** The value is the pin's CID, because `pin-replace` copies all metadata to the next version of a glyph. */
 export function withOwnerMark(cid: string, metadata: Metadata): Metadata {
   return { ...metadata, [OWNER_MARK]: cid }
 }

@@ -101,13 +101,12 @@ export function changesMarks(tree: Tree, keys: readonly string[]): boolean {
   })
 }
 
-/** Call this before the pin is added, or a refused mark leaves it behind. @throws {CodedError} E_NOT_IN_ROLE, E_MEMBER_OUTDATED */
-export async function cellForMarks(cell: CellState | undefined): Promise<CellState> {
+/** Call this before the pin is added, or a refused mark leaves it behind. @throws {CodedError} E_NOT_IN_ROLE */
+export function cellForMarks(cell: CellState | undefined): CellState {
   if (cell === undefined)
     throw new CodedError('E_NOT_IN_ROLE', 'only a full node can make a pin public or fetch it from outside', {
       hint: 'ask a full node of the cell: kairos --path DIR, or --api URL',
     })
-  await cell.requireKnown(publicSet.type)
   return cell
 }
 

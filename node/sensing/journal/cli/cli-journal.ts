@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import { advise, noteCut, type Io } from '../../../base/cli/io.ts'
@@ -98,15 +98,10 @@ function registerList(journal: Command, io: Io): void {
   examples(command, 'kairos journal ls --from 2026-03-01 --to 2026-03-02', 'kairos journal ls --kind call --json')
 }
 
-/** A time may lie in an earlier journal. A node of an earlier release refuses to search those. */
-async function* listRows(io: Io, flags: ListFlags): AsyncGenerator<JournalRow> {
-  const client = createClient(io)
-  try {
-    if ((flags.from ?? flags.to) !== undefined) return yield* client.rows(listJournal, { ...flags, earlier: true })
-  } catch (error) {
-    if (codeOf(error) !== 'E_PARAMETER') throw error
-  }
-  yield* client.rows(listJournal, flags)
+/** A time may lie in an earlier journal. */
+function listRows(io: Io, flags: ListFlags): AsyncIterable<JournalRow> {
+  const hasTime = (flags.from ?? flags.to) !== undefined
+  return createClient(io).rows(listJournal, hasTime ? { ...flags, earlier: true } : flags)
 }
 
 function registerTail(journal: Command, io: Io): void {

@@ -65,7 +65,7 @@ export class Exchange {
     )
   }
 
-  /** @returns false if the peer's release passes nothing on */
+  /** @returns false if the peer keeps no journal */
   async takeFrom(peer: PeerId, isWanted: (part: Part) => boolean = () => true): Promise<boolean> {
     const parts = await this.#list(peer, null, this.#stopped)
     if (parts === undefined) return false
@@ -81,7 +81,7 @@ export class Exchange {
   /**
    * Has another full node take all that this one has.
    *
-   * @returns false if no connected one has a release that can
+   * @returns false if no connected one keeps a journal
    * @throws why none of those that could has done so
    */
   async handOver(signal: AbortSignal): Promise<boolean> {

@@ -5,7 +5,7 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { wantedCopies } from '../../../files/pins/index.ts'
 import { readAcceptanceMs } from '../acceptance.ts'
-import { readingsAmend, records } from '../commands.ts'
+import { records } from '../commands.ts'
 import { amendmentsCodec, MAX_ERASURES, type Amendments, type Erasure } from '../format/amendments.ts'
 import { DAY_US } from '../format/columns.ts'
 import { recordKey, type Root } from '../format/root.ts'
@@ -127,7 +127,7 @@ export class Amender {
   /**
    * Erases the segments, and ends the erasure unless its site is away.
    *
-   * @param backlog - how many readings the site has erased. A site of 0.6.0 does not say so.
+   * @param backlog - how many readings the site has erased. It is `uncounted` if the site has handed in without saying so.
    * @returns how many readings the erasure has removed in all
    */
   async sweep(
@@ -198,7 +198,6 @@ export class Amender {
         const { before, signed, subject } = await this.#read(id, signal)
         const { changes, batch: { indexes = [], added = [], removed = [] } = {} } = (await step(subject)) ?? {}
         if (changes === undefined) return
-        await this.#ports.node.cellState!.requireKnown(readingsAmend.type)
         const { serial, sealedMs, entries } = subject.amendments
         const amendments = {
           ...subject.amendments,

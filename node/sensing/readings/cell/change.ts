@@ -138,7 +138,7 @@ async function agree(node: NodeContext, change: Change, holders: readonly string
   for (let round = 1; ; round++) {
     const pins = pinChangesOf(editOf(cell.tree, change, holders), node.membership.self.peerId)
     try {
-      return void (await cell.submit(changeRequest(before, { key, record, pins, copies }, root.v > 1)))
+      return void (await cell.submit(changeRequest(before, { key, record, pins, copies })))
     } catch (error) {
       if (codeOf(error) !== 'E_PIN_CHANGED' || round === MAX_ROUNDS) throw error
     }

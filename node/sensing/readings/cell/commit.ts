@@ -5,7 +5,7 @@ import type { RequestOf } from '../../../../protocols/readings/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { readingsAmend, readingsSet, records, type AgreedRecord } from '../commands.ts'
+import { records, type AgreedRecord } from '../commands.ts'
 import type { Amendments } from '../format/amendments.ts'
 import { NO_READINGS, spanOf, without } from '../format/columns.ts'
 import { expiryOf, recordKey, type Root } from '../format/root.ts'
@@ -27,7 +27,6 @@ export async function commit(ports: CellPorts, request: RequestOf<'commit'>, sit
   const cell = node.cellState!
   const root = checkedRoot(request.root, node.membership.meshId, node.membership.self.cell)
   checkAuthor(node, root, site)
-  await cell.requireKnown((root.v > 1 ? readingsAmend : readingsSet).type)
   await cell.read()
   const before = records.get(cell.tree, recordKey(root.signal, root.site))
   if (before?.root === cidOfBlock('index', request.root)) return
@@ -39,7 +38,7 @@ export async function commit(ports: CellPorts, request: RequestOf<'commit'>, sit
 }
 
 function checkAuthor({ clock, membership }: NodeContext, root: Root, site: Member): void {
-  // A site of an earlier release never learns that it was renamed.
+  // A site may not have learned yet that it was renamed.
   if (root.site !== site.peerId || ![site.name, membership.certifiedNameOf(site.peerId)].includes(root.siteName))
     throw new CodedError('E_FORBIDDEN', 'a site can hand in only its own readings, under its own name')
   requireRight(site.allow, ['signal.keep'], root.signal)

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { readSource } from '../../../base/cli/input.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -52,24 +52,11 @@ export function registerImport(signal: Command, io: Io): void {
 
 async function importFile(io: Io, name: string, file: string, { dryRun, tag, ...options }: Flags): Promise<void> {
   const { DatedReader } = await import('../../coherence/index.ts')
-  let [isParquet, hasBegun] = [false, false]
-  async function send(named: boolean): Promise<Table> {
-    const read = new Table((take) => new DatedReader({ ...options, takesSeries: named }, take))
-    async function* encode(): AsyncGenerator<Uint8Array> {
-      hasBegun = true
-      yield* read.chunks(asText(readSource(io, file), () => (isParquet = true), options.column))
-    }
-    const [params, chunks] = [{ name, tag, ...(named && { named }) }, encode()]
-    for await (const _ of dryRun
-      ? chunks
-      : createClient(io).upload(importReadings, params, { type: BYTES_TYPE, chunks }));
-    return read
-  }
-  const table = await send(tag === undefined).catch((error: unknown) => {
-    if (hasBegun || codeOf(error) !== 'E_PARAMETER') throw error
-    // A node of 0.6.0 does not know the parameter, and takes only one series.
-    return send(false)
-  })
+  let isParquet = false
+  const table = new Table((take) => new DatedReader({ ...options, takesSeries: tag === undefined }, take))
+  const chunks = table.chunks(asText(readSource(io, file), () => (isParquet = true), options.column))
+  const rows = dryRun ? chunks : createClient(io).upload(importReadings, { name, tag }, { type: BYTES_TYPE, chunks })
+  for await (const _ of rows);
   const { column, form: found, timeForm, warnings, bad, missing } = table.reader
   const form = isParquet ? `Parquet${timeForm ? `, times as ${timeForm.text}` : ''}` : found
   const series = table.pairs.has(undefined) ? undefined : table.pairs.size

@@ -189,9 +189,9 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
     ].join()
   const isSame = found?.sites.every((site, at) => cidsOf(site) === cidsOf(wanted.sites[at]!))
   if (isSame !== true) return undefined
-  // Earlier releases verify a proof that has neither series nor amendments.
-  const isNew = found!.sites.some(({ root, amendments }) => root.v > 1 || amendments !== undefined)
-  return { ...frame, where: isNew ? (where ?? {}) : undefined, names: [...found!.names], blocks: found!.used }
+  // A proof that has neither series nor amendments is of version 1.
+  const needsWhere = found!.sites.some(({ root, amendments }) => root.v > 1 || amendments !== undefined)
+  return { ...frame, where: needsWhere ? (where ?? {}) : undefined, names: [...found!.names], blocks: found!.used }
 }
 
 function unproven(why: string): CodedError {

@@ -8,8 +8,8 @@ import type { KeptSignal } from './kept-signal.ts'
 
 const ALL_TIME = { fromUs: 0, toUs: Infinity }
 
-/** Erases from the backlog what it had before each new erasure, and tells the cell. @returns false if the cell was not told */
-export async function applyErasures(ports: SitePorts, kept: KeptSignal, signal: AbortSignal): Promise<boolean> {
+/** Erases from the backlog what it had before each new erasure, and tells the cell. */
+export async function applyErasures(ports: SitePorts, kept: KeptSignal, signal: AbortSignal): Promise<void> {
   const [{ node, calls }, { backlog, terms }] = [ports, kept]
   // Either clock may be ahead of the one that dates an erasure.
   const hear = (cellMs: number): void => backlog.clock.hear(Math.min(cellMs, readAcceptanceMs(node)))
@@ -26,13 +26,12 @@ export async function applyErasures(ports: SitePorts, kept: KeptSignal, signal: 
     if (erasure.isPending) await calls.cell(node.membership.self.cell, report, signal).catch(() => (isTold = false))
   }
   backlog.mayMissErasures = !isTold
-  if (!isTold || erasures.length === 0) return isTold
+  if (!isTold || erasures.length === 0) return
   // A lost block of an old month must not stop the hand-in. The next one tries again.
   await releaseSeries(ports, kept, erasures, signal).then(
     () => backlog.noteErased(erasures),
     () => undefined,
   )
-  return true
 }
 
 /** A series of which nothing is left gives up its place. */

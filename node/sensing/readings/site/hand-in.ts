@@ -1,8 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../../../../protocols/readings/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { refusesRootVersion } from '../../../../protocols/shared/released-texts.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Calls } from '../calls.ts'
@@ -124,11 +123,7 @@ export async function readOwnRecord(
 }
 
 async function ownAmendments({ calls, reader }: SitePorts, { cid, root }: SiteRecord, signal: AbortSignal) {
-  const { cids, isStale } = await calls.cell(root.cell, { op: 'roots', signal: root.signal }, signal).catch((error) => {
-    // A cell of 0.5.0 does not answer a limited site, and has no amendments.
-    if (codeOf(error) === 'E_FORBIDDEN') return { cids: [cid], isStale: false }
-    throw error
-  })
+  const { cids, isStale } = await calls.cell(root.cell, { op: 'roots', signal: root.signal }, signal)
   if (!isStale && cids.includes(cid)) return undefined
   const amendments = cids[0] === undefined ? undefined : amendmentsIn(await reader.block(root.cell, cids[0], signal))
   if (!isStale && amendments?.root === cid) return amendments
@@ -230,12 +225,7 @@ async function commit(
     isRepeat,
     ...(tail && { merges: tail.cid }),
   }))
-  await calls.cell(cell, { op: 'commit', root: rootBytes, segments }, signal).catch((cause: unknown) => {
-    if (v === 1 || !refusesRootVersion(messageOf(cause))) throw cause
-    throw new CodedError('E_MEMBER_OUTDATED', 'a full node of the cell cannot keep series', {
-      hint: 'upgrade all full nodes of the cell',
-    })
-  })
+  await calls.cell(cell, { op: 'commit', root: rootBytes, segments }, signal)
   const cid = cidOfBlock('index', rootBytes)
   for (const block of blocks.set(cid, rootBytes)) reader.remember(...block)
   return { cid, root }

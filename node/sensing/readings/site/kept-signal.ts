@@ -1,6 +1,6 @@
 import { MAX_OPEN_READINGS, type Answers } from '../../../../protocols/readings/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -35,7 +35,7 @@ export interface KeptSignalInit {
   stopped: AbortSignal
   handIn(terms: Terms, portion: Portion): Promise<Answers['head']>
   /** @returns false if the cell has not taken the report of an erasure */
-  applyErasures(): Promise<boolean>
+  applyErasures(): Promise<void>
   /** Called after a write. It throws if the readings must not be acknowledged. */
   requireOpen(): void
   compact: (from: Uint8Array, to: Uint8Array) => Promise<void>
@@ -66,7 +66,6 @@ export class KeptSignal implements Recorder {
   /** The unwritten readings before `#rows`. */
   readonly #slices: Slice[] = []
   #unwritten = 0
-  #hasUntoldErasure = false
   #flushTimer: NodeJS.Timeout | undefined
   #plan: { timer: NodeJS.Timeout; at: number } | undefined
   #askedAt = -Infinity
@@ -174,13 +173,6 @@ export class KeptSignal implements Recorder {
     await this.drain(signal)
   }
 
-  /** A cell of 0.6.0 takes no report, and ends an erasure only after this answer. The corrections follow with the next attempt. */
-  answerHandIn(signal: AbortSignal): Promise<void> {
-    return this.handInNow(signal).catch((error: unknown) => {
-      if (!this.#hasUntoldErasure || codeOf(error) !== 'E_READINGS_CHANGED') throw error
-    })
-  }
-
   /** Learns of erasures, if the cell answers soon. */
   #catchUp(): Promise<void> {
     const deadline = AbortSignal.timeout(CATCH_UP_MS)
@@ -234,8 +226,7 @@ export class KeptSignal implements Recorder {
   }
 
   async #handInAll(): Promise<void> {
-    this.#hasUntoldErasure = false
-    if (this.isRecording || !this.backlog.isEmpty) this.#hasUntoldErasure = !(await this.#init.applyErasures())
+    if (this.isRecording || !this.backlog.isEmpty) await this.#init.applyErasures()
     const [{ terms, backlog, head: earlier }, before] = [this, this.backlog.next]
     await backlog.settled()
     await this.#handInRows(terms, before)

@@ -25,7 +25,7 @@ export function registerEvents(signal: Command, io: Io): void {
   })
 }
 
-function formatEvents({ name, events, siteEvents = [], feedsChain, isSigning }: Listed, width?: number): string {
+function formatEvents({ name, events, siteEvents, feedsChain, isSigning }: Listed, width?: number): string {
   if (events.length > 0) return narrowTable(HEADER, events.map(listColumns), width, { drop: DROPPED })
   if (siteEvents.length > 0) return `The mesh has agreed on no event of ${name}.`
   if (!feedsChain) return `Epochs sign no events of ${name}, because it was not added with --chain.`
@@ -33,8 +33,7 @@ function formatEvents({ name, events, siteEvents = [], feedsChain, isSigning }: 
   return 'Epochs sign no events yet. That needs two sites and the policy events=on; `kairos doctor` says what is missing.'
 }
 
-/** A node of an earlier release lists no events of sites. */
-function formatSiteEvents({ siteEvents = [] }: Listed, width?: number): string[] {
+function formatSiteEvents({ siteEvents }: Listed, width?: number): string[] {
   if (siteEvents.length === 0) return []
   const rows = siteEvents.map((event) => [event.name ?? `in cell ${event.cell}`, ...listColumns(event)])
   const { height, name } = siteEvents[0]!
@@ -60,7 +59,7 @@ function listColumns(event: Listed['events'][number]): string[] {
   ]
 }
 
-function listNotes({ events: agreed, siteEvents = [], lacksSiteEvents, completeSince: since }: Listed): string[] {
+function listNotes({ events: agreed, siteEvents, lacksSiteEvents, completeSince: since }: Listed): string[] {
   const events = [...agreed, ...siteEvents]
   return [
     lacksSiteEvents &&

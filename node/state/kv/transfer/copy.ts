@@ -10,8 +10,6 @@ const BATCH_BYTES = 524_288
 /** A holder renews a short lease, and needs time to reach the new store. */
 const GRACE_SECONDS = 300
 const PASSING = ['E_NO_QUORUM', 'E_OUTCOME_UNKNOWN', 'E_CELL_BUSY']
-/** The caller may write only some keys, or a node runs an earlier release. The copy goes on, and ends with a warning. */
-const CANNOT_ADVANCE = ['E_FORBIDDEN', 'E_MEMBER_OUTDATED', 'E_NO_ROUTE', 'E_INVALID_INPUT']
 const TRIES = 5
 
 export interface Tally {
@@ -159,7 +157,8 @@ async function grant(target: KeyStore, { id, ttl, grantedTtl }: Lease): Promise<
 export async function advance(target: KeyStore, prefix: Buffer, revision: number): Promise<void> {
   if (target.advance === undefined || (await revisionOf(target, prefix)) >= revision) return
   await patiently(() => target.advance!(revision)).catch((error: unknown) => {
-    if (!CANNOT_ADVANCE.includes(codeOf(error))) throw error
+    // The caller may write only some keys. The copy goes on, and ends with a warning.
+    if (codeOf(error) !== 'E_FORBIDDEN') throw error
   })
 }
 

@@ -88,7 +88,7 @@ async function warnIfBehind(io: Io, target: KeyStore, flags: Flags, revision: nu
   const remedy =
     target.advance === undefined
       ? `restore a snapshot of etcd with \`etcdutl snapshot restore --bump-revision ${revision} --mark-compacted\``
-      : `run \`kairos kv advance ${revision}\`, which needs kv.write for all keys and this release on every full node`
+      : `run \`kairos kv advance ${revision}\`, which needs kv.write for all keys`
   const problem = `${target.name} is at revision ${reached}, but clients of the source have seen ${revision}`
   io.note(`warning: ${problem}; restart those clients, or ${remedy}`)
 }

@@ -11,7 +11,7 @@ export function createFeature(world: World): Feature {
 
   async function write(node: Node): Promise<boolean> {
     const key = world.numbered('key')
-    const { ok } = await world.type(node, `kv put ${key} ${node.id} --timeout 10s`)
+    const { ok } = await world.type(node, `kv set ${key} ${node.id} --timeout 10s`)
     if (ok) keys.set(key, { value: node.id, receipt: await acknowledge(node) })
     return ok
   }
@@ -41,7 +41,7 @@ export function createFeature(world: World): Feature {
     },
     async check() {
       for (const node of world.members().filter(canWrite)) {
-        await world.insist(node, `kv put probe ${node.id}`)
+        await world.insist(node, `kv set probe ${node.id}`)
         const found = new Map((await world.insist(node, 'kv ls key-')).rows.map(({ key, value }) => [key, value]))
         for (const [key, { value, receipt }] of keys) {
           if (receipt.cell !== node.cell || !world.ledger.owes(receipt) || found.get(key) === value) continue

@@ -85,7 +85,7 @@ export function createFeature(world: World): Feature {
 
   async function keepDraft(node: Node, noun: string, days: number): Promise<void> {
     const [name, period] = [world.numbered('draft'), new Period(world, days * DAY_MS)]
-    const command = noun === 'key' ? `kv put ${name}. yes --for` : 'add - --pin --expire-in'
+    const command = noun === 'key' ? `kv set ${name}. yes --for` : 'add - --pin --expire-in'
     const { ok, stdout } = await world.type(node, `${command} ${days}d --timeout 20s`, { input: name })
     if (!ok) return
     const [list, word] = noun === 'key' ? ['kv ls draft-', `${name}.`] : ['pin ls', /baf\w+/.exec(stdout)![0]]
@@ -111,7 +111,7 @@ export function createFeature(world: World): Feature {
     const file = join(system.root, name)
     writeFileSync(file, JSON.stringify({ type: 'object', title: name }))
     return {
-      revisions: [`kv put newest ${name}`],
+      revisions: [`kv set newest ${name}`],
       schemas: [`schema add order ${file}`],
       tokens: [`token create ${name} --allow kv.read --for 365d`, `token revoke ${name}`],
       registers: [`reg set plans/${name} north`, `reg rm plans/${name}`],

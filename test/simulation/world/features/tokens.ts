@@ -60,7 +60,7 @@ export function createFeature(world: World): Feature {
   }
 
   async function use(node: Node, { subject, texts }: Token): Promise<void> {
-    const put = (key: string, text: string) => world.type(node, `kv put ${key} yes --token ${text} --timeout 10s`)
+    const put = (key: string, text: string) => world.type(node, `kv set ${key} yes --token ${text} --timeout 10s`)
     await put(`${subject}/inner`, texts.at(-1)!)
     for (const [at, text] of texts.entries())
       if ((await put(at === 0 ? 'outer' : `${subject}/outer`, text)).ok)

@@ -1,9 +1,7 @@
 import { expect } from 'chai'
 import { tooFewSigned } from '../../../../node/mesh/clock/collect-stamp.ts'
-import { Router } from '../../../../node/compute/models/router.ts'
-import { psText } from '../../../../node/compute/models/text.ts'
 import { answeredWith } from '../../../helpers/api/canned-api.ts'
-import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
+import { peer } from '../../consensus/cell-state/cell.ts'
 
 const NO_ROUTE = { code: 'E_NO_ROUTE', message: 'nothing is here', hint: '/api/v1/openapi.json lists all routes' }
 
@@ -31,16 +29,6 @@ describe('a member of an earlier release', () => {
     membership: { self: { peerId: self }, member: (id: string) => ({ name: names[id] }) },
     network: { link: () => undefined, status: (id: string) => statuses[id] },
   }
-
-  it('is told apart from silent members by model ps', async () => {
-    const cell = new Replica()
-    cell.configure({ voters: [1] })
-    for (const peerId of [self, old, away, slow]) cell.run({ type: 'member-join', peerId, incarnation: bytes(1) })
-    const member = { state: async () => ({ formats: [], served: [], loaded: [], freeBytes: 0 }) }
-    const document = await new Router(node, cell, undefined, member).ps(new AbortController().signal)
-    expect([document.silent, document.outdated]).to.deep.equal([['away', 'slow'], ['old']])
-    expect(psText(document)).to.match(/^old +needs an upgrade/m)
-  })
 
   it('is named when a time stamp lacks its signature', () => {
     const { message, hint } = tooFewSigned(node, 25, [old, away, slow])

@@ -32,10 +32,7 @@ describe('the names of commands', () => {
 
   it('of earlier releases lead to the help of today, which omits them', async () => {
     expect((await kairosHere(['help', 'members', 'rm'])).stdout).to.match(/^Usage: kairos member rm /)
-    expect((await kairosHere(['help', 'kv', 'put'])).stdout)
-      .to.match(/^Usage: kairos kv set /)
-      .and.not.contain('--ttl')
-    expect((await kairosHere(['help', '--all'])).stdout).not.to.match(/^ {2}(agent stop|kv put|members)\b|\w\|\w/m)
+    expect((await kairosHere(['help', '--all'])).stdout).not.to.match(/^ {2}members\b|\w\|\w/m)
   })
 
   for (const [verb, released, lifetime] of [

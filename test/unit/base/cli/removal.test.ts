@@ -20,9 +20,8 @@ for (const group of ['agent', 'collective'])
       expect(await isDeclined(true, 'rm', 'a')).to.equal(true)
     })
 
-    it('does not ask with --yes, in a script, or when it is spelled stop', async () => {
+    it('does not ask with --yes, or in a script', async () => {
       expect(await isDeclined(true, 'rm', 'a', '--yes')).to.equal(false)
       expect(await isDeclined(false, 'rm', 'a')).to.equal(false)
-      expect(await isDeclined(true, 'stop', 'a')).to.equal(false)
     })
   })

@@ -75,7 +75,7 @@ describe('what a person typed', () => {
     for (const line of [
       `pin rm ${cid}`,
       'pin rm no-cid',
-      'kv put key',
+      'kv set key',
       'member rm two --stolen',
       'signal heat',
       'cat -- x',

@@ -2,7 +2,6 @@ import { expect } from 'chai'
 import { withSubmitter } from '../../../../node/compute/jobs/commands.ts'
 import { Submitters } from '../../../../node/compute/jobs/submitters.ts'
 import { initialState } from '../../../../consensus/cell-state/index.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
 
 const token = (subject: string) => ({ name: `token:${subject}`, token: `${subject}/1` })
 
@@ -20,10 +19,9 @@ describe('the submitters of a job', () => {
     expect([list.length, list[0].name, list.at(-1).name]).to.deep.equal([12, 'owner', 'token:t29'])
   })
 
-  it('stay on the disk of the node that took the job while a member is outdated, so that a revocation cancels it', async () => {
-    const [disk, sent] = [new Map(), []]
+  it('are read from the records on a node’s own disk, so that a revocation cancels the job', async () => {
+    const [disk, sent] = [new Map([['j', JSON.stringify([{ ...token('a'), isWaiting: true }])]]), []]
     async function submit(request) {
-      if (request.type === 'job-submit-by') throw new CodedError('E_MEMBER_OUTDATED', 'upgrade b')
       sent.push(request.type)
       return { ok: true, value: false }
     }
@@ -42,13 +40,12 @@ describe('the submitters of a job', () => {
       load: async () => ({ retain() {}, withdrawalOf: () => 'the token was revoked' }),
     }
     const jobStore = { get() {}, open: () => [{ id: 'j', turn: 1 }] }
-    await new Submitters(node, jobStore).submit({ job: 'j' }, { name: 'token:a', tokenName: 'a/1' })
     const restarted = new Submitters(node, jobStore)
     await restarted.start()
     // The node has not caught up, so the job's absence proves nothing.
     await restarted.tidy()
     await restarted.cancelWithdrawn()
-    expect(sent).to.deep.equal(['job-submit', 'job-report'])
+    expect(sent).to.deep.equal(['job-report'])
     node.cellState.read = async () => {}
     await restarted.tidy()
     expect(disk.size).to.equal(0)

@@ -54,8 +54,8 @@ describe('the consents of a cell', () => {
     const cell = await open()
     const room = (isCurrent, through = cell) => makeRoomForConsent(through, isCurrent, 4).catch(({ code }) => code)
     for (const plan of ['a', 'b', 'c', 'd']) await cell.join(plan, PRICE)
-    const outdated = { tree: cell.tree, submit: () => Promise.reject(new CodedError('E_MEMBER_OUTDATED', 'old')) }
-    expect([await room(() => true), await room(() => false, outdated)]).to.eql(['E_FEATURE_FULL', 'E_MEMBER_OUTDATED'])
+    const cutOff = { tree: cell.tree, submit: () => Promise.reject(new CodedError('E_NO_QUORUM', 'away')) }
+    expect([await room(() => true), await room(() => false, cutOff)]).to.eql(['E_FEATURE_FULL', 'E_NO_QUORUM'])
     expect(await room((plan) => plan === 'c')).to.equal(undefined)
     await cell.refund('a', PRICE)
     expect([[...consents.keys(cell.tree)], cell.budget().spent.epsilon]).to.eql([['c'], 4])

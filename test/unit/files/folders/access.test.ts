@@ -15,15 +15,10 @@ async function folder() {
   const stored = new Map()
   const get = async (cid) => stored.get(String(cid))
   const put = async (cid, bytes) => void stored.set(String(cid), bytes)
-  const releases = {}
-  const of = (peerId) => releases[peerId] ?? 'current'
-  const older = (peerIds) => peerIds.filter((peerId) => of(peerId) === 'older')
-  const home = { head: async () => null, releases: { of, older, contact: async () => {} } }
   const deviceAs = async (role) => {
     const privateKey = await generateKeyPair('Ed25519')
     const peerId = peerIdOf(privateKey.publicKey.raw)
-    const alone = { chain: { state: { operators: [] } }, network: { libp2p: { getPeers: () => [] } } }
-    return { peerId, role, home, node: { ...alone, privateKey, membership: { self: { peerId }, member() {} } } }
+    return { peerId, role, node: { privateKey, membership: { self: { peerId } } } }
   }
   const [desk, laptop, tablet] = await Promise.all(['owner', 'owner', 'reader'].map(deviceAs))
   const first = format.identityOf()
@@ -43,11 +38,11 @@ async function folder() {
     await changeAccess(device, vault, ({ members }) => ({ members: [...members, entry] }), signal)
     return key
   }
-  const roomAt = (count, members, force?) => {
+  const roomAt = async (count, members) => {
     const lists = Array.from({ length: count }, () => access.lists[0])
-    return requireRoom(desk, {}, { access: { ...access, lists }, counters: {} }, { members, force }, signal)
+    return requireRoom({ access: { ...access, lists }, counters: {} }, members)
   }
-  return { get, put, desk, laptop, tablet, first, releases, version, vault, open, issue, roomAt }
+  return { get, put, desk, laptop, tablet, first, version, vault, open, issue, roomAt }
 }
 
 describe('the access lists of a folder', () => {
@@ -70,25 +65,11 @@ describe('the access lists of a folder', () => {
     await assert.rejects(readAccess(get, await putFile(put, altered)), /bad signature/)
   })
 
-  it('keep room for every removal, below the limit of older nodes and below their own', async () => {
-    const { desk, laptop, tablet, releases, roomAt } = await folder()
+  it('keep room for every removal', async () => {
+    const { desk, laptop, tablet, roomAt } = await folder()
     const grant = [desk, laptop, { ...tablet, role: 'writer' }]
     await roomAt(4090, grant)
     await assert.rejects(roomAt(4091, grant), { code: 'E_FOLDER_LIMIT' })
     await roomAt(4095, [desk, laptop])
-    releases[laptop.peerId] = 'older'
-    await roomAt(250, grant)
-    await assert.rejects(roomAt(251, grant), { code: 'E_MEMBER_OUTDATED' })
-    assert.deepEqual(await roomAt(255, [desk, laptop]), [])
-  })
-
-  it('pass the older limit for a removal, which waits only for older nodes that remain', async () => {
-    const { desk, laptop, tablet, releases, roomAt } = await folder()
-    releases[laptop.peerId] = 'older'
-    assert.deepEqual(await roomAt(256, [desk, tablet]), [])
-    await assert.rejects(roomAt(256, [desk, laptop]), new RegExp(laptop.peerId))
-    assert.equal((await roomAt(256, [desk, laptop], true)).length, 1)
-    releases[laptop.peerId] = 'unknown'
-    assert.equal((await roomAt(256, [desk, laptop])).length, 1)
   })
 })

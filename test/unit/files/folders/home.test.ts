@@ -140,7 +140,6 @@ class Home {
   }
 
   async read() {}
-  async requireKnown() {}
 
   subscribe(listener, onReplaced) {
     this.listeners.add(onReplaced)

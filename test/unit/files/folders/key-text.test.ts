@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { findKeys, formatIdentity, formatKeys, identityOf } from '../../../../node/files/folders/format/index.ts'
+import { findKeys, formatIdentity, identityOf } from '../../../../node/files/folders/format/index.ts'
 
 describe('a saved recovery key', () => {
   const key = formatIdentity(identityOf(Buffer.from('a fixed secret of thirty-two b..')))
-  const read = (saved: string | Buffer) => findKeys(Buffer.from(saved).toString('latin1')).keys.map(formatIdentity)
+  const read = (saved: string | Buffer) => findKeys(Buffer.from(saved).toString('latin1')).map(formatIdentity)
   const wrapped = (gap: string) => key.replace(/.{20}/g, `$&${gap}`)
   const FORMS = {
     'from PowerShell': Buffer.from(`\ufeff${key}\r\n`, 'utf16le'),
@@ -19,9 +19,9 @@ describe('a saved recovery key', () => {
   }
   for (const [form, saved] of Object.entries(FORMS)) it(`is read ${form}`, () => assert.deepEqual(read(saved), [key]))
 
-  it('is found beside other keys, and keeps its locator', () => {
-    const text = formatKeys({ keys: [identityOf(), identityOf()], locators: [Buffer.alloc(32, 7)] })
-    assert.equal(formatKeys(findKeys(text)), text)
+  it('is found beside other keys, and below the locator line that stored key files have', () => {
+    const other = formatIdentity(identityOf())
+    assert.deepEqual(read(`# locator: ${'07'.repeat(32)}\n${key}\n${other}`), [key, other])
     assert.equal(read(`# ${formatIdentity(identityOf())}\n${key}`)[0], key)
   })
 

@@ -4,18 +4,16 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { SendAhead } from '../../../../node/files/folders/device/send-ahead.ts'
-import { LANE_PROTOCOL } from '../../../../protocols/lane/constants.ts'
 
 const MIB = 2 ** 20
 const cid = CID.parse('bafkqaaa')
 
 describe('sending a large file before its commit', () => {
-  async function sender({ protocols = [LANE_PROTOCOL], freeBytes = 1000 * MIB } = {}) {
+  async function sender({ freeBytes = 1000 * MIB } = {}) {
     const pushed: (PromiseWithResolvers<void> & { bytes: Uint8Array })[] = []
     const push = (_: CID, bytes: Uint8Array) => pushed[pushed.push({ bytes, ...Promise.withResolvers() }) - 1]!.promise
     const node = {
       membership: { self: { cell: 'home', peerId: 'desk' } },
-      network: { libp2p: { peerStore: { get: async () => ({ protocols }) } } },
       content: { pushTo: async () => ({ push, abort: () => undefined }) },
     }
     const head = { peerId: String(peerIdFromPrivateKey(await generateKeyPair('Ed25519'))), freeBytes }
@@ -45,8 +43,7 @@ describe('sending a large file before its commit', () => {
     assert.equal(pushed[0]!.bytes.length, MIB)
   })
 
-  it('sends nothing to a release without lanes, or to a home cell with little room', async () => {
-    for (const options of [{ protocols: [] }, { freeBytes: 199 * MIB }])
-      assert.equal(await (await sender(options)).offer(1), 0)
+  it('sends nothing to a home cell with little room', async () => {
+    assert.equal(await (await sender({ freeBytes: 199 * MIB })).offer(1), 0)
   })
 })

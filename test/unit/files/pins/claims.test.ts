@@ -40,11 +40,9 @@ class Cell {
   readonly held = new Set([V1, V2, V3])
   readonly agreed = []
   newest = V1
-  isHalfUpgraded: boolean
   readonly pins: AgreedPins
 
-  constructor(isHalfUpgraded = false) {
-    this.isHalfUpgraded = isHalfUpgraded
+  constructor() {
     for (const name of 'ABCD') this.state.run('member-join', { peerId: peer(name), incarnation: new Uint8Array(16) })
     const pinsetIndex = { find: () => pins(this.tree) }
     this.pins = new AgreedPins({ cell: this, mesh, content, pinsetIndex })
@@ -58,7 +56,6 @@ class Cell {
 
   async submit({ type, ...fields }, time = Date.now()) {
     await Promise.resolve()
-    if (this.isHalfUpgraded && type === 'pin-claims-set') throw new CodedError('E_MEMBER_OUTDATED', type)
     const result = this.state.run(type, fields, time)
     if (!result.ok) throw new CodedError(result.code, type)
     this.agreed.push(type)
@@ -93,12 +90,12 @@ function imported(pinset, ...rows) {
   return collect(pinset.import(readPinLines(file, { indirect: 0 }), {}, NEVER))
 }
 
-function lightClientOf(cell, serve = serveLightClient) {
+function lightClientOf(cell) {
   const unknown = async () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here'))
   const own = { get: unknown, remove: unknown, update: unknown }
   return new LightClientPins({
     own,
-    ask: (op, args, signal) => serve(cell.pins, op, JSON.parse(JSON.stringify(args)), signal),
+    ask: (op, args, signal) => serveLightClient(cell.pins, op, JSON.parse(JSON.stringify(args)), signal),
   })
 }
 
@@ -111,7 +108,6 @@ async function standalone() {
 
 const PINSETS = {
   'a cell': async () => new Cell().pins,
-  'a half-upgraded cell': async () => new Cell(true).pins,
   'a light node': async () => lightClientOf(new Cell()),
   'a standalone node': standalone,
 }
@@ -205,74 +201,72 @@ for (const [where, open] of Object.entries(PINSETS)) {
   })
 }
 
-for (const isHalfUpgraded of [false, true]) {
-  describe(`a followed name in a ${isHalfUpgraded ? 'half-upgraded ' : ''}cell`, () => {
-    let cell: Cell
-    beforeEach(async () => {
-      cell = new Cell(isHalfUpgraded)
-      await cell.follow(V1)
-    })
-    afterEach(() => expect(counted(cell.tree).told).to.deep.equal(counted(cell.tree).found))
-
-    it('keeps a preview that it moved to beyond the expiry of the preview', async () => {
-      await cell.pins.add(V2, { ...HOUR, name: 'preview' }, NEVER)
-      await cell.moveName(V2)
-      await cell.expire(LATER())
-      expect(cell.pinned).to.deep.equal([V2])
-      expect(pinOf(cell.tree, V2).name).to.equal('preview')
-    })
-
-    it('leaves the versions that the owner pinned while it held them or was moving to them', async () => {
-      await cell.pins.add(V1, {}, NEVER)
-      cell.held.delete(V2)
-      await cell.moveName(V2)
-      await cell.pins.add(V2, {}, NEVER)
-      await cell.moveName(V3)
-      await cell.moveName(V1)
-      expect(cell.pinned).to.deep.equal([V1, V2])
-    })
-
-    it('is not ended by an expiry or a removal of the owner, but by removing all claims', async () => {
-      await cell.pins.add(V1, HOUR, NEVER)
-      await cell.expire(LATER())
-      const { remaining } = await cell.pins.remove(V1, NEVER)
-      expect(remaining).to.deep.equal([{ kind: 'name', id: 'model', expires: null, mode: 'recursive' }])
-      await cell.moveName(V2)
-      expect(cell.pinned).to.deep.equal([V2])
-      await cell.pins.remove(V2, NEVER, { allClaims: true })
-      expect([cell.pinned, [...follows.keys(cell.tree)]]).to.deep.equal([[], []])
-      expect([...entries(cell.tree, { prefix: 'pin-claim' })]).to.deep.equal([])
-    })
-
-    it('keeps the version that it holds when all claims on the next one are removed', async () => {
-      cell.held.delete(V2)
-      await cell.moveName(V2)
-      await cell.pins.remove(V2, NEVER, { allClaims: true })
-      await cell.moveName(V2)
-      expect(cell.pinned).to.deep.equal([V1])
-    })
-
-    it('keeps the newer version when an old export moves it back, and the import says so', async () => {
-      const names = new OwnNames(cell, SELF, String, () => false)
-      await names.set('model', V1)
-      const old = await collect(names.export())
-      await names.set('model', V2)
-      await cell.moveName(V2)
-      const { replaced } = await names.import(old)
-      expect(replaced[0].message).to.include(`it stood for ${V2}`).and.include('stays pinned')
-      await cell.moveName(V1)
-      expect(cell.pinned).to.deep.equal([V1, V2])
-      expect(await names.import(old)).to.deep.equal({ imported: 1, refused: [] })
-    })
-
-    it('gives no expiry of its own to a permanent pin', async () => {
-      await cell.pins.add(V1, {}, NEVER)
-      await cell.follow(V1, HOUR)
-      await cell.expire(LATER())
-      expect(cell.pinned).to.deep.equal([V1])
-    })
+describe('a followed name', () => {
+  let cell: Cell
+  beforeEach(async () => {
+    cell = new Cell()
+    await cell.follow(V1)
   })
-}
+  afterEach(() => expect(counted(cell.tree).told).to.deep.equal(counted(cell.tree).found))
+
+  it('keeps a preview that it moved to beyond the expiry of the preview', async () => {
+    await cell.pins.add(V2, { ...HOUR, name: 'preview' }, NEVER)
+    await cell.moveName(V2)
+    await cell.expire(LATER())
+    expect(cell.pinned).to.deep.equal([V2])
+    expect(pinOf(cell.tree, V2).name).to.equal('preview')
+  })
+
+  it('leaves the versions that the owner pinned while it held them or was moving to them', async () => {
+    await cell.pins.add(V1, {}, NEVER)
+    cell.held.delete(V2)
+    await cell.moveName(V2)
+    await cell.pins.add(V2, {}, NEVER)
+    await cell.moveName(V3)
+    await cell.moveName(V1)
+    expect(cell.pinned).to.deep.equal([V1, V2])
+  })
+
+  it('is not ended by an expiry or a removal of the owner, but by removing all claims', async () => {
+    await cell.pins.add(V1, HOUR, NEVER)
+    await cell.expire(LATER())
+    const { remaining } = await cell.pins.remove(V1, NEVER)
+    expect(remaining).to.deep.equal([{ kind: 'name', id: 'model', expires: null, mode: 'recursive' }])
+    await cell.moveName(V2)
+    expect(cell.pinned).to.deep.equal([V2])
+    await cell.pins.remove(V2, NEVER, { allClaims: true })
+    expect([cell.pinned, [...follows.keys(cell.tree)]]).to.deep.equal([[], []])
+    expect([...entries(cell.tree, { prefix: 'pin-claim' })]).to.deep.equal([])
+  })
+
+  it('keeps the version that it holds when all claims on the next one are removed', async () => {
+    cell.held.delete(V2)
+    await cell.moveName(V2)
+    await cell.pins.remove(V2, NEVER, { allClaims: true })
+    await cell.moveName(V2)
+    expect(cell.pinned).to.deep.equal([V1])
+  })
+
+  it('keeps the newer version when an old export moves it back, and the import says so', async () => {
+    const names = new OwnNames(cell, SELF, String, () => false)
+    await names.set('model', V1)
+    const old = await collect(names.export())
+    await names.set('model', V2)
+    await cell.moveName(V2)
+    const { replaced } = await names.import(old)
+    expect(replaced[0].message).to.include(`it stood for ${V2}`).and.include('stays pinned')
+    await cell.moveName(V1)
+    expect(cell.pinned).to.deep.equal([V1, V2])
+    expect(await names.import(old)).to.deep.equal({ imported: 1, refused: [] })
+  })
+
+  it('gives no expiry of its own to a permanent pin', async () => {
+    await cell.pins.add(V1, {}, NEVER)
+    await cell.follow(V1, HOUR)
+    await cell.expire(LATER())
+    expect(cell.pinned).to.deep.equal([V1])
+  })
+})
 
 describe('claims in a cell', () => {
   it('let doctor name the command that gives up the lost content of a folder or a signal', async () => {
@@ -356,7 +350,7 @@ describe('claims in a cell', () => {
     expect(await Promise.all([V1, V2, V3].map(kinds))).to.deep.equal([['name'], ['name', 'owner'], ['name']])
   })
 
-  it('need no new command while only the owner or a glyph claims a pin', async () => {
+  it('need only the cheaper commands while only the owner or a glyph claims a pin', async () => {
     const cell = new Cell()
     await cell.pins.add(V1, HOUR, NEVER)
     await cell.pins.add(G1, GLYPH, NEVER)
@@ -365,17 +359,6 @@ describe('claims in a cell', () => {
     await imported(cell.pins, { cid: V3 })
     await imported(cell.pins, { cid: V2, name: 'for good' }, { cid: V3 })
     expect(cell.agreed).to.deep.equal(['pin-set', 'pin-set', 'pin-replace', 'pin-unset', 'pin-set', 'pin-set'])
-  })
-
-  it('a light node says so when its host is too old to lift an expiry', async () => {
-    const released = (pins, op, args, signal) =>
-      JSON.stringify(args).includes('never')
-        ? Promise.reject(new CodedError('E_PARAMETER', 'no'))
-        : serveLightClient(pins, op, args, signal)
-    const guest = lightClientOf(new Cell(), released)
-    expect(await guest.add(V1, { expiresInSeconds: 'never' }, NEVER)).to.include({ expires: null })
-    await guest.add(V1, HOUR, NEVER)
-    expect(await guest.add(V1, { expiresInSeconds: 'never' }, NEVER).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
   })
 })
 
@@ -416,12 +399,8 @@ describe('a direct pin with `keepRecursive`', () => {
     expect(pinOf(cell.tree, V1).mode).to.equal('recursive')
   })
 
-  it('works with full nodes of earlier releases', async () => {
-    const released = (pins, op, args, signal) =>
-      args[1]?.keepRecursive
-        ? Promise.reject(new CodedError('E_PARAMETER', 'no'))
-        : serveLightClient(pins, op, args, signal)
-    for (const pinset of [new Cell(true).pins, lightClientOf(new Cell(), released)]) {
+  it('is refused over a recursive pin, also through a light node', async () => {
+    for (const pinset of [new Cell().pins, lightClientOf(new Cell())]) {
       expect(await pinset.add(V1, DIRECT, NEVER)).to.include({ mode: 'direct' })
       await pinset.add(V1, { mode: 'recursive' }, NEVER)
       expect(await pinset.add(V1, DIRECT, NEVER).catch(codeOf)).to.equal('E_PIN_EXISTS')

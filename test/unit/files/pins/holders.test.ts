@@ -29,8 +29,8 @@ describe('pins: asking a holder', () => {
     expect(result).to.deep.equal({ together: 2, singly: 0, pinned: 598 })
   })
 
-  it('asks a node of 0.5.0 about each pin', async () => {
-    expect(await asked(failing('E_PARAMETER'))).to.deep.equal({ together: 2, singly: 600, pinned: 600 })
+  it('believes nothing about the pins of a question that is refused', async () => {
+    expect(await asked(failing('E_PARAMETER'))).to.deep.equal({ together: 2, singly: 0, pinned: 0 })
   })
 
   it('does not ask again a holder that cannot be reached', async () => {

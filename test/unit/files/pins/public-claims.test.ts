@@ -8,7 +8,7 @@ import { publicSet, publicTerms, publicTermsSet } from '../../../../node/files/p
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
 import { publicRootOf } from '../../../../node/files/pins/marks/public-marks.ts'
 import { serveLightClient } from '../../../../node/files/pins/serve-light-clients.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
 import { inFull } from '../../../helpers/in-full.ts'
@@ -18,10 +18,9 @@ const cid = cidOf(1)
 const [NOW, HOUR_MS] = [1000, 3_600_000]
 
 describe('a public claim', () => {
-  let replica, pins, isOutdated
+  let replica, pins
 
   function submit(request, time = NOW) {
-    if (isOutdated && request.type === publicTermsSet.type) throw new CodedError('E_MEMBER_OUTDATED', 'upgrade B')
     const command = COMMANDS.find(({ type }) => type === request.type)
     if (command === undefined) return replica.run(request)
     const draft = Object.assign(new Draft(replica.tree, 1, time), { room: 128 })
@@ -36,7 +35,7 @@ describe('a public claim', () => {
   const modeAt = (time) => publicRootOf(replica.tree, cid, time)?.mode
 
   beforeEach(() => {
-    ;[replica, isOutdated] = [cellOf('A'), false]
+    replica = cellOf('A')
     const cell = {
       get tree() {
         return replica.tree
@@ -70,13 +69,6 @@ describe('a public claim', () => {
     expect([modeAt(NOW + HOUR_MS), modeAt(NOW + 2 * HOUR_MS)]).to.deep.equal(['direct', undefined])
     await claim({ mode: 'recursive', expiresInSeconds: 'never' })
     expect([modeAt(NOW + 2 * HOUR_MS), publicTerms.use(replica.tree).keys]).to.deep.equal(['recursive', 0])
-  })
-
-  it('has the terms of the claim while a member is outdated', async () => {
-    isOutdated = true
-    await claim({ mode: 'direct', expiresInSeconds: 3600 })
-    mark()
-    expect([modeAt(NOW), modeAt(NOW + HOUR_MS)]).to.deep.equal(['direct', undefined])
   })
 
   inFull.it('keeps its terms when those without a mark are removed', async () => {

@@ -1,10 +1,9 @@
 import { expect } from 'chai'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
-import { limitRaise, neededVersion, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { limitRaise, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { writeBox } from '../../../../node/compute/agents/parts.ts'
 import { data } from '../../../../node/compute/agents/records.ts'
 import { CellAdmin } from '../../../../node/mesh/cell/admin.ts'
-import { KvCell } from '../../../helpers/keys/kv-cell.ts'
 import { Replica } from '../../consensus/cell-state/cell.ts'
 
 const FOUNDER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'
@@ -43,15 +42,5 @@ describe('a cell whose state an earlier release would misread', () => {
   it('refuses that release once the limit of entries is raised', async () => {
     const tree = edited((draft) => limitRaise.apply(draft, {}))
     expect(await admissions(tree)).to.deep.equal(['E_MEMBER_OUTDATED', 'admitted'])
-  })
-
-  it('needs version 6 for keys only after a command of that version has written one', async () => {
-    const cell = new KvCell()
-    const needed: number[] = []
-    for (cell.version of [5, 6]) {
-      await cell.store.call({ type: 'put', key: Buffer.from('a') })
-      needed.push(neededVersion(cell.tree))
-    }
-    expect(needed).to.deep.equal([0, 6])
   })
 })

@@ -180,10 +180,5 @@ describe('the secrets of a cell', () => {
       expect(await certify(refuse)).to.equal('E_TOKEN_NOT_RENEWABLE')
       expect(cell.tree).to.equal(before)
     })
-
-    it('issue no token while a member is outdated', async () => {
-      cell.hasOldMember = true
-      expect(await certify(() => expect.fail('a token was issued'))).to.equal('E_MEMBER_OUTDATED')
-    })
   })
 })

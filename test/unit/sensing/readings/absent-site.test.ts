@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { setImmediate } from 'node:timers/promises'
 import { OWNER } from '../../../../node/base/http/caller.ts'
 import { HurriedCalls } from '../../../../node/sensing/readings/calls.ts'
 import { amendingHandlers } from '../../../../node/sensing/readings/cell/handlers.ts'
@@ -201,20 +200,20 @@ describe('an erasure while its site is away', () => {
       await site.expectLeft([12, 8], [2])
     })
 
-  it('keeps a correction back until a cell that takes no report has ended it', async () => {
+  it('keeps a correction back until the cell has taken the report of the erasure', async () => {
     const site = await openSite()
     await site.erase()
     await site.push([12])
+    const { erased } = site.server
     site.server.erased = away
     await assert.rejects(site.kept.drain(), /has not finished an erasure/)
     // What the site accepts from now on is later than the erasure, whatever its clock says.
     site.clock.ms -= 60_000
     await site.push([13])
     site.clock.ms += 60_000
-    site.hooks.open = () => site.kept.answerHandIn(NEVER)
-    while ((await site.record()).amendments.erasures[0].isPending)
-      await site.server.amender.finishAll(NEVER).then(() => setImmediate())
-    await site.expectLeft([12, 13, 8], [1])
+    site.server.erased = erased
+    await site.kept.drain()
+    await site.expectLeft([12, 13, 8], [2])
   })
 })
 

@@ -124,11 +124,8 @@ describe('the store of keys', () => {
       await call({ type: 'revoke', id: LEASE })
       expect(cell.store.status()).to.include({ revision: revision + 1, keys: 1, leases: 0 })
 
-      cell = Object.assign(new KvCell(), { version: 5 })
+      cell = new KvCell()
       cell.install(full)
-      const refusal = await call({ type: 'deleteRange', ...all }).catch((error) => error)
-      expect([refusal.code, refusal.message.includes('old-1')]).to.deep.equal(['E_KV_TOO_MANY_KEYS', true])
-      cell.version = 6
       const [next, nextOther] = [await watch(), await watch({ key: b('other'), rangeEnd: undefined })]
       expect(await call({ type: 'deleteRange', ...all })).to.include({ deleted: 16_385, revision: revision + 1 })
       await put('k64/64', 'again')
@@ -181,19 +178,6 @@ describe('the store of keys', () => {
       await Promise.all(Array.from({ length: 20 }, () => call(request)))
       expect(cell.applied - applied).to.equal(2)
     }
-  })
-
-  it('keeps the earlier limits in a half-upgraded cell, and names the member to upgrade', async () => {
-    cell.version = 5
-    await Promise.all([put('a', 'x'.repeat(1_048_576)), put('b')])
-    const tooLarge = await put('a', 'x'.repeat(1_048_577)).catch((error) => error)
-    setCounters({ keys: 500_000 })
-    const full = await put('c').catch((error) => error)
-    expect([tooLarge.code, full.code, cell.store.status().isFull]).to.deep.equal(['E_KV_TOO_LARGE', 'E_KV_FULL', true])
-    for (const { message } of [tooLarge, full]) expect(message).to.include('old-1')
-    cell.version = 6
-    await put('c', 'x'.repeat(1_048_577))
-    expect(cell.store.status().isFull).to.equal(false)
   })
 
   it('holds 10,000 shared keys and 100,000 leases', async () => {
@@ -300,29 +284,24 @@ describe('the store of keys', () => {
     expect([await after(5_000), await after(9_000), await after(1_000)]).to.deep.equal(['v', 'v', undefined])
   })
 
-  for (const [version, seconds] of [
-    [6, 300],
-    [5, 600],
-  ])
-    it(`leaves a long lease ${seconds} of 600 seconds after an election at half time, with version ${version}`, async () => {
-      cell.version = version
-      const pass = async (seconds) => {
-        for (let n = 0; n < seconds; n++) await ((cell.time += 1000), cell.maintain())
-      }
-      await cell.maintain()
-      await call({ type: 'grant', id: LEASE, ttl: 600 })
-      await pass(200)
-      await call({ type: 'renew', id: LEASE })
-      await pass(305)
-      await put('a', 'v', { lease: LEASE })
-      cell.leadership = { term: 2, leader: 1 }
-      await cell.maintain()
-      expect(await call({ type: 'timeToLive', id: LEASE })).to.include({ ttl: seconds, grantedTtl: 600 })
-      await pass(seconds - 1)
-      expect(await valueOf('a')).to.equal('v')
-      await pass(1)
-      expect(await valueOf('a')).to.equal(undefined)
-    })
+  it('leaves a long lease 300 of 600 seconds after an election at half time', async () => {
+    const pass = async (seconds) => {
+      for (let n = 0; n < seconds; n++) await ((cell.time += 1000), cell.maintain())
+    }
+    await cell.maintain()
+    await call({ type: 'grant', id: LEASE, ttl: 600 })
+    await pass(200)
+    await call({ type: 'renew', id: LEASE })
+    await pass(305)
+    await put('a', 'v', { lease: LEASE })
+    cell.leadership = { term: 2, leader: 1 }
+    await cell.maintain()
+    expect(await call({ type: 'timeToLive', id: LEASE })).to.include({ ttl: 300, grantedTtl: 600 })
+    await pass(299)
+    expect(await valueOf('a')).to.equal('v')
+    await pass(1)
+    expect(await valueOf('a')).to.equal(undefined)
+  })
 
   inFull.it('expires more leases than it reads at once', async () => {
     const ids = Array.from({ length: 2100 }, (_, n) => `${n + 1}`.padStart(16, '0'))

@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import * as kv from '../../../../consensus/kv/index.ts'
 import { pagedRange } from '../../../../node/state/kv/listing.ts'
-import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { KvCell } from '../../../helpers/keys/kv-cell.ts'
 
 const ALL = kv.prefixRange(Buffer.alloc(0))
@@ -24,9 +23,6 @@ describe('a store of keys that has grown or moved', () => {
     await cell.store.purge(signal)
     expect((await call({ type: 'range', ...ALL, revision: revision - 1 })).kvs[1].value).to.have.length(1_100_000)
     await call({ type: 'compact', revision })
-    cell.version = 6
-    expect(await cell.store.purge(signal).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
-    cell.version = 7
     await cell.store.purge(signal)
     expect([...cell.store.view.rows('v')]).to.have.length(0)
     const { events } = await (await watch(revision))()

@@ -1,6 +1,5 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
-import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { checksOf } from '../../../../node/state/registers/checks.ts'
 import { answersTo, missingEntries } from '../../../../node/state/registers/compare.ts'
 import { bodyOf, decodeEntry, signEntry } from '../../../../node/state/registers/entry.ts'
@@ -46,20 +45,13 @@ describe('registers over the years', () => {
   afterEach(() => {
     Object.assign(OWN_LIMITS, limits)
     Object.assign(HELD_LIMITS, heldLimits)
-    return endTrial()
   })
 
-  it('count only keys that have values, once no replica runs an earlier release', async () => {
+  it('count only keys that have values', async () => {
     OWN_LIMITS.keys = 2
     const { spaces, space } = await open()
-    const outdated = []
     const node = { privateKey, clock: { now: () => ++time }, membership: { self: { cell: 'alpha' } } }
-    const writer = new Writer(
-      node,
-      spaces,
-      () => undefined,
-      () => outdated,
-    )
+    const writer = new Writer(node, spaces, () => undefined)
     const set = (key, value) =>
       writer.write(
         space,
@@ -67,9 +59,6 @@ describe('registers over the years', () => {
         async () => undefined,
       )
     for (let n = 0; n < 10; n++) for (const value of ['v', null]) await set(`k${n}`, value)
-    outdated.push('old')
-    expect((await set('a', 'v').catch((error) => error)).hint).to.include('upgrade old')
-    outdated.pop()
     for (const key of ['a', 'k0']) await set(key, 'v')
     for (const key of ['b', 'k1']) expect(await set(key, 'v').catch(({ code }) => code)).to.equal('E_SPACE_FULL')
   })
@@ -127,14 +116,6 @@ describe('registers over the years', () => {
       for (const writer of [n, 0]) space.replica.add(entryIn(space, writer, { a: `${writer}/${n}` }))
     expect(valuesOf(space.replica, 'a')).to.deep.equal(['0/140'])
     expect(space.replica.waitingCount).to.equal(0)
-  })
-
-  it('archive nothing while the release is on trial', async () => {
-    const { spaces, space, write } = await open()
-    await write(1, { a: null })
-    beginTrial({})
-    await spaces.archive(1)
-    expect(space.archive.keyCount).to.equal(0)
   })
 
   it('leave nothing of a removed space, wherever a crash interrupts the removal', async () => {

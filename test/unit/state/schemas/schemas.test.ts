@@ -65,7 +65,6 @@ describe('schemas', () => {
     }
     const values = [[5, 5], { a: 1, b: 1 }, ['x'], [1, 'x'], [1, 2, 3], { a: 1 }, { c: 1 }]
     expect(values.filter((value) => problem(schema, value) === undefined)).to.deep.equal(values.slice(0, 2))
-    expect([schema, { items: [text] }, text].map((one) => versionOf(one).isExtended)).to.deep.equal([true, true, false])
   })
 
   inFull.it('may be recursive, and check each part of a value once', () => {

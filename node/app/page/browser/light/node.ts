@@ -133,7 +133,7 @@ export class LightNode {
       logger: this.#log,
       userAgent: `kairos/${version}`,
       version,
-      // Without this, nodes would take a phone for a device of an earlier release.
+      // Without this, a node of 0.8.0 would take a phone for an outdated device.
       heads: () => FOLDER_HEADS,
     })
   }
@@ -171,7 +171,7 @@ export class LightNode {
     membership.addEventListener('revoked', ({ detail: { peerId } }) => {
       void libp2p.hangUp(peerIdFromString(peerId)).catch(() => undefined)
     })
-    // A browser learns of recoveries from proofs. It answers to this protocol so that nodes do not take it for an old release.
+    // A browser learns of recoveries from proofs. It answers to this protocol so that nodes of 0.8.0 do not take it for outdated.
     void libp2p.handle(RECOVERY_PROTOCOL, (stream) => stream.close(), { runOnLimitedConnection: true })
     return new Epochs({
       libp2p,

@@ -69,7 +69,7 @@ export function keyVerbs(folder: Command, io: Io): void {
     const client = createClient(io)
     await checkKeyPlace(client, keyFile)
     const made = await client.ask(addFolderKey, { name })
-    await deliverKey(io, keyFile, made, [`# id: ${made.key}`, made.locator, made.recoveryKey].join('\n'))
+    await deliverKey(io, keyFile, made, `# id: ${made.key}\n${made.recoveryKey}`)
     if (io.flags.json === undefined) io.note(`The id of the key is ${made.key}.`)
   })
   examples(add, 'kairos folder key add photos --key-file spare.key')
@@ -85,7 +85,6 @@ export function keyVerbs(folder: Command, io: Io): void {
   })
   routeVerb(group, io, revokeFolderKey, {
     name: 'revoke',
-    alias: 'rm',
     description: 'revoke a further recovery key, so that it opens no later change',
     examples: ['kairos folder key revoke photos 3f9a1c0b77de'],
     warning: ({ name, key }) => `The key ${key} will no longer recover ${name}.`,

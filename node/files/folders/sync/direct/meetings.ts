@@ -107,7 +107,7 @@ export class Meetings {
     const [known, heardMs] = [index.notes.sharing, options.clock.now()]
     if (known === null && writers.length < 2 && isDirect !== false) return
     if (known?.list === list && Math.abs(heardMs - known.heardMs) < DAY_MS) return
-    // An owner with release 0.7.0 leaves the setting out of the lists that it signs.
+    // A stored list may lack the setting although an earlier list turned it off.
     await index.save({ sharing: { list, writers, isDirect: isDirect ?? known?.isDirect ?? true, heardMs } })
   }
 
@@ -124,8 +124,7 @@ export class Meetings {
       await this.#ask(peerId, signal).catch((error: unknown) => {
         this.views.delete(peerId)
         if (codeOf(error) === 'E_ABORTED') this.#silentSinceMs.set(peerId, performance.now())
-        else if (/^E_(FOLDER_DENIED|MEMBER_OUTDATED)$/.test(codeOf(error)))
-          this.refusals.set(peerId, (error as Error).message)
+        else if (codeOf(error) === 'E_FOLDER_DENIED') this.refusals.set(peerId, (error as Error).message)
       })
     }
     await Promise.all(asked.map(ask))

@@ -6,8 +6,6 @@ import { mock } from 'node:test'
 import { expect } from 'chai'
 import { ClassicLevel } from 'classic-level'
 import { CID } from 'multiformats/cid'
-import { beginTrial, endTrial } from '../../../../../node/base/host/trial.ts'
-import { openDatabase } from '../../../../../node/base/storage/database.ts'
 import { directorySize } from '../../../../../node/base/storage/directory-size.ts'
 import { DiskRoom } from '../../../../../node/base/storage/disk-room.ts'
 import { collect, type BlockStore } from '../../../../../node/files/content/blocks/index.ts'
@@ -75,8 +73,6 @@ describe('small blocks', () => {
     await handle.close()
     return mock.method(Object.getPrototypeOf(handle), method).mock
   }
-  const openAsReleased = () =>
-    openDatabase(join(path, 'index'), { onFatal: () => undefined }).then((database) => database.close())
 
   beforeEach(async () => {
     root = await mkdtemp(join(tmpdir(), 'kairos-packs-'))
@@ -85,22 +81,16 @@ describe('small blocks', () => {
   })
   afterEach(async () => {
     mock.reset()
-    await endTrial()
     await store.close()
     await rm(root, { recursive: true })
   })
 
-  inFull.it('go into packs only after 8 MiB and after a trial, and older releases then refuse the store', async () => {
+  inFull.it('go into packs only after 8 MiB', async () => {
     await start()
-    const blocks = [...(await add(60, 130_000)), ...(await add(1))]
-    beginTrial({ database: 1 })
-    blocks.push(...(await add(10, 130_000)), ...(await add(1)))
-    await restart(openAsReleased)
+    const blocks = await add(65, 130_000)
     expect(existsSync(join(path, 'packs'))).to.equal(false)
-    await endTrial()
     blocks.push(...(await add(3)))
     expect(await measurePacks()).to.equal(3 * RECORD)
-    await restart(async () => expect(await codeThrown(openAsReleased)).to.equal('E_DATA_VERSION'))
     await expectExactly(blocks)
   })
 

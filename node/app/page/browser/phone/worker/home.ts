@@ -184,7 +184,7 @@ export class Home {
   async #open(id: string, signal: AbortSignal): Promise<Opened> {
     const head = await this.#calls.head({ id, cell: this.#cell }, signal)
     if (head === null) throw new CodedError('E_FOLDER_UNKNOWN', 'the home cell no longer has the folder')
-    const source = { peer: memberId(head.peerId), freeBytes: head.freeBytes ?? Infinity }
+    const source = { peer: memberId(head.peerId), freeBytes: head.freeBytes }
     const [known, get] = [this.#opened.get(id), this.getter(source, signal)]
     const version = known?.version.cid === head.version ? known.version : await readVersion(get, head.version, id)
     const { access } = version
