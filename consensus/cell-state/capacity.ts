@@ -8,10 +8,7 @@ const LIMIT_KEY = 'meta/max-entries'
 /** Room is left for the sessions, and for what removes or revokes a member. */
 const RESERVE = 131_072
 
-/**
- * Raises the limit on entries. A node proposes it only when the state has reached the initial limit, because no member of
- * an earlier release can join afterwards.
- */
+/** Raises the limit on entries. A node proposes it when the state has reached the initial limit. */
 export const limitRaise = defineCommand({
   type: 'state-limit-raise',
   since: 6,

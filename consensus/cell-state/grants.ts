@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineCodec } from '../../protocols/shared/codec.ts'
-import { defineCommand, requestOf, type FeatureRequest } from './command-table.ts'
+import { defineCommand } from './command-table.ts'
 import type { Draft } from './draft.ts'
 import { peerIdSchema, whole } from './fields.ts'
 import { MAX_GRANTS, MAX_VALUE_BYTES } from './limits.ts'
@@ -11,7 +11,7 @@ import { entries, get, type Tree } from './tree.ts'
 const PREFIX = KEY.grant('')
 const grantRecord = defineCodec('state grant', MAX_VALUE_BYTES, z.strictObject({ by: peerIdSchema, time: whole }))
 
-/** Gives a member the right `issue`. The command has no field for a right, so it can never give `found`. */
+/** Only old logs have this command, which limits the number of grants. */
 export const memberGrant = defineCommand({
   type: 'member-grant-issue',
   since: 5,
@@ -20,7 +20,7 @@ export const memberGrant = defineCommand({
   apply: (draft, { peerId, by }) => grantIssue(draft, peerId, by, MAX_GRANTS),
 })
 
-/** Like `member-grant-issue`, however many former members had the right. */
+/** Gives a member the right `issue`. The command has no field for a right, so it can never give `found`. */
 export const memberGrantMore = defineCommand({
   type: 'member-grant-more',
   since: 7,
@@ -28,11 +28,6 @@ export const memberGrantMore = defineCommand({
   grows: 1,
   apply: (draft, { peerId, by }) => grantIssue(draft, peerId, by),
 })
-
-/** Chooses the earlier command while it has room, because members of earlier releases know only that. */
-export function grantRequest(tree: Tree, peerId: string, by: string): FeatureRequest {
-  return requestOf(grantees(tree).length < MAX_GRANTS ? memberGrant : memberGrantMore, { peerId, by })
-}
 
 /** The record outlives the membership, because the certificates that the member signed still start from it. */
 export function grantIssue(draft: Draft, peerId: string, by: string, limit = Infinity): Result {

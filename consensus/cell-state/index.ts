@@ -28,7 +28,7 @@ export { findFork, generationOf, isLeftBehind, nextGeneration, withWholeLog, typ
 export { memberSleeps } from './members.ts'
 export { sleeps } from './sleepers.ts'
 export { isExpelled, memberExpelled } from './expelled.ts'
-export { grantees, grantRequest, isGranted, memberGrant, memberGrantMore } from './grants.ts'
+export { grantees, isGranted, memberGrant, memberGrantMore } from './grants.ts'
 export * from './limits.ts'
 export {
   applyEntries,
@@ -63,7 +63,7 @@ export type {
   Result,
   RevocationRecord,
 } from './records.ts'
-export { heirOf, rosterDerive, rosterGrant } from './roster-commands.ts'
+export { rosterDerive, rosterGrant } from './roster-commands.ts'
 export { namesVersion, newNames, rosterRename } from './renaming.ts'
 export {
   changesMembers,

@@ -25,7 +25,7 @@ import { entries, type Tree } from './tree.ts'
 /** One command gives this many certified nodes their entries, so that no command is long. */
 const DERIVED_AT_ONCE = 512
 
-/** Starts the roster from the records of earlier releases. It is repeated until the roster is whole. */
+/** Starts the roster from the records of members, certificates, grants and revocations. It is repeated until the roster is whole. */
 export const rosterDerive = defineCommand({
   type: 'roster-derive',
   since: 8,
@@ -86,7 +86,7 @@ export function handOver(draft: Draft, from: string): void {
 }
 
 /** @returns the longest-serving other voter, if no member but `from` has the right */
-export function heirOf(tree: Tree, origin: Origin, from: string, right: Right): string | undefined {
+function heirOf(tree: Tree, origin: Origin, from: string, right: Right): string | undefined {
   const has = (peerId: string): boolean => rosterEntry(tree, origin, peerId)?.rights.includes(right) === true
   const others = [...members(tree)].filter(({ peerId, status }) => peerId !== from && status !== 'removed')
   if (!has(from) || others.some(({ peerId }) => has(peerId))) return undefined

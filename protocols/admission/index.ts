@@ -13,7 +13,14 @@ export {
   type GenesisOptions,
 } from './genesis.ts'
 export { brokenBy, granteeIn, optionalLimit, type Grant } from './grant.ts'
-export { checkVersion, joinHost, optionalExpiry, type Joined, type JoinHostInit } from './join-host.ts'
+export {
+  checkChainVersion,
+  checkVersion,
+  joinHost,
+  optionalExpiry,
+  type Joined,
+  type JoinHostInit,
+} from './join-host.ts'
 export { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
 export { peerIdFromKey, strictKeyFrom, strictKeyOf } from './keys.ts'
 export { formatLink, parseLabel } from './link.ts'

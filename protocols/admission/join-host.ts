@@ -1,6 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { ADMISSION_VERSION, CHAIN_VERSION, MIN_ADMISSION_VERSION } from './constants.ts'
+import { ADMISSION_VERSION, CHAIN_VERSION, MIN_ADMISSION_VERSION, MIN_CHAIN_VERSION } from './constants.ts'
 import { ticketCodec } from './codec.ts'
 import { founderOf, meshIdOf, parseGenesis } from './genesis.ts'
 import { refuse } from './refusals.ts'
@@ -34,7 +34,6 @@ export interface JoinHostInit {
 export interface Joined {
   genesis: Genesis
   chain: Certificate[]
-  /** Earlier releases give none. */
   hints?: Hints
 }
 
@@ -95,6 +94,7 @@ function checkWelcome(
   const isGranted: IsGranted = (peerId) =>
     [member.peerId, chain[0]?.issuer, ticket.issuer, ticket.chain[0]?.issuer].includes(peerId) && 'found'
   if (!redeems(member, ticket, genesis, now)) throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
+  checkChainVersion(hello, member.name)
   const given = checkChain(genesis, hello.welcome.certificate, self, now, isGranted)
   // A founder that joins again is what the genesis says, whatever the ticket gives.
   if (founderOf(genesis, given.peerId) === undefined && !isGrantOf(ticket, given))
@@ -123,6 +123,18 @@ export function checkVersion({ version }: Hello): void {
       `the peer speaks ${version}, this node ${MIN_ADMISSION_VERSION}–${ADMISSION_VERSION}`,
     )
   }
+}
+
+/**
+ * A node that cannot follow the chain would ban its peers for epochs and reports that it cannot read.
+ *
+ * @param needed - the version that the chain's current policy needs
+ * @throws {CodedError} E_VERSION_UNSUPPORTED
+ */
+export function checkChainVersion({ chainVersion = 1 }: Hello, name: string, needed = MIN_CHAIN_VERSION): void {
+  if (chainVersion >= Math.max(needed, MIN_CHAIN_VERSION)) return
+  const release = chainVersion < MIN_CHAIN_VERSION ? 'before 0.8.0' : 'that cannot follow the chain of this mesh'
+  throw refuse('E_VERSION_UNSUPPORTED', `${name} runs a release ${release}; upgrade it`)
 }
 
 export function optionalExpiry(chain: readonly Certificate[]): { expires?: number } {

@@ -13,6 +13,7 @@ const NEW_TICKET = 'ask a member of the mesh for a new ticket (`kairos invite`) 
 const THEIR_TICKET = 'if the peer belongs here, give it a new ticket (`kairos invite`)'
 const ATTACK = 'nothing to do, unless the peer is one of yours: then its files are damaged or forged'
 const UPDATE = 'run the same release of kairos on both nodes'
+const UPGRADE = 'upgrade the node that runs the earlier release'
 
 const refusal = (message: string, hint: string, refuserHint: string): Refusal => ({ message, hint, refuserHint })
 
@@ -23,7 +24,7 @@ export const REFUSALS = {
     'check the address, or join the other mesh with a ticket of it',
     'the peer dials the wrong address or uses another genesis',
   ),
-  E_VERSION_UNSUPPORTED: refusal('the two nodes speak different versions of admission', UPDATE, UPDATE),
+  E_VERSION_UNSUPPORTED: refusal('the releases of the two nodes do not work together', UPGRADE, UPGRADE),
   E_CERT_MISSING: refusal('the node is neither a founder nor shows a certificate or ticket', NEW_TICKET, THEIR_TICKET),
   E_CERT_REVOKED: refusal(
     'the node was revoked, or its certificate comes from a revoked node',

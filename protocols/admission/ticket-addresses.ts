@@ -2,12 +2,12 @@ import { base32 } from 'multiformats/bases/base32'
 import type { Pass, Ticket } from './types.ts'
 
 /**
- * Released nodes refuse a ticket with an unknown field, so the signature of the pass travels among the addresses. It is
+ * The format of tickets admits no further field, so the signature of the pass travels among the addresses. It is
  * written as a multiaddr that they can parse and that none of their transports dials.
  */
 const PASS_PREFIX = '/memory/pass-'
 const PASS_ENTRY = /^\/memory\/pass-([a-z2-7]{103})$/
-/** A checkpoint travels under the same prefix, so that released nodes do not take it for a route. */
+/** A checkpoint travels under the same prefix, so that no node takes it for a route. */
 const CHECKPOINT_ENTRY = /^\/memory\/pass-at-([1-9]\d{0,14})-(b[a-z2-7]{58})$/
 
 /** The entry of `Ticket.addresses` that admits full nodes as members that sleep. */

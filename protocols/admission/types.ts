@@ -36,7 +36,7 @@ export interface GenesisOperator {
 
 /** The document whose CID is the mesh id. */
 export interface Genesis {
-  /** With 2, the chain starts with the arithmetic `sites`, and with 3 also with summaries. Releases without them cannot join. */
+  /** With 2, the chain starts with the arithmetic `sites`, and with 3 also with summaries. */
   version: 1 | 2 | 3
   /** The mesh's name, for people. */
   name: string

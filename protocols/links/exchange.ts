@@ -2,7 +2,7 @@ import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { askOne } from '../shared/ask.ts'
 import { codeOf } from '../shared/errors.ts'
 import { writeFrame } from '../shared/frames.ts'
-import { isUnsupported, openStream } from '../shared/open-stream.ts'
+import { openStream } from '../shared/open-stream.ts'
 import { readRequest } from '../shared/read-request.ts'
 import { serve } from '../shared/serve.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
@@ -36,18 +36,10 @@ export async function serveLinks(libp2p: Libp2p, ports: LinksPorts): Promise<voi
   })
 }
 
-/**
- * @returns the links of the peer, or undefined if it is of a release without this protocol
- * @throws {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_TIMEOUT, E_ABORTED, E_FRAME_*
- */
-export async function askLinks(libp2p: Libp2p, peer: PeerId, signal: AbortSignal): Promise<MemberLink[] | undefined> {
+/** @throws {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_TIMEOUT, E_ABORTED, E_FRAME_* */
+export async function askLinks(libp2p: Libp2p, peer: PeerId, signal: AbortSignal): Promise<MemberLink[]> {
   const open = (deadline: AbortSignal): Promise<Stream> =>
     openStream(libp2p, peer, LINKS_PROTOCOL, { signal: deadline })
   const options = { signal, timeoutMs: LINKS_TIMEOUT_MS, brokenCode: 'E_STREAM_CLOSED' }
-  try {
-    return (await askOne(open, questionCodec.encode({ type: 'links' }), answerCodec, options)).links
-  } catch (error) {
-    if (isUnsupported((error as Error).cause)) return undefined
-    throw error
-  }
+  return (await askOne(open, questionCodec.encode({ type: 'links' }), answerCodec, options)).links
 }

@@ -13,5 +13,5 @@ export const STATUS_INTERVAL_MS = 30_000
 /** Two: the old stream may still be closing when the new one opens. */
 export const MAX_STATUS_STREAMS = 2
 
-/** Nodes announce 2 from 0.5.0 on and 3 from 0.6.0 on, because operators number their own builds as they like. */
+/** Release 0.8.0 takes a node without this head for one that cannot sync folders safely. */
 export const FOLDER_HEADS = { folders: '3' }

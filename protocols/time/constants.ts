@@ -1,7 +1,7 @@
 export const TIME_PROTOCOL = '/kairos/time/1.0.0'
 export const STAMP_DOMAIN = 'kairos/time-stamp/1'
 
-/** The `id` with which a node asks for the state after a crash. Releases up to 0.5.0 answer it like any other. */
+/** The `id` with which a node asks for the state after a crash. */
 export const AFTER_CRASH_ID = 0
 
 export const MAX_FRAME_BYTES = 512

@@ -30,12 +30,14 @@ export function cellOf(changes = {}) {
     validators: async () => ({
       height: 1,
       total: 1,
+      policy: { epochMs: 1000 },
       operators: [{ cell: 'home', members: listed }],
       next: { validators: [listed[0]] },
     }),
     peers: async () => NAMES.map((name) => ({ peerId: name, name, cell: 'home', role: 'full' })),
     status: async (peerId) => (down.has(peerId) ? undefined : HEALTHY),
     pinStatuses: async () => ({ statuses: [], next: null }),
+    unlist: async () => {},
     label: async (peerId, key, value) => (value === null ? delete labels[peerId][key] : (labels[peerId][key] = value)),
     ...changes,
   }

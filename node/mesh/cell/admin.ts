@@ -2,23 +2,21 @@ import { CID } from 'multiformats/cid'
 import type { PeerId } from '@libp2p/interface'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import {
-  DIVIDER,
-  generationOf,
-  get,
   isLeftBehind,
   isQuarantined,
   memberByRaftId,
-  grantRequest,
+  memberGrantMore,
   members,
   neededVersion,
+  requestOf,
   rosterEntry,
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { MIN_COMMAND_VERSION } from './command-versions.ts'
 import type { Commands } from './commands.ts'
 import { memberRows } from './documents.ts'
 import type { CellServiceInit } from './init.ts'
 import type { CellMachine } from './state/machine.ts'
-import { isOutdated } from './members/outdated.ts'
 import type { CellStores } from './open.ts'
 import { certifiedName, originOf, currentMembers, unknownMember } from './members/membership-queries.ts'
 import type { Removals } from './members/removal.ts'
@@ -42,7 +40,7 @@ export interface CellAdminInit {
 /** The administrative operations on the cell, as run through this node. */
 export class CellAdmin implements Omit<
   CellService,
-  'name' | 'start' | 'stop' | 'status' | 'stateRoot' | 'observe' | 'generations' | keyof Removals
+  'name' | 'start' | 'stop' | 'status' | 'stateRoot' | 'observe' | 'generations' | 'requireRoster' | keyof Removals
 > {
   readonly #init: CellAdminInit
 
@@ -69,7 +67,7 @@ export class CellAdmin implements Omit<
     await cell.read(READ_TIMEOUT_MS)
     await waitForJoiner(() => this.#tree, peerId)
     if (!this.#members().some((member) => member.peerId === peerId)) throw this.#notFullNode(peerId, 'get a right')
-    await commands.submit(grantRequest(this.#tree, peerId, this.#init.membership.self.peerId))
+    await commands.submit(requestOf(memberGrantMore, { peerId, by: this.#init.membership.self.peerId }))
   }
 
   async transfer(to?: string): Promise<{ leader: string }> {
@@ -149,25 +147,20 @@ export class CellAdmin implements Omit<
     // The first member to join gets the founder's id and vote, so the founder must join before anyone else.
     if (this.#members().length === 0)
       throw new CodedError('E_NO_QUORUM', 'the founder of the cell is not its member yet')
-    if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString(), 'the cell was recovered')
-    if (this.#members().some(({ peerId }) => isQuarantined(this.#tree, peerId)))
-      this.#requireCurrent(peer.toString(), 'a member is in quarantine')
-    const version = neededVersion(this.#tree)
-    if (get(this.#tree, DIVIDER) !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys', version)
-    if (version > 0) this.#requireCurrent(peer.toString(), 'the cell stores data in a newer form', version)
+    this.#requireVersion(peer.toString())
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
   }
 
-  /** Refuses earlier releases, which know nothing of generations, quarantines and keys, and would act on another state. */
-  #requireCurrent(peerId: string, reason: string, version = 0): void {
+  /** A node would halt at the first command that it does not know, or misread the state. */
+  #requireVersion(peerId: string): void {
+    const version = neededVersion(this.#tree)
+    if (version <= MIN_COMMAND_VERSION) return
     const heads = this.#init.headsOf(peerId)
     if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')
-    if (isOutdated(heads) || Number(heads['commands']) < version)
-      throw new CodedError(
-        'E_MEMBER_OUTDATED',
-        `${this.#nameOf(peerId) || peerId} needs an upgrade: ${reason}, and an earlier release cannot follow that`,
-      )
+    if (Number(heads['commands']) >= version) return
+    const name = this.#nameOf(peerId) || peerId
+    throw new CodedError('E_MEMBER_OUTDATED', `${name} needs an upgrade, because the cell stores data in a newer form`)
   }
 
   get #tree() {

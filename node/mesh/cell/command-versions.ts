@@ -10,17 +10,16 @@ const HEAD = 'commands'
 const MEMBERS_HEAD = 'member-commands'
 /** The limit of the status protocol. */
 const MAX_HEAD_CHARS = 128
-/** The version that is assumed for a member that announces none. */
-const UNANNOUNCED = 2
+/** Release 0.8.0 knows this version, and admission refuses earlier releases, so every member that gets the log knows it. */
+export const MIN_COMMAND_VERSION = 10
 const LOOK_MS = 50
 
 /** A release on trial counts as the one that it has replaced, because that one may have to read the log again. */
 const ownVersion = (version: number): number => writableVersion('commands', version)
 
-/** Announces this node's command version in its status, unless peers would assume that version anyway. */
+/** Announces this node's command version in its status. Release 0.8.0 assumes version 2 without it. */
 export function announcedHeads(table: CommandTable): Record<string, string> {
-  const version = ownVersion(table.version)
-  return version > UNANNOUNCED ? { [HEAD]: String(version) } : {}
+  return { [HEAD]: String(ownVersion(table.version)) }
 }
 
 /** Returns what a node's status says of the versions of its cell's other members, by their raft ids. */
@@ -78,7 +77,7 @@ export class CommandVersions {
     const version = this.#known.get(peerId) ?? kept ?? this.#passedOn(peerId)
     if (version === undefined) return undefined
     this.#known.set(peerId, version)
-    if (version !== (kept ?? UNANNOUNCED)) {
+    if (version !== kept) {
       await store.put(key, Buffer.from(String(version)))
       this.#stored.set(peerId, version)
     }
@@ -94,9 +93,9 @@ export class CommandVersions {
   heads(): Record<string, string> {
     let text = ''
     for (const { id, peerId } of this.#others()) {
-      const version = this.#known.get(peerId) ?? UNANNOUNCED
+      const version = this.#known.get(peerId)
       const longer = `${text}${text === '' ? '' : ','}${id}:${version}`
-      if (version > UNANNOUNCED && longer.length <= MAX_HEAD_CHARS) text = longer
+      if (version !== undefined && longer.length <= MAX_HEAD_CHARS) text = longer
     }
     return text === '' ? {} : { [MEMBERS_HEAD]: text }
   }
@@ -107,24 +106,13 @@ export class CommandVersions {
    * @throws {CodedError} E_MEMBER_OUTDATED, naming the members that do not know the version
    */
   async require(version: number, type: string): Promise<void> {
-    if (version <= UNANNOUNCED) return
+    if (version <= MIN_COMMAND_VERSION) return
     let lacks = await this.#lacks(version)
     while (lacks.length > 0 && lacks.every((lack) => this.#mayTellSoon(lack))) {
       await new Pause().for(LOOK_MS)
       lacks = await this.#lacks(version)
     }
     if (lacks.length > 0) throw this.#outdated(lacks, type, version)
-  }
-
-  /** Returns the names of the members that are not known to have this version. */
-  async below(version: number): Promise<string[]> {
-    return this.#namesOf(await this.#lacks(version))
-  }
-
-  /** Whether a member has announced an earlier version. A member that has not been heard yet does not count. */
-  hasAnnouncedBelow(version: number): boolean {
-    if (ownVersion(version) < version) return true
-    return this.#others().some(({ peerId }) => (this.#known.get(peerId) ?? version) < version)
   }
 
   /** The entry that adds a member reaches the others before its status does. */
@@ -188,5 +176,5 @@ interface OutdatedMember {
 }
 
 function versionOf(announced: string | undefined): number {
-  return announced !== undefined && /^\d{1,6}$/.test(announced) ? Number(announced) : UNANNOUNCED
+  return announced !== undefined && /^\d{1,6}$/.test(announced) ? Number(announced) : MIN_COMMAND_VERSION
 }

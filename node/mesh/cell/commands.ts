@@ -86,7 +86,8 @@ export class Commands {
       const mayRaise = !this.#hasRaisedLimit
       const result = await this.#propose(request, deadline)
       if (result.ok || result.code !== 'E_STATE_FULL' || !mayRaise) return accepted(result)
-      await this.#raiseLimit(deadline)
+      accepted(await this.#propose(requestOf(limitRaise, {}), deadline))
+      this.#hasRaisedLimit = true
       return accepted(await this.#propose(request, deadline))
     } finally {
       this.#inFlight -= 1
@@ -96,18 +97,6 @@ export class Commands {
   /** @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK */
   async requireKnown(type: string): Promise<void> {
     await this.#conditions?.require(this.#table.versionOf(type), type)
-  }
-
-  /** @throws {CodedError} E_STATE_FULL, naming the members that must be upgraded first */
-  async #raiseLimit(deadline: number): Promise<void> {
-    try {
-      accepted(await this.#propose(requestOf(limitRaise, {}), deadline))
-      this.#hasRaisedLimit = true
-    } catch (error) {
-      if (!(error instanceof CodedError) || error.code !== 'E_MEMBER_OUTDATED') throw error
-      const message = `the state has reached its limit of entries, and the cell cannot raise it: ${error.message}`
-      throw new CodedError('E_STATE_FULL', message, { hint: error.hint, cause: error })
-    }
   }
 
   async #propose(request: Request | FeatureRequest, deadline: number): Promise<Result> {

@@ -84,7 +84,7 @@ export class LeaderTasks {
     this.#founding = this.#submit({ type: 'member-join', ...founder }).finally(() => (this.#founding = undefined))
   }
 
-  /** A small cell records no limit, so that nodes of earlier releases can still join it. */
+  /** The default limit is recorded once the cell has outgrown it, so that every leader applies the same one. */
   #limitVoters(): void {
     const { machine, defaultVoters } = this.#init
     const most = defaultVoters?.()

@@ -4,8 +4,7 @@ import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './members/leave.ts'
 import { certifiedName, originOf } from './members/membership-queries.ts'
-import { isOutdated } from './members/outdated.ts'
-import type { CellDocument, CellSummary, GrantDocument } from './schemas.ts'
+import type { CellDocument, CellSummary } from './schemas.ts'
 import type { CellOperations, CellService, CellState } from './types.ts'
 import { voterLimitSet } from './members/voter-limit.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -39,7 +38,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
     async grant(member) {
       const peerId = await find(cell(), parts, member)
       await cell().grant(peerId)
-      return { peerId, name: nameOf(peerId), right: 'issue', needUpgrade: outdatedPeers(parts) }
+      return { peerId, name: nameOf(peerId), right: 'issue' }
     },
     async label(member, key, value) {
       const peerId = await find(cell(), parts, member)
@@ -80,11 +79,6 @@ export function createCellOperations(parts: CellParts): CellOperations {
 async function listMembers(cell: CellService, { pins }: CellParts, stale: boolean): ReturnType<CellService['members']> {
   const [rows, hidden] = [await cell.members({ stale }), await pins?.countHidden?.()]
   return rows.map((row) => ({ ...row, copies: Math.max(0, row.copies - (hidden?.byHolder.get(row.peerId) ?? 0)) }))
-}
-
-function outdatedPeers({ membership, network }: CellParts): GrantDocument['needUpgrade'] {
-  const outdated = membership.members().filter(({ peerId }) => isOutdated(network.status(peerId)?.heads))
-  return outdated.map(({ peerId, name }) => ({ peerId, name }))
 }
 
 /** Returns one summary if this node has a cell, and none otherwise. */

@@ -111,9 +111,6 @@ export type CellSummary = z.output<typeof cellSummary>
 export const grantDocument = member
   .extend({
     right: z.literal('issue'),
-    needUpgrade: z
-      .array(member)
-      .describe('Connected nodes of an earlier release, which refuse the nodes that this member admits'),
   })
   .meta({ id: 'GrantDocument' })
 export type GrantDocument = z.output<typeof grantDocument>

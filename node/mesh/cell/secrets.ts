@@ -1,9 +1,8 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { randomBytes } from 'node:crypto'
 import { members, requestOf, type Draft } from '../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
-import type { Log } from '../../base/telemetry/log.ts'
 import {
   areTheMembers,
   holdsSecrets,
@@ -29,9 +28,8 @@ export function secretsOf({
   cellState,
   membership,
   privateKey,
-  log,
-}: Pick<EarlyContext, 'cellState' | 'membership' | 'privateKey' | 'log'>): CellSecrets {
-  return new CellSecrets(cellState!, membership.self.peerId, privateKey, log.forComponent('kairos:cell'))
+}: Pick<EarlyContext, 'cellState' | 'membership' | 'privateKey'>): CellSecrets {
+  return new CellSecrets(cellState!, membership.self.peerId, privateKey)
 }
 
 /** Gives a member's new key the boxes of its former one, which stay so that the cell replaces its secret before it seals more. */
@@ -54,14 +52,12 @@ export class CellSecrets {
   readonly #cell: CellState
   readonly #self: string
   readonly #privateKey: Ed25519PrivateKey
-  readonly #log: Pick<Log, 'warn'>
   #later: readonly Uint8Array[] = []
 
-  constructor(cell: CellState, self: string, privateKey: Ed25519PrivateKey, log: Pick<Log, 'warn'>) {
+  constructor(cell: CellState, self: string, privateKey: Ed25519PrivateKey) {
     this.#cell = cell
     this.#self = self
     this.#privateKey = privateKey
-    this.#log = log
   }
 
   /** The box opens on every member, and only for the same purpose. @throws {CodedError} E_NAME_KEY */
@@ -85,30 +81,19 @@ export class CellSecrets {
     return this.#later
   }
 
-  /** Returns a secret that no removed member knows, unless a member's release can use only the first secret. */
+  /** Returns a secret that no removed member knows. */
   async forSealing(): Promise<Uint8Array> {
     // This node may not have applied a removal yet.
     await this.#cell.read()
     await this.all()
-    try {
-      while (this.#isOutdated()) await this.#replace()
-    } catch (error) {
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED' || this.#wasReplaced()) throw error
-      this.#log.warn(
-        'the cell keeps a secret that a removed member may know; upgrade all members and repeat the command',
-        {
-          reason: messageOf(error),
-        },
-      )
-    }
+    while (this.#isExposed()) await this.#replace()
     return this.#opened()[0]!
   }
 
   /** Gives the secret to new members, and drops what was sealed for those that have gone. */
   async share(): Promise<void> {
     if (!holdsSecrets(this.#cell.tree, this.#self)) return
-    // The first replacement ends the way back to earlier releases, so it waits until something is sealed.
-    if (this.#wasReplaced() && this.#isOutdated()) await this.#replace()
+    if (this.#isExposed()) await this.#replace()
     const sealed = new Set(secrets.keys(this.#cell.tree))
     const there = new Set(this.#members())
     const come = [...there.difference(sealed)]
@@ -126,8 +111,8 @@ export class CellSecrets {
     return newestSecrets.use(this.#cell.tree).keys > 0
   }
 
-  /** The state does not record who has had the first secret, so every removed member counts. */
-  #isOutdated(): boolean {
+  /** Whether a removed member may know the secret. The state does not record who has had the first secret, so every removed member counts. */
+  #isExposed(): boolean {
     const { tree } = this.#cell
     if (this.#wasReplaced()) return !areTheMembers(tree, newestSecrets.keys(tree))
     return members(tree).some(({ status }) => status === 'removed')

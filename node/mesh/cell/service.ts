@@ -39,7 +39,7 @@ import { StateView } from './state/state-view.ts'
 import type { CellService } from './types.ts'
 import { CellAdmin } from './admin.ts'
 import { cellStreams, createTransport } from './transport.ts'
-import { DEFAULT_VOTERS, heirsOfVotes, voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
+import { DEFAULT_VOTERS, heirsOfVotes, voterLimitOf } from './members/voter-limit.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 
 /** Requests wait this long for a new member to join its cell. It asks twice a second. */
@@ -107,7 +107,7 @@ export class NodeCell implements CellService {
       nameOf: (peerId) => membership.member(peerId)?.name,
     })
     this.#memberDialer = createMemberDialer({ ...init, members: () => this.#peers.others() })
-    this.roster = new CellRoster({ ...init, state: this.state, versions: this.#versions, log: this.#log })
+    this.roster = new CellRoster({ ...init, state: this.state, log: this.#log })
     this.#sleepMark = new SleepMark(init)
     this.#removals = new Removals({
       ...init,
@@ -277,7 +277,7 @@ export class NodeCell implements CellService {
   readonly snapshot: CellService['snapshot'] = () => this.#admin.snapshot()
   readonly defragment: CellService['defragment'] = () => this.#admin.defragment()
   readonly remove: CellService['remove'] = (...removal) => this.#removals.remove(...removal)
-  readonly requireRoster: CellService['requireRoster'] = () => this.#removals.requireRoster()
+  readonly requireRoster: CellService['requireRoster'] = () => this.roster.start()
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
   readonly requireMayLeave: CellService['requireMayLeave'] = () => this.#removals.requireMayLeave()
   readonly leave: CellService['leave'] = () => this.#removals.leave()
@@ -373,7 +373,7 @@ export class NodeCell implements CellService {
     if (isRestored) cell.snapshot().catch(() => undefined)
     this.#problem = undefined
     this.generations.changed()
-    this.#init.onRecord(cellRecord(this.state, this.#commands, peerId, (version) => this.#versions.below(version)))
+    this.#init.onRecord(cellRecord(this.state, this.#commands, peerId))
     this.#sleepMark.follow(this.#machine.tree)
   }
 
@@ -388,7 +388,7 @@ export class NodeCell implements CellService {
 
   /** Without summaries only the reports of voters count, so there every member gets a vote by default. */
   #defaultVoters(): number | undefined {
-    return this.#hasSummaries && !this.#versions.hasAnnouncedBelow(voterLimitSet.since) ? DEFAULT_VOTERS : undefined
+    return this.#hasSummaries ? DEFAULT_VOTERS : undefined
   }
 
   /** Asks to join again. That appends an entry, which makes the leader discover where this member's log really ends. */

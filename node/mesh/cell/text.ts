@@ -131,11 +131,8 @@ export function removalText({ peerId, name, advice = [] }: RemovalDocument): str
   return [removed, ...advice].map((line) => printable(line)).join('\n')
 }
 
-export function grantText({ name, needUpgrade }: GrantDocument): string {
-  const granted = printable(`${name} has the right issue and may invite`)
-  if (needUpgrade.length === 0) return granted
-  const outdated = needUpgrade.map((node) => node.name).join(', ')
-  return `${granted}\n${printable(`These nodes need an upgrade before they accept whom ${name} admits: ${outdated}`)}`
+export function grantText({ name }: GrantDocument): string {
+  return printable(`${name} has the right issue and may invite`)
 }
 
 export function drainText({ name, draining, copies }: DrainDocument): string {

@@ -55,9 +55,9 @@ export interface CellService extends Service {
    * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_TIMEOUT
    */
   remove(peerId: string, reason: string, parting?: Parting, hooks?: RemovalHooks): Promise<void>
-  /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_OUTDATED */
+  /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN */
   requireRoster(): Promise<void>
-  /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
+  /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN */
   grant(peerId: string): Promise<void>
   /** Checks that the cell can do without this node's vote now. @throws CodedError E_NO_QUORUM, E_MEMBER_LAST, E_MEMBER_NEEDED */
   requireMayLeave(): Promise<void>
@@ -75,7 +75,7 @@ export interface CellService extends Service {
    * @throws CodedError as setLabel
    */
   drain(peerId: string, on: boolean): Promise<void>
-  /** Marks a member as one that sleeps, or as always on. @throws CodedError as remove, E_MEMBER_OUTDATED and E_TIMEOUT */
+  /** Marks a member as one that sleeps, or as always on. @throws CodedError as remove, and E_TIMEOUT */
   setSleeps(peerId: string, on: boolean): Promise<void>
   /** Hooks for changes of leader, configuration or members, and for each flush of the log. */
   readonly observe: {
@@ -145,15 +145,15 @@ export interface CellOperations {
    * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST; E_INVALID_INPUT for this node, which must use `leave`
    */
   remove(member: string, reason: string, isStolen?: boolean): Promise<RemovalDocument>
-  /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
+  /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN */
   grant(member: string): Promise<GrantDocument>
   /** @param value - null drops the label */
   label(member: string, key: string, value: string | null): Promise<LabelDocument>
   /** Starts or stops draining a member. A draining member gets no new copies, and its copies move elsewhere. */
   drain(member: string, on: boolean): Promise<DrainDocument>
-  /** A member that sleeps keeps copies, but has no vote. @throws {CodedError} also E_MEMBER_LAST, E_MEMBER_OUTDATED */
+  /** A member that sleeps keeps copies, but has no vote. @throws {CodedError} also E_MEMBER_LAST */
   setSleeps(member: string, on: boolean): Promise<SleepsDocument>
-  /** Sets how many members may vote. @throws {CodedError} also E_MEMBER_OUTDATED */
+  /** Sets how many members may vote. */
   limitVoters(most: number): Promise<{ most: number; voters: number }>
   /** @param to - by default the most up-to-date voter */
   transfer(to?: string): Promise<LeaderDocument>

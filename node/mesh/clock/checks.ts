@@ -44,8 +44,6 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
     )
   // A node in low power measures only once a minute, so it is usually in holdover.
   if (reading.state === 'in step' || (isLowPower && reading.boundMs < LOW_POWER_BOUND_MS)) return good(check, summary)
-  if (namesOf('unsupported') !== '')
-    return warning(check, `${summary}; these validators have no mesh clock: ${namesOf('unsupported')}`, 'Upgrade them.')
   const silent = namesOf('silent') === '' ? '' : `; no answer from ${namesOf('silent')}`
   return warning(
     check,

@@ -57,7 +57,7 @@ function sourcesText(sources: readonly TimeSource[]): string {
   const rows = sources.map(({ name, cell, state, via, offsetMs, delayMs, hostAheadMs }) => [
     name,
     cell,
-    state === 'unsupported' ? 'needs an upgrade' : state,
+    state,
     offsetMs === null ? '' : aheadOrBehind(offsetMs),
     delayMs === null ? '' : `${msText(delayMs)} by ${via}`,
     hostAheadMs === null ? '' : aheadOrBehind(hostAheadMs),

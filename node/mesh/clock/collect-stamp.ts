@@ -6,7 +6,6 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { peerIdOf, peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import { TimeLink, type SignedTime } from '../../../protocols/time/index.ts'
-import { isOutdated } from '../cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { clock } from './feature.ts'
 import { signTime } from './service.ts'
@@ -51,13 +50,10 @@ export async function collectStamp(
 }
 
 /** @param missing - the peer ids of the validators that did not sign */
-export function tooFewSigned({ membership, network }: NodeContext, percent: number, missing: string[]): CodedError {
+export function tooFewSigned({ membership }: NodeContext, percent: number, missing: string[]): CodedError {
   const namesOf = (peerIds: string[]): string => peerIds.map((id) => membership.member(id)?.name || id).join(', ')
-  const outdated = missing.filter((peerId) => isOutdated(network.status(peerId)?.heads))
   const hint =
-    outdated.length === 0
-      ? '`kairos time sources` shows which validators are silent or still listening; one whose clock is unconfirmed signs nothing'
-      : `upgrade ${namesOf(outdated)}: an earlier release cannot sign time stamps`
+    '`kairos time sources` shows which validators are silent or still listening; one whose clock is unconfirmed signs nothing'
   const message = `only ${percent} % of the voting power signed, and a stamp needs more than two thirds`
   return new CodedError('E_STAMP_QUORUM', `${message}; missing: ${namesOf(missing)}`, { hint })
 }

@@ -29,7 +29,7 @@ const source = z
     peerId: z.string(),
     name: z.string(),
     cell: z.string(),
-    state: z.enum(['in step', 'listening', 'silent', 'unsupported']).describe('`unsupported` is an earlier release'),
+    state: z.enum(['in step', 'listening', 'silent']),
     via: z.enum(['stream', 'udp']).nullable(),
     offsetMs: msOrNull.describe('How far its mesh time is ahead of ours'),
     delayMs: msOrNull.describe('The shortest round trip of the last burst'),

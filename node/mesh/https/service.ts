@@ -106,7 +106,7 @@ export function create(node: NodeContext, config: HttpsConfig): RunningFeature<H
   }
 }
 
-/** Released versions accepted such an address without a certificate, so the node still starts with it. */
+/** A stored configuration may have such an address without a certificate, so the node starts with it. */
 function checkListeners({ config: { network, api } }: NodeContext, { url }: HttpsConfig): Finding[] {
   const addresses = network.listen.filter(isSecureAddress)
   if (addresses.length === 0 || url !== undefined || api.tls !== undefined) return []

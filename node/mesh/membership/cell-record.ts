@@ -9,10 +9,8 @@ export interface CellRecord {
   isCommitted(certificate: Certificate): boolean
   /** Whether the cell has granted this node the right `issue`. */
   isGranted(peerId: string): boolean
-  /** Asks the cell to grant this node the right `issue`. @throws {CodedError} E_NO_QUORUM, E_MEMBER_OUTDATED */
+  /** Asks the cell to grant this node the right `issue`. @throws {CodedError} E_NO_QUORUM */
   grantSelf(): Promise<void>
-  /** @throws {CodedError} E_MEMBER_OUTDATED, naming the members that cannot serve a limited light node */
-  requireLimits(): Promise<void>
   /** The member whose successor the ticket invites. The joiner may ask for that member's name. */
   findPredecessor?(ticket: Ticket): string | undefined
   /** The bytes that the nonce of a new ticket must end with, so that a recovery makes earlier tickets void. */

@@ -1,3 +1,5 @@
+import { someOf } from '../../base/cli/text.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
 import { formatLink, type Label } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
@@ -62,6 +64,7 @@ export function create(node: NodeContext): RunningFeature {
       ...checkExpulsion(node),
       ...checkReturn(node),
       ...checkRefusals(node),
+      ...checkReleases(node),
     ],
     warnings: () =>
       listRefusals(node)
@@ -117,4 +120,10 @@ async function inviteWithFolder(
   const role = as ?? 'writer'
   const named = await feature.inviteToFolder!(node, { folder, as: role, phone }, issue, signal)
   return { document: document!, folder: { ...named, as: role } }
+}
+
+function checkReleases({ membership }: NodeContext): Finding[] {
+  const names = someOf(membership.listUnsupported().map(({ name }) => name))
+  if (names === '') return []
+  return [warning('releases', `this node refuses members whose release is too old: ${names}`, `upgrade ${names}`)]
 }

@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { grantees, memberSleeps, rosterGrant, seats } from '../../../consensus/cell-state/index.ts'
+import { grantees, memberSleeps, seats } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
   MAX_ADDRESS_CHARS,
@@ -13,7 +13,6 @@ import {
   type Right,
 } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { someOf } from '../../base/cli/text.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import {
@@ -34,8 +33,6 @@ import type { InviteDocument, InviteRequest } from './routes.ts'
 import { chooseRoutes, MAX_HELPERS, mixFamilies, takeTurns, type Helper, type RouteChoice } from './ticket-routes.ts'
 import { countUsesLeft, ticketId } from './tickets/open-tickets.ts'
 
-const MAX_NAMED = 8
-
 type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'chain' | 'clock'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
@@ -54,8 +51,7 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
     checkpoint: await checkpointFor(node),
   })
   if (cell !== self.cell && !node.membership.hasChainFor({ role, cell, rights })) requireFound(node, document.ticket)
-  const refusals = (limit && outdatedAdvice(node)) ?? foundAdvice(node, { role, cell, rights })
-  const advice = refusals ?? addressAdvice(scope, node.config.network, true)
+  const advice = addressAdvice(scope, node.config.network, true)
   const [ticket, now] = [parseTicket(document.ticket), node.clock.now()]
   await node.membership.issued.add(ticket, now, (one) => countUsesLeft(node.cellState!.tree, one, now) > 0)
   const leftOut = through === undefined ? findLeftOut(node, ticket.addresses) : []
@@ -63,7 +59,7 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
     ...document,
     id: ticketId(ticket.nonce),
     addresses: routesOf(ticket),
-    ...(refusals === undefined && scope === 'lan' && { lanOnly: true }),
+    ...(scope === 'lan' && { lanOnly: true }),
     ...(leftOut.length > 0 && { leftOut }),
     ...(request.sleeps ? { sleeps: true } : isOwnFull && twoVotersAdvice(node, document.uses)),
     ...(advice === undefined ? {} : { warning: advice }),
@@ -126,43 +122,6 @@ async function checkpointFor({ chain, membership }: Inviter): Promise<string | u
   const isYoung = time - membership.genesis.created < policy.trustingMs / 4
   const isWhole = recovery === undefined && (chain.keep === 0 || height <= chain.keep)
   return isYoung && isWhole ? undefined : chain.trust.checkpoint()
-}
-
-/** The release that brought this version of the chain also brought limited members. */
-const LIMITS_CHAIN_VERSION = 3
-
-/** An earlier release refuses the certificate of a limited member. Only the inviter's own full nodes are indispensable. */
-function outdatedAdvice({ membership }: Inviter): InviteDocument['warning'] {
-  const outdated = membership.members().filter(({ peerId }) => membership.isOutdated(peerId, LIMITS_CHAIN_VERSION))
-  if (outdated.length === 0) return undefined
-  const names =
-    outdated
-      .slice(0, MAX_NAMED)
-      .map(({ name }) => name)
-      .join(', ') + (outdated.length > MAX_NAMED ? ' and others' : '')
-  return {
-    message: `${names} cannot enforce limits, and will refuse to connect to the new node`,
-    remedy: `upgrade ${names}`,
-  }
-}
-
-/** Earlier releases know the right `found` only from the genesis and from certificates. */
-function foundAdvice({ membership, network }: Inviter, grant: Grant): InviteDocument['warning'] {
-  const needsFound = grant.cell !== membership.self.cell || grant.rights.includes('found')
-  if (!needsFound || membership.hasChainFor(grant)) return undefined
-  const isOutdated = ({ peerId }: Member): boolean => {
-    const heads = network.status(peerId)?.heads
-    return heads !== undefined && !(Number(heads['commands']) >= rosterGrant.since)
-  }
-  const names = membership
-    .members()
-    .filter(isOutdated)
-    .map(({ name }) => name)
-  if (names.length === 0) return undefined
-  return {
-    message: `${someOf(names)} cannot verify the right found of this node, and will refuse to connect to the new node`,
-    remedy: `upgrade ${someOf(names)}`,
-  }
 }
 
 /** The check of `kairos doctor`: from where can other nodes reach this one, directly or through a member? */

@@ -9,6 +9,7 @@ import {
   brokenBy,
   CHAIN_VERSION,
   checkChain,
+  checkChainVersion,
   checkVersion,
   decodeTicket,
   formatTicket,
@@ -140,6 +141,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #admitted = new AdmittedPeers()
   /** The peers that knew an older version of the chain when they were last admitted, with that version, oldest first. */
   readonly #outdated = new Map<string, number>()
+  readonly #unsupported = new Map<string, Member>()
   /** The version of the chain that its current policy needs. */
   #neededVersion = 1
 
@@ -338,11 +340,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (isGrantable && !this.#authority.allows(this.#chain, grant) && record?.isGranted(this.self.peerId) === false)
       await record.grantSelf()
     this.#authority.requireToGive(grant)
-    if (grant.allow !== undefined) await record?.requireLimits()
     return mark
   }
 
-  /** Whether this node can give this by its own certificates, as all releases expect. */
+  /** Whether this node can give this by its own certificates, without a grant of its cell. */
   hasChainFor(grant: Grant): boolean {
     return this.#authority.allows(this.#chain, grant)
   }
@@ -353,10 +354,16 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return (known ?? CHAIN_VERSION) < chainVersion
   }
 
-  /** An earlier release cannot follow a newer chain, and would ban its peers for reports that it cannot read. */
-  #requireToFollow({ chainVersion = 1 }: Hello): void {
-    if (chainVersion < Math.max(this.genesis.version, this.#neededVersion))
-      throw refuse('E_VERSION_UNSUPPORTED', 'the peer runs a release that cannot follow the chain of this mesh')
+  /** The members that were refused for their release, and have not been admitted since. */
+  listUnsupported(): Member[] {
+    return [...this.#unsupported.values()].filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
+  }
+
+  /** Only a proven member is remembered, so that no stranger can put a name into the findings of `doctor`. */
+  #requireToFollow(hello: Hello, member: Member): void {
+    if (this.#unsupported.size < MAX_OUTDATED) this.#unsupported.set(member.peerId, member)
+    checkChainVersion(hello, member.name, this.#neededVersion)
+    this.#unsupported.delete(member.peerId)
   }
 
   #noteVersion(peerId: string, { chainVersion = 1 }: Hello): void {
@@ -391,14 +398,14 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     // A founder redeems a ticket only with its own cell, after it has left or was away for too long.
     if (ticket === undefined || (founder !== undefined && this.verifier.roster?.entry(peerId) === undefined)) {
       const member = await this.#verify(remote, hello)
-      this.#requireToFollow(hello)
+      this.#requireToFollow(hello, this.names.renamed(member))
       // Who may be among the missing revocations is known only when the network is.
       if (this.#awaitsNetwork && this.revocations?.gaps().length) await soon(this.#network.promise)
       if (this.revocations?.isUncertain(member)) throw refuse('E_ADMISSION_UNAVAILABLE', 'revocations are missing')
       return { member, ...optionalExpiry(chain) }
     }
     requireGoodStatus(this.verifier, peerId, chain)
-    this.#requireToFollow(hello)
+    checkChainVersion(hello, hello.name, this.#neededVersion)
     if (founder !== undefined && (founder.role !== ticket.role || founder.cell !== ticket.cell))
       throw refuse('E_TICKET_RIGHTS', 'a founder keeps the role and the cell that the genesis gives it')
     const issued = await this.#redeem(ticket, remote, { ...hello, name: founder?.name ?? hello.name })

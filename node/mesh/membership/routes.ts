@@ -92,7 +92,7 @@ const ticketList = z
   .object({
     tickets: z.array(ticketRow),
     gaps: z
-      .array(z.object({ name: z.string(), reason: z.enum(['silent', 'outdated', 'too-many']) }))
+      .array(z.object({ name: z.string(), reason: z.enum(['silent', 'too-many']) }))
       .describe('The nodes whose tickets the list may lack'),
     stale: staleMark,
   })

@@ -106,7 +106,6 @@ function columns(peer: PeerRow): string[] {
     peer.roundTripMs?.toFixed(1) ?? '-',
     peer.score.toFixed(1),
     peer.reportAgeSeconds === null ? '-' : `${humanDuration(peer.reportAgeSeconds)} ago`,
-    // A node of an older release reports neither the link nor the reachability.
     peer.link ?? '-',
     peer.connected ? (peer.reachability ?? 'unknown') : '-',
     ...[peer.receivedBytes, peer.sentBytes].map((bytes) => (bytes === undefined ? '-' : humanSize(bytes))),

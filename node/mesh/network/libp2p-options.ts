@@ -73,7 +73,7 @@ export function baseServices() {
   return {
     identify: identify({ maxMessageSize: 8192, timeout: 5000, maxInboundStreams: 1 }),
     identifyPush: identifyPush({ maxMessageSize: 8192, concurrency: 8, debounce: 1000 }),
-    // Nodes of the first release take a refused ping for a dead peer; the DHT and people ping, too.
+    // The DHT and people may ping at the same time, and a refused ping looks like a dead peer.
     ping: ping({ maxInboundStreams: 8, maxOutboundStreams: 8 }),
   }
 }

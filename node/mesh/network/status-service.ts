@@ -42,7 +42,7 @@ export class StatusService implements Service {
   /** When each connection was last heard. Two machines with one key appear as one peer on two connections. */
   readonly #heardMs = new WeakMap<Connection, number>()
   readonly #asking = new WeakSet<Connection>()
-  readonly #outdated = new WeakSet<Connection>()
+  readonly #askAgain = new WeakSet<Connection>()
   readonly #twins = new TwinWatch()
   readonly #stopped = new AbortController()
   #task: Task | undefined
@@ -97,7 +97,7 @@ export class StatusService implements Service {
   #refresh(connections: readonly Connection[]): void {
     for (const connection of connections) {
       // An exchange that is under way has sent the old status.
-      if (this.#asking.has(connection)) this.#outdated.add(connection)
+      if (this.#asking.has(connection)) this.#askAgain.add(connection)
       else void this.#ask(connection)
     }
   }
@@ -151,7 +151,7 @@ export class StatusService implements Service {
     } finally {
       this.#asking.delete(connection)
     }
-    if (this.#outdated.delete(connection) && !this.#stopped.signal.aborted) await this.#ask(connection)
+    if (this.#askAgain.delete(connection) && !this.#stopped.signal.aborted) await this.#ask(connection)
   }
 
   async #answer(stream: Stream, connection: Connection): Promise<void> {

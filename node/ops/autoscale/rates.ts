@@ -35,7 +35,7 @@ export class Rates {
     const lights = network.libp2p
       .getPeers()
       .filter((peer) => isOfCell(membership, peer, ['light']) && holds(membership.limitOf(peer), ['content.read']))
-    // A node that does not answer, such as one of an earlier release, is left out.
+    // A node that does not answer is left out.
     await Promise.allSettled(
       lights.map(async (peer) => {
         const rows = query(

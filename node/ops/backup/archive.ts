@@ -4,7 +4,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
 import { damaged, decodeFrames, SIGNATURE_DOMAIN, type Frame, type Row } from './frames.ts'
 
-const FORMAT = 2
+export const FORMAT = 2
 const count = z.int().min(0)
 
 const headerSchema = z.object({

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { entries, neededVersion, pinCount, root, type Tree } from '../../../consensus/cell-state/index.ts'
+import { entries, pinCount, root, type Tree } from '../../../consensus/cell-state/index.ts'
 import { KeyView } from '../../../consensus/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -8,7 +8,7 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { genesisText } from '../../mesh/membership/index.ts'
 import { openedAt } from '../../base/storage/database.ts'
 import { readOptional } from '../../base/storage/files.ts'
-import { fileRow, jsonFrame, type Header, type Summary } from './archive.ts'
+import { FORMAT, fileRow, jsonFrame, type Header, type Summary } from './archive.ts'
 import { withoutSecrets } from './config-file.ts'
 import { encodeFrames, framesOf, RECORDED, type Frame, type Row } from './frames.ts'
 import { pinnedBlocks } from './pinned-blocks.ts'
@@ -79,8 +79,7 @@ function headerOf(
   // A restore compares the name with the configuration, which a renaming does not change.
   const name = membership.certifiedNameOf(peerId)!
   return {
-    // Earlier releases refuse format 2. They would restore deleted keys, or misread other parts of this state.
-    format: neededVersion(tree) === 0 ? 1 : 2,
+    format: FORMAT,
     created: new Date(clock.now()).toISOString(),
     release: version().version,
     meshId: membership.meshId,

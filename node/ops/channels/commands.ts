@@ -16,7 +16,7 @@ export const channelSet = defineCommand({
   apply: (draft, { key, text }) => (text === null ? channelMap.delete(draft, key) : channelMap.set(draft, key, text)),
 })
 
-/** An earlier release would overlook a WhatsApp channel and lose its messages, so the cell keeps such releases out. */
+/** A member without version 6 would overlook a WhatsApp channel, so the state records that version. */
 export const whatsappSet = defineCommand({
   type: 'channel-set-whatsapp',
   since: 6,

@@ -45,7 +45,6 @@ export async function alertsOf(
     const isRecent = quietMs !== null && quietMs < QUIET_MS
     return isRecent ? missing(`a critical alert was firing on ${name} less than five minutes ago`) : []
   } catch (error) {
-    // A node of an earlier release has no alerts.
-    return codeOf(error) === 'E_QUERY_UNKNOWN' ? [] : missing(`${name} did not tell its alerts (${codeOf(error)})`)
+    return missing(`${name} did not tell its alerts (${codeOf(error)})`)
   }
 }

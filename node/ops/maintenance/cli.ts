@@ -6,7 +6,6 @@ import { nodeWordPairs, readBounded, trustFlags, type TrustFlags } from '../../m
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../../base/cli/program.ts'
-import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { askWithout, proveStable, releaseStop, showStable, type StableDocument } from './routes.ts'
@@ -63,12 +62,7 @@ function registerRelease(stable: Command, io: Io): void {
     .command('release <node>')
     .description('give back the lease of a node that will not be stopped after all')
     .action(async (peer: string) => {
-      const document = await createClient(io)
-        .ask(releaseStop, { peer })
-        .catch(async (error: unknown) => {
-          const source = await releasedSource(io, error)
-          return (await import('./stop.ts')).releaseLease(source, peer)
-        })
+      const document = await createClient(io).ask(releaseStop, { peer })
       const { name, hadLease } = document
       await io.document(document, () => printable(hadLease ? `the lease of ${name} has ended` : `${name} has no lease`))
     })
@@ -110,27 +104,9 @@ async function ask(io: Io, { without, allowPause, dryRun, output, from }: Flags)
   const client = createClient(io)
   if (without !== undefined) {
     const question = { peer: without, allowPause: allowPause === true, dryRun: dryRun === true }
-    const document = await client.ask(askWithout, question).catch((error: unknown) =>
-      withOrderlyEnd(io, async (ending) => {
-        const source = await releasedSource(ending, error)
-        return (await import('./stop.ts')).askToStop(source, question)
-      }),
-    )
-    return { document }
+    return { document: await client.ask(askWithout, question) }
   }
-  const document = await client.ask(showStable).catch(async (error: unknown) => {
-    const source = await releasedSource(io, error)
-    if (output === undefined) return (await import('./api-source.ts')).unsignedStability(source)
-    throw new CodedError('E_MEMBER_OUTDATED', 'this node runs a release that signs no statements', {
-      hint: 'upgrade it, or ask an upgraded node',
-    })
-  })
+  const document = await client.ask(showStable)
   if (output === undefined || !document.isStable) return { document }
   return { document, proof: await buffer(client.bytes(proveStable, { from })) }
-}
-
-/** During an upgrade the new program is installed while the released node still runs. @throws any other error again */
-async function releasedSource(io: Io, error: unknown) {
-  if (codeOf(error) !== 'E_NO_ROUTE') throw error
-  return (await import('./api-source.ts')).apiSource(io)
 }

@@ -13,8 +13,6 @@ import { survey } from './survey.ts'
 import { checkStatements } from './verify.ts'
 
 const STATEMENT_TIMEOUT_MS = 25_000
-/** These codes show that a member is away or has not been upgraded. After any other, its cell may still be at work. */
-const CANNOT_SIGN = ['E_QUERY_UNKNOWN', 'E_PEER_UNREACHABLE']
 
 const base64 = z.base64().transform((text) => Buffer.from(text, 'base64'))
 const answer = z.object({ body: base64, signature: base64 })
@@ -55,7 +53,8 @@ export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortS
         failures.push('E_STABLE_FILE')
       }
       const report = reportByStatus(await survey(nodeSource(node, signal), (other) => other === cell), cell)
-      const failure = failures.find((code) => !CANNOT_SIGN.includes(code))
+      // The report names the members that are away. After any other failure, the cell may still be at work.
+      const failure = failures.find((code) => code !== 'E_PEER_UNREACHABLE')
       if (failure !== undefined)
         report.missing.push({ check: 'cell', message: `no member gave a statement (${failure})` })
       return { ...report, signer: null }
@@ -63,7 +62,7 @@ export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortS
   )
 }
 
-/** @throws {CodedError} E_NOT_STABLE, E_MEMBER_OUTDATED */
+/** @throws {CodedError} E_NOT_STABLE */
 export async function proofOf(
   node: NodeContext,
   cells: readonly Gathered[],
@@ -75,8 +74,8 @@ export async function proofOf(
         hint: '`kairos stable --wait` waits until it is',
       })
     if (signed !== undefined) return signed
-    throw new CodedError('E_MEMBER_OUTDATED', `no member of cell ${cell} can sign a statement`, {
-      hint: 'upgrade at least one of its full nodes',
+    throw new CodedError('E_NOT_STABLE', `no member of cell ${cell} has signed a statement`, {
+      hint: 'check that this node reaches a full node of that cell, and try again',
     })
   })
   const epoch = await node.chain.exportEpoch('latest', from)

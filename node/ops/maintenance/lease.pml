@@ -85,7 +85,7 @@ inline write(c) { /* fair step: c < CALLERS */
   relies[c] = (purpose[c] == renew && !outdated[c]); at[c] = rereading
 }
 
-/* This read finds another lease only if a node of an earlier release wrote one, and those are not modelled. */
+/* This read finds another lease only if a caller has outlasted its turn, which is not modelled. */
 inline reread(c) { /* fair step: c < CALLERS */
   at[c] == rereading -> at[c] = leaving
 }

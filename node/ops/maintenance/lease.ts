@@ -1,8 +1,7 @@
 import { labelsOf, type Tree } from '../../../consensus/cell-state/index.ts'
 
 /**
- * The lease is a label of the member and not a command of its own, because it must work while released nodes are still
- * in the cell. Its value is `END/UPTIME`: when it ends, and how many seconds the member had run when it was taken.
+ * The lease is a label of the member. Its value is `END/UPTIME`: when it ends, and how many seconds the member had run when it was taken.
  */
 export const LEASE_LABEL = 'stopping'
 export const LEASE_MS = 600_000

@@ -36,7 +36,7 @@ export async function readLeases(source: Source, members: readonly Member[]) {
 
 /** A member that is still away stays off the chain, so that the chain does not wait for it. */
 export async function endLease(source: Source, peerId: string, isRunning: boolean): Promise<void> {
-  if (isRunning) await source.unlist?.(peerId, 0)
+  if (isRunning) await source.unlist(peerId, 0)
   await source.label(peerId, LEASE_LABEL, null)
 }
 
@@ -92,7 +92,7 @@ export async function takeLease(source: Source, node: SurveyedNode): Promise<Acq
     const startedAt = Math.max(node.status?.startedAt ?? now, knownStart)
     const text = leaseText({ untilMs, uptimeMs: Math.max(0, now - startedAt) })
     await source.label(peerId, LEASE_LABEL, text)
-    // Released nodes take no turns. They also write and then read, so at least one of two callers sees the other.
+    // A stalled caller may outlast its turn. Each writes and then reads, so at least one of two callers sees the other.
     const missing = leaseObstacles(holdersAmong(await source.members()), node)
     if (missing.length > 0 && earlier === undefined) await source.label(peerId, LEASE_LABEL, null)
     const withdraw = async () => earlier ?? endLeaseIf(source, peerId, text, true)
@@ -101,7 +101,7 @@ export async function takeLease(source: Source, node: SurveyedNode): Promise<Acq
   return taken ?? [{ check: 'lease', message: 'another caller is taking or ending a lease; ask again' }]
 }
 
-/** `kairos stable release` or a released node may have removed the lease while the caller was still checking. */
+/** `kairos stable release` may have removed the lease while the caller was still checking. */
 export function checkLease({ members, cellProblem }: Survey, node: SurveyedNode): Missing[] {
   if (cellProblem !== undefined || holdersAmong(members).some(({ peerId }) => peerId === node.peerId)) return []
   return [{ check: 'lease', message: `the lease of ${node.name} was ended during the checks; ask again` }]
@@ -121,7 +121,7 @@ export function isStillOwn(
 /** Moves the node's vote to the other members of its cell, and waits until the chain no longer needs it. */
 export async function handOver(source: Source, { chain }: Survey, node: SurveyedNode): Promise<void> {
   const { epochMs } = chain.policy
-  await source.unlist?.(node.peerId, chain.height + Math.ceil(LEASE_MS / epochMs) + HAND_OVER_EPOCHS)
+  await source.unlist(node.peerId, chain.height + Math.ceil(LEASE_MS / epochMs) + HAND_OVER_EPOCHS)
   const deadline =
     performance.now() + Math.min(LEASE_MS / 4, Math.max(MIN_HAND_OVER_MS, HAND_OVER_EPOCHS * pulseMs(chain.policy)))
   let view = await source.validators()

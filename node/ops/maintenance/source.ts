@@ -9,7 +9,7 @@ export type Member = Pick<CellMemberRow, 'peerId' | 'name' | 'counts' | 'copies'
 export type Powers = readonly { peerId: string; power: number }[]
 
 export interface Chain extends ValidatorsDocument {
-  /** What the own cell has agreed and the chain may not have yet. Only an upgraded member knows this. */
+  /** What the own cell has agreed and the chain may not have yet. Only a full node knows this. */
   pending?: {
     /** The validator sets that the cell's attestations will bring about. */
     sets: Powers[]
@@ -25,10 +25,7 @@ interface PinPage {
   limit: number
 }
 
-/**
- * What the checks read. Released nodes offer all of it through their API, so the command line can run the same checks
- * when the node that it asks has not been upgraded yet.
- */
+/** What the checks read. */
 export interface Source {
   readonly self: { peerId: string; name: string; cell: string; role: string }
   readonly signal: AbortSignal
@@ -43,8 +40,8 @@ export interface Source {
   pins(page: PinPage): Promise<{ pins: PinDocument[]; next: string | null }>
   pinStatuses(page: PinPage): Promise<{ statuses: PinStatusDocument[]; next: string | null }>
   label(peerId: string, key: string, value: string | null): Promise<unknown>
-  /** Leaves a member out of what the cell attests to the chain before that epoch. Only an upgraded node can do this. */
-  unlist?(peerId: string, untilHeight: number): Promise<unknown>
+  /** Leaves a member out of what the cell attests to the chain before that epoch. */
+  unlist(peerId: string, untilHeight: number): Promise<unknown>
 }
 
 /** A peer's text is shortened, so that it fits into a statement. */

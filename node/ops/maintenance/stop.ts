@@ -42,17 +42,14 @@ async function askInOwnCell(source: Source, found: Survey, node: SurveyedNode, i
   const holders = isDryRun
     ? (await readLeases(source, found.members)).held
     : await endFinishedLeases(source, found.members)
-  const mayHandOver = canHandOver(found, node)
-  const willHandOver = mayHandOver && source.unlist !== undefined && needsHandOver(found, node)
+  const willHandOver = canHandOver(found, node) && needsHandOver(found, node)
   const obstacles: Missing[] = [
     ...leaseObstacles(holders, node),
     ...checkCell(found, node),
     ...checkChain(found, node).filter(({ isPause }) => !(willHandOver && isPause)),
     ...(await checkPins(source, found, node)),
   ]
-  const needsUpgraded = mayHandOver && source.unlist === undefined && hasVeto(found, node.peerId)
-  const advice = needsUpgraded ? ['an upgraded member can hand the vote over; ask there'] : []
-  const answer = verdict(obstacles, advice)
+  const answer = verdict(obstacles, [])
   if (!answer.isStable || isDryRun) return answer
 
   const taken = await takeLease(source, node)
@@ -69,7 +66,7 @@ async function askInOwnCell(source: Source, found: Survey, node: SurveyedNode, i
     const pinsNow = isSame || later.cellProblem !== undefined ? pins : await checkPins(source, later, node)
     last = verdict(
       [...checkLease(later, node), ...checkCell(later, node), ...checkChain(later, node), ...pinsNow],
-      [...advice, ...notes],
+      notes,
     )
     if (!last.isStable) return last
     // A lease that another caller wrote may still be withdrawn by that caller, and a finished one protects nothing.

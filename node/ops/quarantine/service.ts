@@ -84,6 +84,6 @@ function flappingFindings(node: NodeContext, warden: QuarantineController): Find
   const message = `this node keeps losing contact with ${free.map((peerId) => nameOf(node, peerId)).join(', ')}`
   const remedy = isSuspicious
     ? 'check the network of this node first, because more than a third of the cell seems to flap'
-    : 'check the link; the leader quarantines only what it sees itself, at most a third of the cell, and only once all members are upgraded'
+    : 'check the link; the leader quarantines only what it sees itself, and at most a third of the cell'
   return [warning('quarantine', message, remedy)]
 }

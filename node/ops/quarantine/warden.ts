@@ -61,10 +61,10 @@ export class QuarantineController {
     return this.#agree(requestOf(quarantineSet, { peerId, forMs: this.damping.returnsInMs(peerId, performance.now()) }))
   }
 
-  /** `doctor` explains why a member that flaps is not in quarantine, so these refusals are no failure of the task. */
+  /** `doctor` explains why a member that flaps is not in quarantine, so this refusal is no failure of the task. */
   async #agree(request: ReturnType<typeof requestOf>): Promise<void> {
     await this.#cell.submit(request).catch((error: unknown) => {
-      if (!['E_MEMBER_OUTDATED', 'E_QUARANTINE_FULL'].includes(codeOf(error))) throw error
+      if (codeOf(error) !== 'E_QUARANTINE_FULL') throw error
     })
   }
 

@@ -1,6 +1,4 @@
-import type { PeerId } from '@libp2p/interface'
 import { query, queryEach, type QueryRequest } from '../../../protocols/query/index.ts'
-import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
@@ -94,21 +92,10 @@ function peerRows(node: Node, question: Question, choice: Choice, members: reado
   const { what, params, signal, labels = [] } = question
   const asked = members.map((member) => ({ ...member, peer: peerIdOf(member.peerId) }))
   return queryEach(asked, (member) => {
-    const source = (request: QueryRequest) => answerOf(node, member.peer, request, signal)
+    const source = (request: QueryRequest) => query(node.network.libp2p, member.peer, request, { signal })
     const selection = { ...question, labels: choice.knowsLabelsOf(member) ? [] : labels }
     return isFiltered(selection) ? selectAt(source, member.name, selection) : source({ what, params })
   })
-}
-
-async function* answerOf({ network, content }: Node, peer: PeerId, request: QueryRequest, signal: AbortSignal) {
-  try {
-    yield* query(network.libp2p, peer, request, { signal })
-  } catch (error) {
-    if (request.what !== 'block' || codeOf(error) !== 'E_QUERY_UNKNOWN') throw error
-    // A node of an earlier release shows that it holds a block only by sending it.
-    const cid = String(request.params['cid'])
-    if (await content.isSentBy(peer.toString(), parseCid(cid), signal)) yield { cid }
-  }
 }
 
 async function* ownRows(operations: Operations, { membership }: Node, question: Question): AsyncGenerator<QueryRow> {

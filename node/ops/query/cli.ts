@@ -1,6 +1,6 @@
 import { MAX_NODES } from './endpoint.ts'
 import { queryMesh } from './routes.ts'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
@@ -85,13 +85,8 @@ async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Pr
   if (flags.sum) {
     const isWhole = declaredTable('queries')[what]?.cursor !== undefined && (limit ?? after) === undefined
     // Only the rows of a page name their cells.
-    const sum = (asked: Params) =>
-      new Report(io, asked).printSums(client.rows(queryMesh, { nodes: MAX_NODES, ...asked }))
-    if (!isWhole) return sum(params)
-    // A node that still runs an earlier release gives only one page, and the sum then says that it is partial.
-    return sum({ ...params, allRows: true }).catch((error: unknown) =>
-      codeOf(error) === 'E_PARAMETER' ? sum(params) : Promise.reject(error),
-    )
+    const asked = isWhole ? { ...params, allRows: true } : params
+    return new Report(io, asked).printSums(client.rows(queryMesh, { nodes: MAX_NODES, ...asked }))
   }
   const fields = columns?.map((name) => fieldNamed(what, name))
   const report = new Report(io, params)

@@ -32,7 +32,7 @@ export async function askRosters(node: Node, known: readonly Introduction[], end
   const askCell = async ([cell, ofCell]: [string, Introduction[]]): Promise<void> => {
     const asked = (ofCell.some(isConnected) ? ofCell.filter(isConnected) : ofCell).slice(0, ASKED_OF_CELL)
     const list = membersThrough(libp2p, anySignal([ended, AbortSignal.timeout(LIST_MS)]), true)
-    // The answers are merged, because a node of an earlier release lists only the members that it has met.
+    // The answers are merged, because a full node may be behind its cell.
     const errors: unknown[] = []
     const lists = await Promise.all(asked.map((one) => list(one).catch((error: unknown) => void errors.push(error))))
     members.push(

@@ -1,5 +1,5 @@
-// Conditions travel to the asked node in the topic `select` (protocols/query/spec.md). A node of an earlier release refuses
-// that topic, so the requester puts the plain question and applies the conditions itself.
+// Conditions travel to the asked node in the topic `select` (protocols/query/spec.md). A node that does not know a
+// field refuses, so the requester puts the plain question and applies the conditions itself.
 import { labelsOf } from '../../../consensus/cell-state/index.ts'
 import type { QueryParams, QueryRequest } from '../../../protocols/query/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -12,7 +12,7 @@ import type { QueryFilter } from './routes.ts'
 
 export const SELECT = 'select'
 
-/** Release 0.6.0 finds no row for some conditions that match now. It refuses a topic with this ending. */
+/** Release 0.8.0 appends this to the topic of a question with conditions. */
 const REVISED = '/2'
 const PAGE_ROWS = 1000
 /** An asked node looks through this many pages, and then returns a cursor with which the requester continues. */
@@ -47,8 +47,7 @@ export async function* selectAt(source: Source, name: string, selection: Selecti
     Object.fromEntries(texts.map((text, at) => [`${prefix}${at}`, text]))
   const select = (topic: string, params: QueryParams) =>
     source({ what: SELECT, params: { ...params, ...numbered('label', labels), topic } })
-  const ask = (params: QueryParams) =>
-    select(where.length > 0 ? `${what}${REVISED}` : what, { ...params, ...numbered('where', where) })
+  const ask = (params: QueryParams) => select(what, { ...params, ...numbered('where', where) })
   let hasRows = false
   try {
     for await (const row of fillPage(selection, ask, { maxPages: MAX_PAGES })) {
@@ -57,15 +56,7 @@ export async function* selectAt(source: Source, name: string, selection: Selecti
     }
   } catch (error) {
     if (hasRows || codeOf(error) !== 'E_QUERY_UNKNOWN') throw error
-    if (labels.length === 0) return yield* selectRows(source, name, selection)
-    try {
-      yield* selectRows(({ params }) => select(what, params), name, selection)
-    } catch (cause) {
-      if (codeOf(cause) !== 'E_QUERY_UNKNOWN') throw cause
-      throw new CodedError('E_QUERY_UNKNOWN', 'the peer cannot compare its labels and needs an upgrade', {
-        hint: 'ask at a full node of its cell, which knows them',
-      })
-    }
+    yield* selectRows(labels.length === 0 ? source : ({ params }) => select(what, params), name, selection)
   }
 }
 

@@ -35,7 +35,7 @@ function missingValidators({ chain, self, cell }: RunningFacts): Operator['membe
 export function isHalted(facts: RunningFacts): boolean {
   const { duty, problem, operators } = facts.chain
   if (duty === 'pledged' || duty === 'signed' || duty === 'undecided') return true
-  // A node of an earlier release names no duty, and absent validators show only as a problem.
+  // Absent validators show only as a problem.
   if (/^E_(MESH_(NO_QUORUM|HALTED|WAL_AHEAD)|CHAIN_RECOVERING)$/.test(problem?.code ?? '')) return true
   return 3 * powerOf(missingValidators(facts)) >= powerOf(operators.flatMap(({ members }) => members))
 }
@@ -141,8 +141,7 @@ function missingEpochsPlan(facts: RunningFacts, request: Request, problem: strin
   }
   const problems = [`${problem} No other member has the later ones.`]
   // Without its log, the only validator would sign other epochs at the same heights, and no verifier would see a break.
-  // Release 0.6.0 names no duty, and would refuse that recovery.
-  if (chain.duty !== undefined && chain.operators[0]!.members.every(({ isSelf, power }) => isSelf || power === 0))
+  if (chain.operators[0]!.members.every(({ isSelf, power }) => isSelf || power === 0))
     return { ...recoveryPlan(chain, [], []), problems, losses: [MISSING] }
   return planOf({
     problems,

@@ -85,7 +85,7 @@ function requireAcceptable(
   if (revoked !== undefined) throw revokedKey(revoked.peerId)
   if (operator === undefined && terms.only === undefined)
     throw refusal(`the line is from ${cell}, which is no operator`, '`kairos validators` lists the operators')
-  // A sender that is admitted without its line was accepted without further flags in earlier releases too.
+  // A sender that is admitted without its line needs no further flags.
   const restsOnLine = members.some((key) => !connected.includes(key) || awaitingVote.includes(key))
   if (!restsOnLine || !isOpen || cell === self.cell) return
   const answering =

@@ -196,7 +196,7 @@ function print(
       line === null ? [] : [`kairos recover --accept ${line}`],
     ),
     ...section(
-      'A node that does not admit this one, and runs release 0.7.0 or later, does so after this line:',
+      'A node that does not admit this one does so after this line:',
       introduction === null ? [] : [`kairos recover --accept ${introduction}`],
     ),
   ]

@@ -40,14 +40,14 @@ const terms = z.strictObject({
   found: peerId.optional(),
   /** Who and where the sender is. */
   contact: contact.optional(),
-  /** The line asks for no vote. Release 0.6.0 refuses this field, and so does not take the line for a request to recover. */
+  /** The line asks for no vote. */
   only: z.literal('key').optional(),
 })
 export type Terms = z.output<typeof terms>
 
 /** The line is one word for a shell. Its last field ties it to the mesh, and shows whether it was cut or mistyped. */
 export function lineOf(meshId: string, { contact: sender, ...given }: Terms): string {
-  // Release 0.6.0 refuses unknown fields, but ignores what follows a second `=`, so it can still vote on such a line.
+  // The sender's fields follow the epoch, each after a further `=`.
   const epoch = [given.epoch, ...formatFields(sender ?? {}, ':')].join('=')
   const body = formatFields({ ...given, epoch }, '=').join(',')
   return `${body},check=${checkOf(meshId, body)}`

@@ -18,17 +18,10 @@ import type { Start, Started } from '../../base/cli/program.ts'
 import { lookFromBackup } from './backup-facts.ts'
 import { isKnownFault } from './diagnose.ts'
 import type { Facts, Fault, StoppedFacts } from './plan.ts'
-import { showFacts, type RunningFacts } from './routes.ts'
+import { showFacts } from './routes.ts'
 import { storedCell } from './stored-cell.ts'
 
 const MAX_RESTARTS = 2
-
-/** A node of release 0.6.0 may still be running. It has no `contact`, and none of these lists. */
-function completeFacts(facts: RunningFacts): RunningFacts {
-  if (facts.contact !== undefined) return facts
-  const [cell, chain] = [facts.cell && { ...facts.cell, rivals: [], folders: [] }, { ...facts.chain, revoked: [] }]
-  return { ...facts, cell, chain, connected: [], awaitingVote: [], carried: [], refusals: [], exports: [] }
-}
 
 /** The node that the command is about. A stopped node is started for as long as the command needs it to ask its cell. */
 export class LocalNode {
@@ -49,7 +42,7 @@ export class LocalNode {
   async facts(): Promise<Facts> {
     try {
       await this.run()
-      return completeFacts(await createClient(this.#io).ask(showFacts))
+      return await createClient(this.#io).ask(showFacts)
     } catch (error) {
       // A node stops by itself when it learns of a later generation, and its next start gives the reason.
       if (/^E_(NODE_UNREACHABLE|NODE_NOT_RUNNING|STOPPING)$/.test(codeOf(error)) && (await this.#hasEnded()))

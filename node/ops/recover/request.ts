@@ -57,15 +57,12 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     )
   const accept = (flags.accept ?? []).map((line) => readLine(running!.meshId, line))
   const wish = WISHES.find((one) => flags[one]) ?? (isSelfStolen && running ? 'newKey' : undefined)
-  const isOutdated = running !== undefined && running.contact === undefined
-  if (isOutdated && (wish !== undefined || flags.keep !== undefined || accept.some(({ only }) => only)))
-    throw refusal('this node runs an earlier release, which cannot do that', 'restart it with this release')
   return {
     lost: lost.filter((text) => !isCell(text)).map(memberNamed),
     stolen: stolen.map(memberNamed),
     isSelfStolen,
     without: lost.filter(isCell).sort(),
-    accept: isOutdated ? accept.map((terms) => ({ ...terms, contact: undefined })) : accept,
+    accept,
     backup: flags.backup,
     keep: flags.keep,
     displace: wordsIn(flags.displace),

@@ -86,7 +86,7 @@ const chain = z.object({
   ),
   motions: z.array(z.object({ id: z.string(), change: changeDocument, needsOwnVote: z.boolean() })),
   unaccepted: changeDocument.nullable().describe('The change of this cell that the other operators must accept'),
-  duty: participationDocument.shape.duty.exactOptional(),
+  duty: participationDocument.shape.duty,
   healsItself: z.boolean().describe('Whether this cell is the only operator, and is about to recover the chain'),
   underWay: z
     .object({

@@ -13,7 +13,6 @@ import {
   successorEnd,
   successorIn,
   successorInvite,
-  successorPromote,
   successorUpdate,
   type Replacement,
   type RosterEntry,
@@ -32,7 +31,6 @@ import { listSignals } from './belongings.ts'
 import { isLostWith, sortFolders } from './decisions.ts'
 import { consent, noteConsent } from './predecessor.ts'
 import type { CancelDocument, Losses, ReplaceDocument, replaceMember, ReplacementRow } from './routes.ts'
-import { describeRisk } from './text.ts'
 
 const DIAL_MS = 3000
 const MAX_LISTED_PINS = 20
@@ -77,30 +75,17 @@ export function isRemoved({ cellState }: NodeContext, old: string, { successor }
   return departure?.reason === 'replaced' && departure.successor === successor
 }
 
-/** Whether all members can keep a successor without a vote, and with copies beyond a pin's maximum. */
-export async function canStandBy({ cellState }: NodeContext): Promise<boolean> {
-  try {
-    await cellState!.requireKnown(successorPromote.type)
-    return true
-  } catch (error) {
-    if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-    return false
-  }
-}
-
 export async function replaceOld(
   node: NodeContext,
   { peer, acceptLoss = false, dryRun = false, ...lifetime }: ParamsOf<typeof replaceMember>,
   signal: AbortSignal,
 ): Promise<ReplaceDocument> {
   const cell = node.cellState!
-  const { peerId: old, sleeps: oldSleeps } = await findOld(node, peer)
+  const { peerId: old } = await findOld(node, peer)
   const record = underWay(node).get(old)
   const row = rowOf(node, old, record)
-  if (row.successor === null) await requireMayBegin(node, row)
-  const isStandby = await canStandBy(node)
-  const risk = isStandby ? null : describeRisk(row.name)
-  const plan = { ...row, risk, ...(await survey(node, row, signal)), ticket: null, expires: null }
+  if (row.successor === null) requireMayBegin(node, row)
+  const plan = { ...row, ...(await survey(node, row, signal)), ticket: null, expires: null }
   if (dryRun) return plan
   const acceptsLoss = plan.losses !== null
   if (acceptsLoss && !acceptLoss)
@@ -113,7 +98,7 @@ export async function replaceOld(
     return isAway(node, row.successor.peerId) ? plan : { ...plan, waiting: 'the successor goes on without it' }
   }
   await node.cell!.requireRoster()
-  const request = { role: 'full' as const, ...lifetime, ...((oldSleeps || isStandby) && { sleeps: true }) }
+  const request = { role: 'full' as const, ...lifetime, sleeps: true }
   const { ticket, expires, warning } = await node.operations.invite(request)
   const terms = { nonce: Uint8Array.from(parseTicket(ticket).nonce), expires: Date.parse(expires) }
   const by = node.membership.self.peerId
@@ -153,8 +138,7 @@ export async function cancel(node: NodeContext, peer: string): Promise<CancelDoc
   const successor = row.successor?.peerId
   const mayVote = (): boolean => successor !== undefined && !sleeps(node.cellState!.tree, successor)
   // The successor has just been promoted. If the cell already needs its vote, the answer says that it keeps it.
-  if (mayVote() && !isAway(node, old) && (await canStandBy(node)))
-    await node.cell!.setSleeps(successor!, true).catch(() => undefined)
+  if (mayVote() && !isAway(node, old)) await node.cell!.setSleeps(successor!, true).catch(() => undefined)
   return { ...row, successorVotes: mayVote() }
 }
 
@@ -180,7 +164,7 @@ async function findOld(node: NodeContext, peer: string): Promise<OldMember> {
   })
 }
 
-async function requireMayBegin(node: NodeContext, { peerId, name }: ReplacementRow): Promise<void> {
+function requireMayBegin(node: NodeContext, { peerId, name }: ReplacementRow): void {
   const [cell, { self }] = [node.cellState!, node.membership]
   if (rosterEntry(cell.tree, originOf(node.membership), self.peerId)?.rights.includes('issue') !== true)
     throw mayNotInvite(self.name)
@@ -189,7 +173,6 @@ async function requireMayBegin(node: NodeContext, { peerId, name }: ReplacementR
       throw new CodedError('E_REPLACEMENT_BEGUN', `${name} is still taking over from ${namesOf(node)(other)}`, {
         hint: `wait for that, or end it with \`kairos member replace ${shellWord(namesOf(node)(other))} --cancel\``,
       })
-  await cell.requireKnown(successorInvite.type)
 }
 
 async function survey(

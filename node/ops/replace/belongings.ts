@@ -37,16 +37,10 @@ export function answerBelongings(node: NodeContext): QueryAnswer {
   }
 }
 
-/** @returns undefined if the member runs a release that hands none of this over */
-async function askForBelongings(node: NodeContext, old: string, ended: AbortSignal): Promise<Row[] | undefined> {
+async function askForBelongings(node: NodeContext, old: string, ended: AbortSignal): Promise<Row[]> {
   const [rows, signal] = [[] as Row[], anySignal([ended, AbortSignal.timeout(ASK_TIMEOUT_MS)])]
-  try {
-    for await (const one of query(node.network.libp2p, memberId(old), { what: 'hand-over', params: {} }, { signal }))
-      if (rows.push(row.parse(one)) === MAX_ROWS) break
-  } catch (error) {
-    if (codeOf(error) === 'E_QUERY_UNKNOWN') return undefined
-    throw error
-  }
+  for await (const one of query(node.network.libp2p, memberId(old), { what: 'hand-over', params: {} }, { signal }))
+    if (rows.push(row.parse(one)) === MAX_ROWS) break
   return rows
 }
 
@@ -72,7 +66,7 @@ export interface Belongings {
 export async function takeBelongings(node: NodeContext, old: string, signal: AbortSignal): Promise<Belongings> {
   const hasJournals = await unlessAborted(node.use(journal).takeFrom(memberId(old)), signal)
   const taken: Belongings = { directories: {}, adopted: [], withheld: [], hasJournals }
-  for (const { kind, id, box } of (await askForBelongings(node, old, signal)) ?? []) {
+  for (const { kind, id, box } of await askForBelongings(node, old, signal)) {
     const content = box === undefined ? undefined : unseal(Buffer.from(box, 'base64'), node.privateKey)
     if (kind === 'signal') taken[content && (await adopt(node, id, content)) ? 'adopted' : 'withheld'].push(id)
     if (kind === 'folder' && content) taken.directories[id] = Buffer.from(content).toString()

@@ -54,8 +54,6 @@ async function replace(io: Io, peer: string, flags: Flags): Promise<void> {
   const lifetime = flags.for === undefined ? {} : { expiresInSeconds: Math.ceil(flags.for) }
   const plan = await client.ask(replaceMember, { peer, ...lifetime, dryRun: true })
   if (flags.dryRun) return io.document(plan, () => planText(plan))
-  // The risk must be seen, even with --quiet.
-  if (plan.risk && !io.flags.json) io.stderr.write(`${printable(plan.risk)}\n`)
   if (plan.losses !== null) {
     const listed = lossesText(plan.name, plan.losses, plan.rights)
     // Whoever is asked must see the list, even with --quiet.
@@ -77,6 +75,6 @@ function planText(plan: ReplaceDocument): string {
     plan.losses === null
       ? printable(`${plan.name} is running, so it can hand over ${plan.signals ? 'all that it has' : 'its data'}`)
       : lossesText(plan.name, plan.losses, plan.rights),
-    ...[...describeSignals(plan), ...(plan.risk ? [plan.risk] : [])].map(printable),
+    ...describeSignals(plan).map(printable),
   ].join('\n')
 }

@@ -27,7 +27,6 @@ const replaceDocument = replacementRow
     rights: z.array(z.string()).describe('The rights that the successor gets and this node lacks'),
     isAgreed: z.boolean().describe('The member has agreed, without which its signals are lost'),
     signals: z.array(z.string()).nullable().describe('The member’s signals; null if it cannot be asked for them'),
-    risk: z.string().nullable().describe('Set if the successor gets its vote before the hand-over'),
     needsConsent: z.boolean().describe('The replacement waits for `--agree` on the member itself'),
     ticket: z.string().nullable().describe('Null in a dry run, and once the successor has joined'),
     expires: isoTime.nullable(),

@@ -1,10 +1,8 @@
 import {
   replacements,
   requestOf,
-  sleeps,
   successorEnd,
   successorIn,
-  successorPromote,
   type Replacement,
 } from '../../../consensus/cell-state/index.ts'
 import { command, onNodes, suggest, type Advice } from '../../../protocols/shared/advice.ts'
@@ -84,13 +82,6 @@ function check(node: NodeContext, old: string, record: Replacement): Finding {
   return advise(suggest`keep both machines running; ${ask}${withdraw} ends the replacement`)
 }
 
-/** A successor of 0.6.0 waits for its vote before it asks for the hand-over. */
-async function promoteIfOutdated({ cell, cellState, network }: NodeContext, old: string, { successor }: Replacement) {
-  if (successor === undefined || !sleeps(cellState!.tree, successor) || sleeps(cellState!.tree, old)) return
-  if (Number(network.status(successor)?.heads['commands']) < successorPromote.since)
-    await cell!.setSleeps(successor, false)
-}
-
 /** Each node does its own part: the leader forgets what is over, the old member hands over, the successor takes over. */
 function driverOf(node: NodeContext, aftermath: Aftermath): (signal: AbortSignal) => Promise<void> {
   const [cell, self] = [node.cellState!, node.membership.self.peerId]
@@ -106,7 +97,6 @@ function driverOf(node: NodeContext, aftermath: Aftermath): (signal: AbortSignal
     for (const [old, { nonce }] of cell.isLeader ? replacements.entries(cell.tree).toArray() : [])
       if (!open.has(old)) await cell.submit(requestOf(successorEnd, { old, nonce }))
     for (const [old, record] of open) {
-      if (cell.isLeader) await promoteIfOutdated(node, old, record)
       if (old === self) await handOver(node, record, signal)
       if (successorIn(cell.tree, old, record) !== self) continue
       const key = record.nonce.join()

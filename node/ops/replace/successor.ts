@@ -16,14 +16,13 @@ import {
   type Replacement,
 } from '../../../consensus/cell-state/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { folders } from '../../files/folders/index.ts'
 import { holdsSecrets, isAway, namesOf } from '../../mesh/cell/index.ts'
 import type { Aftermath } from './aftermath.ts'
-import { canStandBy } from './begin.ts'
 import { takeBelongings } from './belongings.ts'
 import { faultOf, pinPages, takeCopies, takeCopy, type Taking } from './copies.ts'
 import { absenceOf, findPromotionObstacle, obstacleOf, type Party, type ReplacementFacts } from './decisions.ts'
@@ -48,7 +47,7 @@ type WaitCheck = () => Promise<string | undefined> | string | undefined
  * 6. The old member can add no more pins now. Its last ones are hashed, and its key is taken off its folders.
  * 7. The coordinator revokes the old member, whose name is then free.
  *
- * Beside a member of 0.6.0 the successor votes from the start, and step 2 moves the copies.
+ * A successor that has its vote already, as after a crash, moves the copies in step 2.
  */
 export class Succession {
   readonly #node: NodeContext
@@ -81,8 +80,7 @@ export class Succession {
     await this.#aftermath.note(old, { awaitsVote: !sleeps(cell.tree, old) })
     if (this.#record.successor === undefined) await execute(cell, successorInherit, this.#named)
     await this.#wait(() => absenceOf(this.#situation), signal)
-    this.#isStandby =
-      sleeps(cell.tree, node.membership.self.peerId) && (!sleeps(cell.tree, old) || (await canStandBy(node)))
+    this.#isStandby = sleeps(cell.tree, node.membership.self.peerId)
     // Repair would spread the copies of a draining member over the whole cell, so most are taken before the drain.
     await takeCopies(node, old, this.#taking, signal)
     if (!this.#isStandby) await this.#drain()
@@ -110,16 +108,7 @@ export class Succession {
   }
 
   async #promote(): Promise<void> {
-    const { cell, cellState, membership } = this.#node
-    try {
-      await cellState!.submit(requestOf(successorPromote, this.#named))
-    } catch (error) {
-      // A member of 0.6.0 has joined since the start, or a release is on trial.
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-      this.#requireUnderWay()
-      if (!sleeps(cellState!.tree, this.#named.old)) await cell!.setSleeps(membership.self.peerId, false)
-      await this.#drain()
-    }
+    await this.#node.cellState!.submit(requestOf(successorPromote, this.#named))
     this.#isStandby = false
   }
 
@@ -138,7 +127,7 @@ export class Succession {
       const [{ served, obstacle }, situation] = [this.#record, this.#situation]
       if (!situation.isRunning) return absenceOf(situation)
       if (served >= asked) return undefined
-      if (obstacle !== '' && !this.#isStandby && (await canStandBy(node))) await this.#demote()
+      if (obstacle !== '' && !this.#isStandby) await this.#demote()
       return `${situation.name} has not handed over yet${obstacle && `: ${obstacle}`}`
     }, signal)
     if (this.#record.acceptsLoss && isAway(node, old)) return

@@ -36,24 +36,15 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
   return lines.map(printable).join('\n')
 }
 
-export function describeRisk(name: string): string {
-  return `A member may run 0.6.0 or a release on trial, so the successor takes the vote and the copies of ${name} first. The risk is that its failure stops the cell or loses an only copy. Upgrade all members, or make a backup.`
-}
-
-/** A node of 0.6.0 answers without `signals` and `risk`. */
 export function describeSignals({ name, signals, losses, isAgreed }: ReplaceDocument): string[] {
   if (losses !== null || signals?.length === 0) return []
-  if (!signals)
-    return [
-      `the signals of ${name} are lost if it runs 0.6.0; it has not listed them`,
-      `if ${name} runs 0.6.0, its earlier journals and its copies of former nodes’ journals do not move either; upgrade it first, or keep its disk`,
-    ]
+  if (signals === null) return [`${name} has not listed its signals; they move only if it agrees and answers later`]
   if (!isAgreed)
     return [
       `these signals are lost unless you run \`kairos member replace ${shellWord(name)} --agree\` on ${name} before you start the new node: ${someOf(signals)}`,
     ]
   return [
-    `these signals move with their secrets: ${someOf(signals)}; connect sensors that push or have a cable to the new machine, which must run this release`,
+    `these signals move with their secrets: ${someOf(signals)}; connect sensors that push or have a cable to the new machine`,
   ]
 }
 

@@ -1,6 +1,8 @@
 import { existsSync, statSync } from 'node:fs'
+import { MIN_CHAIN_VERSION } from '../../../protocols/admission/constants.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
 import { beginTrial } from '../../base/host/trial.ts'
 import { version } from '../../base/host/version.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
@@ -60,13 +62,23 @@ async function forwardVerb(root: string): Promise<number | undefined> {
   return endAs(await new Children(false).run(program))
 }
 
-async function enterTrial(root: string, state: LaunchState): Promise<undefined> {
+async function enterTrial(root: string, state: LaunchState): Promise<number | undefined> {
   const { abandoned } = state
   const isBack = abandoned?.version === OWN_VERSION
   const { trial } = isBack ? await changeLaunchState(root, { trial: abandoned, abandoned: undefined }) : state
-  if (trial === undefined) return
-  if (!trial.isImage || trial.version === OWN_VERSION) beginTrial(trial.formats)
-  else await failTrial(root, trial, 'the machine has started its earlier system again')
+  if (trial === undefined) return undefined
+  if (trial.isImage && trial.version !== OWN_VERSION)
+    await failTrial(root, trial, 'the machine has started its earlier system again')
+  else if ((trial.formats['chain'] ?? 0) < MIN_CHAIN_VERSION) return refuseTrial(root, trial)
+  else beginTrial(trial.formats)
+  return undefined
+}
+
+/** No store has been opened yet, so the replaced program finds everything as it left it. */
+async function refuseTrial(root: string, trial: Trial): Promise<number> {
+  await goBack(root, trial, 'it cannot replace a release before 0.8.0; update to 0.8.0 first, or install it by hand')
+  // A launcher starts the replaced program at once. An appliance goes back when its node does not come up.
+  return thisProcess.launched?.hasLauncher === true ? RESTART_CODE : EXIT.refused
 }
 
 /** Watches a release on trial. Any other program needs no launcher, and takes over this process where it can. */

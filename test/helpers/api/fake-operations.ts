@@ -224,7 +224,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
       setSleeps: async (name, sleeps) => said(`cell.setSleeps ${name}`, { peerId: FAKE_PEER, name, sleeps, voters: 1 }),
       transfer: async (to = 'fake') => said(`cell.transfer ${to}`, { leader: FAKE_PEER, name: to }),
       snapshot: async () => said('cell.snapshot', { index: 12, root: FAKE_CID }),
-      grant: async (name) => said(`cell.grant ${name}`, { peerId: FAKE_PEER, name, right: 'issue', needUpgrade: [] }),
+      grant: async (name) => said(`cell.grant ${name}`, { peerId: FAKE_PEER, name, right: 'issue' }),
       drain: async (name, draining) =>
         said(`cell.${draining ? '' : 'un'}drain ${name}`, { peerId: FAKE_PEER, name, draining, copies: 3 }),
       async *leave(options) {

@@ -3,7 +3,13 @@ import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { readMembership } from '../../../node/mesh/membership/files.ts'
-import { ADMISSION_VERSION, issueCertificate, meshIdOf, type Certificate } from '../../../protocols/admission/index.ts'
+import {
+  ADMISSION_VERSION,
+  CHAIN_VERSION,
+  issueCertificate,
+  meshIdOf,
+  type Certificate,
+} from '../../../protocols/admission/index.ts'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
 import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
 import { Guest } from '../../helpers/cell/cell-guest.ts'
@@ -125,7 +131,7 @@ describe('who comes in, by the agreement of a cell of three real nodes', () => {
       hello: () => ({
         mesh: meshIdOf(genesis),
         version: ADMISSION_VERSION,
-        chainVersion: 3,
+        chainVersion: CHAIN_VERSION,
         name: 'friend',
         chain: [...chain, certificate],
       }),
@@ -136,4 +142,28 @@ describe('who comes in, by the agreement of a cell of three real nodes', () => {
       refused: () => undefined,
     })
   }
+})
+
+describe('a member that announces the chain version of a release before 0.8.0', () => {
+  let cell: RealCell
+  after(() => cell.close())
+
+  it('is refused, and named by `doctor` until it is upgraded', async () => {
+    cell = await RealCell.of(1)
+    const guest = await Guest.make()
+    const chain = await guest.redeem(cell.address('a'), await cell.ticket('a'), 'cellar')
+    const { meshId: mesh } = await cell.stage.json('a', ['id'])
+    const knock = (chainVersion: number) =>
+      guest.knock(cell.address('a'), {
+        hello: () => ({ mesh, version: ADMISSION_VERSION, chainVersion, name: 'cellar', chain }),
+        admit: async () => ({}),
+        accepted() {},
+        refused() {},
+      })
+    const doctor = async () => (await cell.stage.kairos('a', ['doctor', '--json'])).stdout
+    expect(await knock(6)).to.equal('E_VERSION_UNSUPPORTED')
+    expect(await doctor()).to.include('upgrade cellar')
+    expect(await knock(CHAIN_VERSION)).to.equal(undefined)
+    expect(await doctor()).not.to.include('upgrade cellar')
+  })
 })

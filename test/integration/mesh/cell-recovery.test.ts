@@ -80,7 +80,7 @@ describe('a cell that has lost its majority', () => {
     expect(stderr).to.include('May be lost').and.include('second cell').and.include('--yes')
     expect((await tried('b', 'cell', 'recover', '--yes', '--rm', 'nobody')).stderr).to.include('E_MEMBER_UNKNOWN')
     const plan = await cell.stage.json<RecoveryPlan>('b', ['cell', 'recover', '--dry-run'])
-    expect(plan).to.deep.include({ generation: 1, needUpgrade: [] })
+    expect(plan).to.deep.include({ generation: 1 })
     expect(plan.leftBehind.map(({ name }) => name)).to.have.members(['a', 'c'])
   })
 

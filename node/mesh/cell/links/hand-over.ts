@@ -10,8 +10,6 @@ import type { LinkSurvey } from './survey.ts'
  * returned.
  */
 const CONFIRM_MS = 6_000
-/** The same for a voter whose report may list connections that broke 30 s ago. */
-const CONFIRM_STALE_MS = 35_000
 /** While a member is away and no voter reaches it, the voters are asked this often. */
 const SURVEY_EVERY_MS = 5_000
 /** The pause after a hand-over doubles while leadership keeps coming back, for example from a voter with a wrong clock. */
@@ -46,10 +44,10 @@ export class HandOver {
     const better = isLeader() ? await this.#findBetter(signal) : undefined
     if (better === undefined || signal.aborted) return void (this.#outreachedAt = undefined)
     this.#outreachedAt ??= now()
-    if (now() - this.#outreachedAt >= (better.mayBeStale ? CONFIRM_STALE_MS : CONFIRM_MS)) await this.#transfer(better)
+    if (now() - this.#outreachedAt >= CONFIRM_MS) await this.#transfer(better)
   }
 
-  async #findBetter(signal: AbortSignal): Promise<{ peerId: string; name: string; mayBeStale: boolean } | undefined> {
+  async #findBetter(signal: AbortSignal): Promise<{ peerId: string; name: string } | undefined> {
     const { cell, survey, now } = this.#init
     const members = (await cell.members({ stale: true })).filter(({ sleeps }) => !sleeps)
     const self = members.find(({ isSelf }) => isSelf)?.peerId
@@ -60,7 +58,7 @@ export class HandOver {
     const map = await survey.take([...voters, ...learners], signal)
     const peerId = betterLeader(self, { voters, learners }, map)
     const better = members.find((member) => member.peerId === peerId)
-    if (better !== undefined) return { ...better, mayBeStale: map.get(better.peerId)!.mayBeStale }
+    if (better !== undefined) return better
     this.#notBefore = now() + SURVEY_EVERY_MS
     return undefined
   }

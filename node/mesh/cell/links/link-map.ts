@@ -3,20 +3,13 @@ import type { MemberLink } from '../../../../protocols/links/index.ts'
 /** Larger cells are not searched through all their failures; they get a lower bound. */
 const MAX_SEARCHED_VOTERS = 11
 
-/** What one member says of its own connections. */
-export interface LinkReport {
-  links: MemberLink[]
-  /** The member is of an earlier release, which lists a broken connection for up to 30 s. */
-  mayBeStale: boolean
-}
-
-/** The reports by peer id. A member that could not be asked has none. */
-export type LinkMap = ReadonlyMap<string, LinkReport>
+/** What each member says of its own connections, by peer id. A member that could not be asked is missing. */
+export type LinkMap = ReadonlyMap<string, MemberLink[]>
 
 /** @returns the link if every end that was asked has it, `missing` if one lacks it, `unknown` if neither was asked */
 export function linkBetween(map: LinkMap, one: string, other: string): { via?: string } | 'missing' | 'unknown' {
   const seenFrom = (from: string, to: string): (MemberLink | undefined)[] =>
-    map.has(from) ? [map.get(from)!.links.find(({ peerId }) => peerId === to)] : []
+    map.has(from) ? [map.get(from)!.find(({ peerId }) => peerId === to)] : []
   const views = [...seenFrom(one, other), ...seenFrom(other, one)]
   if (views.length === 0) return 'unknown'
   if (views.includes(undefined)) return 'missing'
@@ -65,7 +58,7 @@ export function betterLeader(
   map: LinkMap,
 ): string | undefined {
   const reachOf = (voter: string): number => {
-    const reached = new Set([voter, ...(map.get(voter)?.links ?? []).map(({ peerId }) => peerId)])
+    const reached = new Set([voter, ...(map.get(voter) ?? []).map(({ peerId }) => peerId)])
     const among = (members: readonly string[]): number => members.filter((member) => reached.has(member)).length
     return among(voters) * (learners.length + 1) + among(learners)
   }

@@ -1,9 +1,8 @@
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
-import { askLinks, LINKS_TIMEOUT_MS, type MemberLink } from '../../../../protocols/links/index.ts'
-import { query } from '../../../../protocols/query/index.ts'
+import { askLinks, type MemberLink } from '../../../../protocols/links/index.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import { isAnswering } from '../../network/index.ts'
-import type { LinkMap, LinkReport } from './link-map.ts'
+import type { LinkMap } from './link-map.ts'
 
 /** Finds out which full nodes of the cell can reach each other. */
 export class LinkSurvey {
@@ -28,21 +27,11 @@ export class LinkSurvey {
   /** Asks the members that this node reaches; it dials nobody. The map has this node's own report too. */
   async take(members: readonly string[], signal: AbortSignal): Promise<LinkMap> {
     const links = this.own()
-    const map = new Map<string, LinkReport>([[this.#libp2p.peerId.toString(), { links, mayBeStale: false }]])
+    const map = new Map<string, MemberLink[]>([[this.#libp2p.peerId.toString(), links]])
     const reached = links.map(({ peerId }) => peerId).filter((peerId) => members.includes(peerId))
-    await Promise.allSettled(reached.map(async (peerId) => map.set(peerId, await this.#ask(peerId, members, signal))))
+    const ask = async (peerId: string) => map.set(peerId, await askLinks(this.#libp2p, memberId(peerId), signal))
+    await Promise.allSettled(reached.map(ask))
     return map
-  }
-
-  async #ask(peerId: string, members: readonly string[], signal: AbortSignal): Promise<LinkReport> {
-    const peer = memberId(peerId)
-    const links = await askLinks(this.#libp2p, peer, signal)
-    if (links !== undefined) return { links, mayBeStale: false }
-    const connected = new Set<string>()
-    const rows = query(this.#libp2p, peer, { what: 'peers', params: {} }, { signal, timeoutMs: LINKS_TIMEOUT_MS })
-    for await (const row of rows as AsyncIterable<{ peerId: string; connected: unknown } | null>)
-      if (row?.connected === true && members.includes(row.peerId)) connected.add(row.peerId)
-    return { links: [...connected].map((other) => ({ peerId: other })), mayBeStale: true }
   }
 }
 

@@ -10,7 +10,7 @@ import { spelled } from '../../../base/cli/typed-words.ts'
 import { printable } from '../../../base/cli/text.ts'
 
 const JOURNALS_STAY =
-  'No member took the journals of this node, because the others are away or need an upgrade. Some memory may be only on this disk, so keep its directory `memory`. To pass it on, copy it with `cp -a` to `memory.backup-1` in the directory of an upgraded member, and restart that member.\n'
+  'No member took the journals of this node, because the others are away. Some memory may be only on this disk, so keep its directory `memory`. To pass it on, copy it with `cp -a` to `memory.backup-1` in the directory of an upgraded member, and restart that member.\n'
 
 interface Flags {
   yes?: true

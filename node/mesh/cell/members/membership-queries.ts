@@ -7,7 +7,7 @@ import {
   isGranted,
   isQuarantined,
   labelsOf,
-  grantRequest,
+  memberGrantMore,
   memberOf,
   members,
   memberSleeps,
@@ -40,8 +40,6 @@ import { isPermanentLearner } from './voter-limit.ts'
 
 /** This must be shorter than the handshake's timeout of 10 s. */
 const REDEEM_TIMEOUT_MS = 6_000
-/** Releases with this version of the cell's commands know limited members. */
-const LIMITS_SINCE = 6
 /** Refusals of the state machine that admission knows. */
 const TICKET_CODES = new Set([
   'E_TICKET_USED',
@@ -56,7 +54,6 @@ export function cellRecord(
   state: Pick<CellState, 'tree' | 'applied' | 'read'>,
   commands: Commands,
   issuer: string,
-  membersBelow: (version: number) => Promise<string[]>,
 ): CellRecord {
   const tree = (): Tree => state.tree
   const committedFor = (peerId: string): Uint8Array | undefined => certificateOf(tree(), peerId)?.certificate
@@ -71,18 +68,7 @@ export function cellRecord(
       return committed !== undefined && Buffer.from(certificateCodec.encode(certificate)).equals(committed)
     },
     isGranted: (peerId) => isGranted(tree(), peerId),
-    grantSelf: async () => void (await commands.submit(grantRequest(tree(), issuer, issuer))),
-    async requireLimits() {
-      const names = (await membersBelow(LIMITS_SINCE)).join(', ')
-      if (names === '') return
-      throw new CodedError(
-        'E_MEMBER_OUTDATED',
-        `${names} may run a release that cannot enforce the limits of a member`,
-        {
-          hint: `start ${names} with this release and try again; \`kairos member rm NAME\` removes a member that is gone for good`,
-        },
-      )
-    },
+    grantSelf: async () => void (await commands.submit(requestOf(memberGrantMore, { peerId: issuer, by: issuer }))),
     findPredecessor: ({ nonce }) => findPredecessor(tree(), nonce),
     async ticketMark() {
       // A member that has just joined does not know its generation before the first snapshot.

@@ -71,7 +71,7 @@ async function propose(node: NodeContext): Promise<OperatorExitRow> {
     await cellState?.submit(requestOf(operatorLeave, { motion }))
     return { motion, needsOwnVotes: cellState === undefined }
   } catch (error) {
-    if (!['E_MEMBER_OUTDATED', 'E_NO_QUORUM'].includes(codeOf(error))) throw error
+    if (codeOf(error) !== 'E_NO_QUORUM') throw error
     return { motion, needsOwnVotes: true }
   }
 }

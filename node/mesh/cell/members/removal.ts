@@ -1,8 +1,5 @@
-import { setTimeout } from 'node:timers/promises'
 import {
   certificateOf,
-  grantRequest,
-  heirOf,
   LEFT,
   memberOf,
   memberSleeps,
@@ -13,14 +10,14 @@ import {
 import { hasVeto } from '../../../../consensus/chain/validators.ts'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import { certificateCodec } from '../../../../protocols/admission/index.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { Commands } from '../commands.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { Parting, RemovalHooks } from '../types.ts'
 import { addressees, certifiedName, hasVote, currentMembers, unknownMember } from './membership-queries.ts'
-import { LEAVING_MS, type CellRoster } from './roster.ts'
+import type { CellRoster } from './roster.ts'
 import { comesTrue, READ_TIMEOUT_MS, until, waitForJoiner } from './waiting.ts'
 
 /** How long a command waits for the chain to stop counting on a member that need not be waited for, or will sleep. */
@@ -45,7 +42,7 @@ export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chai
  * come in one order, and each can be repeated after a crash:
  *
  * 1. The node must be of this cell, and the cell must keep a quorum without it.
- * 2. The roster starts if it is needed, so that the member's rights and certificate outlast the member.
+ * 2. The cell stores its roster if it has none yet, so that the member's rights and certificate outlast the member.
  * 3. The chain stops counting on the member, while the member can still sign that.
  * 4. The cell takes the vote. For a member that leaves, the same commit passes its last rights on.
  * 5. `member rm` revokes the key. This comes last, or a cell of two would lose its quorum.
@@ -68,26 +65,11 @@ export class Removals {
     const isMember = member !== undefined && (member.status !== 'removed' || hasVote(cell.configuration, member.id))
     if (isMember) await this.#requireDispensable(peerId)
     // A node that is away needs the certificate of an issuer to recognise those whom that issuer has admitted.
-    const { certificate, rights = [] } = roster.entry(peerId) ?? {}
-    if (certificate !== undefined && rights.length > 0) await roster.start()
+    await roster.start()
     // The reason of `leave` would pass on the rights of a key that may be stolen.
     if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting, hooks)
     await hooks?.settle()
     await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
-  }
-
-  async requireRoster(): Promise<void> {
-    const { roster } = this.#init
-    for (let waitedMs = 0; waitedMs <= LEAVING_MS; waitedMs += 1000) {
-      if (await roster.start()) return
-      // A member that has just left is in the way only until it has stopped.
-      if (roster.outdated !== undefined && memberOf(this.#tree, roster.outdated)?.status !== 'removed') break
-      await setTimeout(1000)
-    }
-    const name = roster.outdated === undefined ? 'a full node of this cell' : this.#nameOf(roster.outdated)
-    throw new CodedError('E_MEMBER_OUTDATED', `${name} may run a release before 0.6.0`, {
-      hint: 'start it with this release, or remove it with `kairos member rm NAME`',
-    })
   }
 
   async requireMayLeave(): Promise<void> {
@@ -99,7 +81,7 @@ export class Removals {
     const { membership, roster } = this.#init
     const { peerId } = membership.self
     await this.#requireDispensable(peerId)
-    if (!(await roster.start())) await this.#grantLastIssue(peerId)
+    await roster.start()
     await this.#takeVote(peerId, LEFT, 'removed')
   }
 
@@ -150,17 +132,6 @@ export class Removals {
     // The node may not have connected since this one started, and a removal that was interrupted is repeated.
     if (cell === undefined && roster.entry(peerId) === undefined && !roster.isRevoked(peerId))
       throw unknownMember(peerId)
-  }
-
-  /** Beside a member of an earlier release only `issue` can be passed on. `found` follows when the roster starts. */
-  async #grantLastIssue(peerId: string): Promise<void> {
-    const { roster, running } = this.#init
-    const heir = heirOf(this.#tree, roster.origin, peerId, 'issue')
-    try {
-      if (heir !== undefined) await running().commands.submit(grantRequest(this.#tree, heir, peerId))
-    } catch (error) {
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-    }
   }
 
   /** @throws {CodedError} E_MEMBER_LAST or E_MEMBER_NEEDED, if the cell cannot go on without the member's vote */

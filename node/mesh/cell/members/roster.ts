@@ -10,8 +10,6 @@ import {
   memberByRaftId,
   memberChangedBy,
   memberOf,
-  members,
-  neededVersion,
   requestOf,
   revocationOf,
   roster,
@@ -29,15 +27,12 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import { folded, givenFound, type OwnRoster } from '../../membership/index.ts'
-import type { CommandVersions } from '../command-versions.ts'
 import type { CellServiceInit } from '../init.ts'
 import type { AttestingState } from '../types.ts'
 import { hasVote, issueRequest, originOf } from './membership-queries.ts'
 
-/** A cell to which a full node was admitted this recently may still be waiting for nodes of an earlier release. */
-const SETTLED_MS = 86_400_000
-/** A member that leaves has stopped within this time. */
-export const LEAVING_MS = 10_000
+/** The lifetime of the made-up ticket with which a certificate is committed. */
+const TICKET_MS = 86_400_000
 /** A certificate is dated by its issuer's clock, which may differ this much from that of the cell. */
 const CLOCK_MARGIN_MS = 60_000
 const MAX_ADOPTING = 4096
@@ -51,7 +46,6 @@ export interface RosterEvents {
 
 export interface CellRosterInit extends Pick<CellServiceInit, 'membership' | 'now'> {
   state: AttestingState
-  versions: Pick<CommandVersions, 'of' | 'hasAnnouncedBelow'>
   log: Pick<Log, 'debug'>
 }
 
@@ -61,8 +55,6 @@ export class CellRoster implements OwnRoster {
   readonly origin: Origin
   readonly #init: CellRosterInit
   readonly #adopting = new Map<string, Certificate>()
-  /** The node that last kept the roster from starting. It is looked at first, which saves reading all certificates. */
-  #outdated: string | undefined
   #givenFound: string | undefined
   /** The chain's revocations, and the list with which the state was last compared. */
   #onChain: MeshState['revoked'] = []
@@ -84,10 +76,6 @@ export class CellRoster implements OwnRoster {
 
   get leader(): string | undefined {
     return memberByRaftId(this.#tree, this.#init.state.leadership.leader)?.peerId
-  }
-
-  get outdated(): string | undefined {
-    return this.#outdated
   }
 
   isRevoked(peerId: string): boolean {
@@ -143,22 +131,10 @@ export class CellRoster implements OwnRoster {
     if (this.#lacksFound) void this.tend()
   }
 
-  /**
-   * Starts the roster, unless a full node of the cell may run an earlier release.
-   *
-   * @returns whether the cell stores its roster
-   * @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN
-   */
-  async start(): Promise<boolean> {
-    const { state } = this.#init
-    if (!hasRoster(this.#tree) && !(await this.#isKnownToAll())) return false
+  /** Has the cell store its roster, unless it does so already. @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN */
+  async start(): Promise<void> {
     const request = requestOf(rosterDerive, { cell: this.origin.cell, founders: [...this.origin.founders] })
-    try {
-      while (!isRosterWhole(this.#tree)) await state.submit(request)
-    } catch (error) {
-      if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
-    }
-    return hasRoster(this.#tree)
+    while (!isRosterWhole(this.#tree)) await this.#init.state.submit(request)
   }
 
   /** Proposes what is due. It never rejects, because the next call tries again. */
@@ -181,8 +157,10 @@ export class CellRoster implements OwnRoster {
     }
     if (!state.isLeader) return
     await this.#repeatRevocations()
-    if (!this.#isDue || !(await this.start()) || !this.#lacksFound) return
-    await state.submit(requestOf(rosterGrant, { peerId: this.#givenFound!, by: self.peerId }))
+    // The founder of a new cell must be its member first.
+    if (!this.#isCurrentMember(self.peerId)) return
+    await this.start()
+    if (this.#lacksFound) await state.submit(requestOf(rosterGrant, { peerId: this.#givenFound!, by: self.peerId }))
   }
 
   /** A restore or a recovery may have lost revocations that the cell had told the chain. */
@@ -196,14 +174,14 @@ export class CellRoster implements OwnRoster {
     this.#compared = revoked
   }
 
-  /** Commits a certificate by the command that all releases know, as the only use of a ticket that never existed. */
+  /** Commits a certificate as the only use of a ticket that never existed. */
   async #commit(certificate: Certificate): Promise<void> {
     const { state, now = machineTime } = this.#init
     const { subject, issuer, name } = certificate
     if (this.isRevoked(issuer) || this.isRevoked(subject)) return
     await state.read()
     if (certificateOf(this.#tree, subject) !== undefined || this.entry(subject)?.status === 'left') return
-    const ticket = { issuer, nonce: randomBytes(TICKET_NONCE_BYTES), uses: 1, expires: Math.floor(now()) + SETTLED_MS }
+    const ticket = { issuer, nonce: randomBytes(TICKET_NONCE_BYTES), uses: 1, expires: Math.floor(now()) + TICKET_MS }
     const request = (held: string) => issueRequest({ ticket, certificate, issuer, name: held })
     await state.submit(request(folded(name))).catch((error: unknown) => {
       // Another node has taken the name since, and the key tells the two apart.
@@ -212,46 +190,11 @@ export class CellRoster implements OwnRoster {
     })
   }
 
-  get #isDue(): boolean {
-    const tree = this.#tree
-    if (this.#lacksFound) return true
-    if (isRosterWhole(tree)) return false
-    if (neededVersion(tree) >= rosterDerive.since) return true
-    const all = [...members(tree)]
-    return all.some(({ reason }) => reason === LEFT) || (all.length > 0 && all.every(({ since }) => this.#isOld(since)))
-  }
-
   get #lacksFound(): boolean {
     const peerId = this.#givenFound
     return (
       peerId !== undefined && this.#isCurrentMember(peerId) && this.entry(peerId)?.rights.includes('found') === false
     )
-  }
-
-  /** The proposal itself waits for the members. This also covers full nodes that have yet to join, or to join again. */
-  async #isKnownToAll(): Promise<boolean> {
-    if (this.#init.versions.hasAnnouncedBelow(rosterDerive.since)) return false
-    if (this.#outdated !== undefined && (await this.#mayBeOutdated(this.#outdated))) return false
-    for (this.#outdated of this.fullNodes()) if (await this.#mayBeOutdated(this.#outdated)) return false
-    this.#outdated = undefined
-    return true
-  }
-
-  async #mayBeOutdated(peerId: string): Promise<boolean> {
-    const { membership, versions } = this.#init
-    const entry = rosterEntry(this.#tree, this.origin, peerId)
-    // A member that has just left still gets the log, and would halt at a new command before it has answered `leave`.
-    const isLeaving = entry?.status === 'left' && !this.#isOld(entry.since, LEAVING_MS)
-    if (entry === undefined || (entry.status !== 'active' && !isLeaving) || peerId === membership.self.peerId)
-      return false
-    const version = await versions.of(peerId)
-    if (version === undefined && isLeaving) return false
-    if (version !== undefined) return version < rosterDerive.since
-    return this.#isCurrentMember(peerId) || !this.#isOld(entry.since || membership.genesis.created)
-  }
-
-  #isOld(time: number, ageMs = SETTLED_MS): boolean {
-    return (this.#init.now ?? machineTime)() - time > ageMs
   }
 
   #isCurrentMember(peerId: string): boolean {

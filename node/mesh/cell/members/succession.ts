@@ -27,7 +27,7 @@ export interface Rival {
   readonly hasLeader: boolean
 }
 
-/** What a node's status says of its generation. Only earlier releases read the time in it. */
+/** What a node's status says of its generation. Nobody reads the time, but the format requires it. */
 export function generationHeads(tree: Tree, hasLeader: boolean): Record<string, string> {
   const { number, time } = generationOf(tree) ?? {}
   return { ...(number && { [HEAD]: `${number}:${time}:${identifyGeneration(tree)}` }), [LED]: hasLeader ? '1' : '0' }
@@ -42,12 +42,12 @@ export function readGenerationId(heads: Heads): string {
   return ANNOUNCEMENT.exec(heads[HEAD] ?? '')?.[2] ?? FIRST
 }
 
-/** An earlier release does not say whether it has a leader, and stops by itself if its number is lower. */
+/** A peer without a state belongs to no generation, and does not say whether it has a leader. */
 export function readRival(heads: Heads | undefined, tree: Tree): Rival | undefined {
-  if (heads === undefined) return undefined
+  if (heads?.[LED] === undefined) return undefined
   const [id, number] = [readGenerationId(heads), Number(ANNOUNCEMENT.exec(heads[HEAD] ?? '')?.[1] ?? 0)]
   const own = generationOf(tree)?.number ?? 0
-  if (id === identifyGeneration(tree) || (heads[LED] === undefined && number < own)) return undefined
+  if (id === identifyGeneration(tree)) return undefined
   return { id, number, isLater: number > own, hasLeader: heads[LED] !== '0' }
 }
 

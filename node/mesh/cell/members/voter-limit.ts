@@ -33,7 +33,7 @@ export const voterLimitSet = defineCommand({
   apply(draft, { most, isDefault }) {
     if (isDefault && voterLimitOf(draft.tree) !== undefined) return { ok: true }
     const result = limits.set(draft, 'most', most)
-    // A leader of an earlier release would promote every learner.
+    // A leader without this version would promote every learner.
     if (result.ok) requireVersion(draft, 6)
     return result
   },

@@ -1,12 +1,11 @@
 import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { bad, diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
-import { isOutdated } from '../members/outdated.ts'
 import { describeEstranged, listEstranged, type EstrangedParts } from './estranged.ts'
 
 /** What `doctor` says about recoveries of the cell; nothing if there has been none. */
-export function checkGeneration(parts: Pick<Parts, 'cell' | 'network'> & EstrangedParts): Finding[] {
-  const { cell, network } = parts
+export function checkGeneration(parts: Pick<Parts, 'cell'> & EstrangedParts): Finding[] {
+  const { cell } = parts
   if (cell === undefined) return []
   const [estranged] = listEstranged(parts)
   if (estranged !== undefined) {
@@ -24,13 +23,11 @@ export function checkGeneration(parts: Pick<Parts, 'cell' | 'network'> & Estrang
   const { generation, leftBehind } = cell.status
   if (generation === 0) return []
   if (leftBehind.length === 0) return [good('cell generation', `generation ${generation}; no old member is left`)]
-  const outdated = leftBehind.filter(({ peerId }) => isOutdated(network.status(peerId)?.heads))
-  const upgrade = outdated.length === 0 ? '' : `; ${namesIn(outdated)} needs an upgrade`
   return [
     diagnosed(
       warning(
         'cell generation',
-        `generation ${generation} left ${namesIn(leftBehind)} behind; old members can form a second cell until they rejoin${upgrade}`,
+        `generation ${generation} left ${namesIn(leftBehind)} behind; old members can form a second cell until they rejoin`,
         suggest`start them, and see what ${command('doctor', [], { on: 'nodes' })} says there`,
       ),
     ),

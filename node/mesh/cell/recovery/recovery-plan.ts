@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import {
   generationOf,
   members,
@@ -11,10 +10,7 @@ import {
 import { founderOf, type Genesis } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../membership/index.ts'
-import { openDatabase } from '../../../base/storage/database.ts'
-import { CommandVersions } from '../command-versions.ts'
 import { certifiedName, originOf, currentMembers } from '../members/membership-queries.ts'
-import { GENERATIONS_SINCE } from '../members/outdated.ts'
 import type { StoppedCell, SurvivingState } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
 
@@ -39,8 +35,6 @@ export interface RecoveryPlan {
   pinsHeldElsewhere: number
   revocations: number
   leftBehind: NamedNode[]
-  /** Those of `leftBehind` that last ran an earlier release, or whose release this node never heard. */
-  needUpgrade: NamedNode[]
   /** Nodes whose certificates are revoked with the recovery. */
   revoked: NamedNode[]
 }
@@ -69,7 +63,6 @@ export async function planRecovery(
     pinsHeldElsewhere: countListedPins(tree) - countListedPins(tree, self.peerId),
     revocations: [...revocations(tree)].length,
     leftBehind,
-    needUpgrade: await outdatedAmong(stopped, tree, leftBehind),
     revoked: [...new Set(remove.map((text) => memberMeant(stopped, tree, text)))].map((id) => named(genesis, tree, id)),
   }
 }
@@ -94,17 +87,4 @@ function memberMeant(stopped: StoppedCell, tree: Tree, text: string): string {
       hint: 'name only the nodes that are lost or stolen',
     })
   return peerId
-}
-
-async function outdatedAmong({ data, self }: StoppedCell, tree: Tree, nodes: NamedNode[]): Promise<NamedNode[]> {
-  if (nodes.length === 0 || !existsSync(data)) return nodes
-  const database = await openDatabase(data, { onFatal: () => undefined, configKey: 'storage.path' })
-  try {
-    const store = database.sublevel('cell')
-    const versions = new CommandVersions({ store, headsOf: () => undefined, tree: () => tree, self: self.peerId })
-    const known = await Promise.all(nodes.map(({ peerId }) => versions.of(peerId)))
-    return nodes.filter((_, at) => (known[at] ?? 0) < GENERATIONS_SINCE)
-  } finally {
-    await database.close()
-  }
 }

@@ -3,7 +3,7 @@ import type { NamedNode, RecoveryPlan } from './recovery-plan.ts'
 
 /** What a person reads before agreeing to a recovery. */
 export function planText(plan: RecoveryPlan): string {
-  const { cell, generation, lastEntry, unconfirmedEntries, pinsHeldElsewhere, leftBehind, needUpgrade, revoked } = plan
+  const { cell, generation, lastEntry, unconfirmedEntries, pinsHeldElsewhere, leftBehind, revoked } = plan
   const lines = [
     `This starts generation ${generation} of cell ${cell}, with this node as its only voter.`,
     'Kept:',
@@ -19,7 +19,6 @@ export function planText(plan: RecoveryPlan): string {
     leftBehind.length > 0 &&
       `Left behind: ${namesIn(leftBehind)}. They may have later work, or may have recovered the cell too.\n` +
         '  They could form a second cell, and you must then choose one history with `kairos recover`.',
-    needUpgrade.length > 0 && `Need an upgrade: ${namesIn(needUpgrade)}. An earlier release cannot follow a recovery.`,
     revoked.length > 0 && `Revoked for good: ${namesIn(revoked)}.`,
   ]
   return lines.filter((line) => line !== false).join('\n')

@@ -1,5 +1,4 @@
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { isOnTrial } from '../../../base/host/trial.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import { clamp } from './line.ts'
 
@@ -145,8 +144,7 @@ export class ForwardTime {
     if (this.isWaiting(estimate, now)) return this.#crash === undefined ? this.fix(estimate, now) : undefined
     const wanted = this.#wanted(estimate, now)
     const offset = wanted - estimate > TOLERANCE_MS ? undefined : wanted - host
-    // After a failed update, the replaced release would start at the ceiling.
-    if (offset === undefined || isOnTrial()) this.#regularSince = now
+    if (offset === undefined) this.#regularSince = now
     const distance = clamp(CEILING.factor * (now - this.#regularSince), CEILING.minMs, CEILING.maxMs)
     const room = this.#ceiling - wanted
     const hasOffset = offset === this.#offset || Math.abs((offset ?? NaN) - (this.#offset ?? NaN)) <= TOLERANCE_MS

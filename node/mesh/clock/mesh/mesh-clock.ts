@@ -43,7 +43,7 @@ export interface SourceRow {
   peerId: string
   name: string
   cell: string
-  state: 'in step' | 'listening' | 'silent' | 'unsupported'
+  state: 'in step' | 'listening' | 'silent'
   via: Extract<Outcome, 'stream' | 'udp'> | null
   offsetMs: number | null
   delayMs: number | null
@@ -188,12 +188,11 @@ export class MeshClock implements KeptMeshTime {
       const [reading, outcome] = [this.#discipline.readingOf(peerId, now), this.sources.outcomeOf(peerId)]
       if (peerId === membership.self.peerId) return []
       if (reading === undefined && leaders.length > 0 && !leaders.slice(0, MAX_LEADERS).includes(peerId)) return []
-      const absent = outcome === 'unsupported' ? outcome : 'silent'
       const row = {
         peerId,
         name: membership.member(peerId)?.name || peerId,
         cell,
-        state: reading === undefined ? absent : reading.hasJoined ? 'in step' : 'listening',
+        state: reading === undefined ? 'silent' : reading.hasJoined ? 'in step' : 'listening',
         via: reading === undefined ? null : outcome === 'udp' ? outcome : 'stream',
         offsetMs: reading?.offset ?? null,
         delayMs: reading?.delayMs ?? null,

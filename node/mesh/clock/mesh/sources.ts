@@ -12,7 +12,7 @@ const BURST_MS = 1000
 const TIMEOUT_MS = 3500
 
 /** How the last attempt to measure a peer went. */
-export type Outcome = 'stream' | 'udp' | 'silent' | 'unsupported'
+export type Outcome = 'stream' | 'udp' | 'silent'
 
 export interface Measurement {
   exchanges: Exchange[]
@@ -67,9 +67,9 @@ export class Sources {
       const exchanges = quick.length > 0 ? quick : await burst(isBrief ? BRIEF_PINGS : PINGS, () => link.ping())
       this.#outcomes.set(peerId, quick.length > 0 ? 'udp' : 'stream')
       return { exchanges, state, askedAt }
-    } catch (error) {
+    } catch {
       this.#drop(peerId)
-      this.#outcomes.set(peerId, (error as Error).name === 'UnsupportedProtocolError' ? 'unsupported' : 'silent')
+      this.#outcomes.set(peerId, 'silent')
       return undefined
     } finally {
       clearTimeout(timer)

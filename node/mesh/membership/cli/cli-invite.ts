@@ -87,10 +87,7 @@ async function announce(io: Io, document: InviteDocument, link: boolean): Promis
   const { ticket, id, role, cell, uses, allow, sleeps, expires } = document
   const nodes = `${counted(uses, `${role} node`)} to the cell ${cell}`
   const terms = `${allow === undefined ? '' : `, limited to ${allow.join(' ')},`}${sleeps ? ', without a vote,' : ''}`
-  // A node of an earlier release gives no id.
-  io.note(
-    printable(`The ticket ${id === undefined ? '' : `${id} `}admits ${nodes}${terms} until ${expires.slice(0, 19)}Z:`),
-  )
+  io.note(printable(`The ticket ${id} admits ${nodes}${terms} until ${expires.slice(0, 19)}Z:`))
   await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
   // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.
   const isOnLan = document.lanOnly === true

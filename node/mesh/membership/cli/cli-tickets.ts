@@ -9,7 +9,6 @@ import { listOpenTickets, TICKET_ID, voidTicket, type TicketList } from '../rout
 
 const GAPS: Readonly<Record<TicketList['gaps'][number]['reason'], string>> = {
   silent: 'does not answer',
-  outdated: 'runs a release that keeps no list of its tickets',
   'too-many': 'has made more tickets than it lists',
 }
 

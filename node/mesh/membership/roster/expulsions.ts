@@ -15,7 +15,7 @@ export function recordExpulsions({ cellState: cell, chain }: Parts): () => void 
     recorded = out
     for (const peerId of out.map(peerIdFromKey)) {
       if (memberOf(cell.tree, peerId) === undefined || isExpelled(cell.tree, peerId)) continue
-      // Without a quorum, or with a member of an earlier release, the next epoch brings another try.
+      // Without a quorum, the next epoch brings another try.
       cell.submit(requestOf(memberExpelled, { peerId })).catch(() => (recorded = undefined))
     }
   })

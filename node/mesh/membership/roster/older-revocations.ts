@@ -6,7 +6,7 @@ import { peerIdFromKey, type Member } from '../../../../protocols/admission/inde
 import { query } from '../../../../protocols/query/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { shuffled } from '../../../../protocols/shared/shuffled.ts'
 import { bad, warning, type Finding } from '../../../base/host/findings.ts'
@@ -25,8 +25,6 @@ export class OlderRevocations {
   readonly #kept: MeshRevocations
   readonly #stopped = new AbortController()
   #running: Promise<void> | undefined
-  /** The members whose release could not answer the query when they were last asked. */
-  readonly #outdated = new Set<string>()
 
   constructor(node: NodeContext, kept: MeshRevocations) {
     this.#node = node
@@ -73,7 +71,7 @@ export class OlderRevocations {
         closed.includes(cell)
           ? `this node admits only the voters and relays of the cell ${cell}, because it lacks the nodes that were revoked long ago`
           : `this node may admit nodes that the cell ${cell} revoked long ago`,
-        `start or upgrade a full node of ${cell}, which has the whole list`,
+        `start a full node of ${cell}, which has the whole list`,
       ),
     )
     for (const { cell } of this.#node.chain.state.operators) {
@@ -99,8 +97,8 @@ export class OlderRevocations {
   }
 
   /**
-   * The cells whose other nodes are refused until their revocations are here. Two exceptions keep that from lasting for ever:
-   * a node that reaches no member of the chain needs every peer to find one, and earlier releases never give the list.
+   * The cells whose other nodes are refused until their revocations are here. A node that reaches no member of the chain refuses
+   * nobody, because it needs every peer to find one.
    */
   #closed(): string[] {
     const { chain, network } = this.#node
@@ -108,11 +106,7 @@ export class OlderRevocations {
     if (missing.length === 0) return []
     const connected = new Set(network.libp2p.getPeers().map(String))
     const members = chain.state.operators.flatMap(({ cell }) => this.#membersOf(cell))
-    if (!members.some((peerId) => connected.has(peerId))) return []
-    return missing.filter((cell) => {
-      const reached = this.#membersOf(cell).filter((peerId) => connected.has(peerId) || this.#outdated.has(peerId))
-      return reached.length === 0 || reached.some((peerId) => !this.#outdated.has(peerId))
-    })
+    return members.some((peerId) => connected.has(peerId)) ? missing : []
   }
 
   /** The list comes from the members on the chain, and a relay may be the only way to them. */
@@ -143,7 +137,6 @@ export class OlderRevocations {
       await Promise.all(this.#gaps().map((gap) => this.#fill(gap)))
       if (!signal.aborted) this.#hangUpUncertain()
     }
-    this.#outdated.clear()
   }
 
   /** This node trusts its own cell. Of another cell it asks every member, so that one of them cannot hide a revocation. */
@@ -179,8 +172,6 @@ export class OlderRevocations {
       }
       return true
     } catch (error) {
-      if (codeOf(error) === 'E_QUERY_UNKNOWN') this.#outdated.add(peerId)
-      else this.#outdated.delete(peerId)
       log.forComponent('kairos:revocations').debug('a peer gave no list', { peerId, cell, reason: messageOf(error) })
       return false
     }

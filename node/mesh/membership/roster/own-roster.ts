@@ -9,8 +9,8 @@ export interface OwnRoster {
   /** The peer id of the leader that this node follows. */
   readonly leader: string | undefined
   readonly origin: Origin
-  /** Starts the roster, unless a full node may run an earlier release. @returns whether the cell stores its roster */
-  start(): Promise<boolean>
+  /** Has the cell store its roster, unless it does so already. */
+  start(): Promise<void>
   isRevoked(peerId: string): boolean
   /** A member that has left counts as active while it still votes, and while the cell does not store its roster. */
   entry(peerId: string): RosterEntry | undefined

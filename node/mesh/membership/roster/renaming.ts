@@ -25,7 +25,7 @@ import type { RenameDocument } from '../routes.ts'
 const FETCH_TIMEOUT_MS = 20_000
 const row = z.object({ peerId: peerIdSchema, name: nameSchema })
 
-/** @throws {CodedError} E_NOT_IN_ROLE, E_MEMBER_UNKNOWN, E_NAME_TAKEN, E_MEMBER_OUTDATED, E_NO_QUORUM, E_OUTCOME_UNKNOWN */
+/** @throws {CodedError} E_NOT_IN_ROLE, E_MEMBER_UNKNOWN, E_NAME_TAKEN, E_NO_QUORUM, E_OUTCOME_UNKNOWN */
 export async function rename(node: NodeContext, member: string, name: string): Promise<RenameDocument> {
   const { cellState, membership } = node
   const own = membership.verifier.roster
@@ -41,11 +41,7 @@ export async function rename(node: NodeContext, member: string, name: string): P
   if (holders.some((one) => one.peerId !== peerId && folded(one.name) === folded(name))) throw taken(name)
   const before = own.entry(peerId)!.name
   if (before === name) return { peerId, name, before }
-  await cellState.requireKnown(rosterRename.type)
-  if (!(await own.start()))
-    throw new CodedError('E_MEMBER_OUTDATED', 'a full node of this cell may run a release that cannot rename members', {
-      hint: 'start each full node that `kairos query roster` lists as active with this release, or remove it',
-    })
+  await own.start()
   await cellState.submit(requestOf(rosterRename, { peerId, name, folded: folded(name) })).catch((error: unknown) => {
     throw codeOf(error) === 'E_NAME_TAKEN' ? taken(name) : error
   })

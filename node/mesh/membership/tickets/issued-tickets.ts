@@ -26,7 +26,7 @@ const codec = defineCodec('issued tickets', MAX_ISSUED * 256, issuedList)
 
 /**
  * The terms of the tickets that this node has made, without their signatures, so the list admits nobody. It is kept here
- * and not in the cell's state, because `invite` must work without a quorum and beside members of earlier releases.
+ * and not in the cell's state, because `invite` must work without a quorum.
  */
 export class IssuedTickets {
   readonly #store: LedgerStore

@@ -83,9 +83,6 @@ async function gather(node: NodeContext, signal: AbortSignal): Promise<{ known: 
   for (const record of listTickets(cellState.tree))
     known.set(hex(record.nonce), { ...record, role: null, cell: null, issuer: null })
   const ask = async ({ peerId, name }: (typeof issuers)[number]): Promise<void> => {
-    const heads = node.network.status(peerId)?.heads
-    if (heads !== undefined && !(Number(heads['commands']) >= ticketVoid.since))
-      return void gaps.push({ name, reason: 'outdated' })
     try {
       const rows = await fetchTickets(node, peerId, anySignal([signal, AbortSignal.timeout(ASK_TIMEOUT_MS)]))
       for (const { nonce, expires, ...row } of rows)
@@ -128,7 +125,7 @@ export async function listOpenTickets(node: NodeContext, isStale: boolean, signa
   return { tickets: tickets.filter(({ usesLeft }) => usesLeft > 0), gaps, ...(isStale && { stale: true }) }
 }
 
-/** @throws {CodedError} E_TICKET_UNKNOWN, E_TICKET_NOT_ISSUER, E_MEMBER_OUTDATED, E_NO_QUORUM, E_OUTCOME_UNKNOWN */
+/** @throws {CodedError} E_TICKET_UNKNOWN, E_TICKET_NOT_ISSUER, E_NO_QUORUM, E_OUTCOME_UNKNOWN */
 export async function voidTicket(
   node: NodeContext,
   { id, ticket }: { id?: string; ticket?: string },

@@ -37,9 +37,8 @@ export function createCellSearch({ network, membership, scheduler }: NodeContext
   let rounds = 0
 
   async function ask(peer: PeerId, signal: AbortSignal): Promise<void> {
-    const askFor = (what: string) => askForMembers(libp2p, peer, { what, params: { cell } }, { most: MAX_ROWS, signal })
-    // Releases up to 0.6.0 have only the topic `peers`, which most limited members may not ask for.
-    const named = await askFor('full-nodes').catch(() => askFor('peers'))
+    const request = { what: 'full-nodes', params: { cell } }
+    const named = await askForMembers(libp2p, peer, request, { most: MAX_ROWS, signal })
     const dial = (member: Introduction) =>
       noteAddresses(libp2p, member).then(() => network.connect(member.peerId, signal))
     await Promise.any(named.filter(isWanted).slice(0, MAX_DIALLED).map(dial))

@@ -17,6 +17,8 @@ const MAX_KEPT = 64
 const NEWS_MS = 10 * 60_000
 /** A peer that keeps dialling must not fill the log. */
 const WARN_EVERY_MS = 60_000
+/** A failure of this node and a peer that needs an upgrade need the owner's attention, unlike a peer's fault. */
+const WARNED = new Set(['E_ADMISSION_UNAVAILABLE', 'E_VERSION_UNSUPPORTED'])
 
 /**
  * Counts refusals by code and reports them to watchers. Refusals of this node are also kept, so that its operator can
@@ -27,7 +29,7 @@ export class Refusals {
   readonly #count: (refusal: Refusal) => void
   readonly #events: EventLog
   readonly #log: Log
-  #warnedAt = -Infinity
+  readonly #warnedAt = new Map<string, number>()
 
   constructor(init: { metrics: Metrics; events: EventLog; log: Log }) {
     const labels = ['code', 'side'] as const
@@ -50,11 +52,11 @@ export class Refusals {
     if (this.#kept.size > MAX_KEPT && oldest !== undefined) this.#kept.delete(oldest)
   }
 
-  /** A failure of this node needs its owner's attention, unlike a peer's fault. */
   #logOwn(refusal: Refusal, cause: string | undefined): void {
-    if (refusal.code !== 'E_ADMISSION_UNAVAILABLE' || performance.now() - this.#warnedAt < WARN_EVERY_MS)
+    const warnedAt = this.#warnedAt.get(refusal.code) ?? -Infinity
+    if (!WARNED.has(refusal.code) || performance.now() - warnedAt < WARN_EVERY_MS)
       return this.#log.debug('refused a peer', { ...refusal, cause })
-    this.#warnedAt = performance.now()
+    this.#warnedAt.set(refusal.code, performance.now())
     this.#log.warn('this node could not admit a peer', {
       peerId: refusal.peerId,
       code: refusal.code,

@@ -26,7 +26,7 @@ export class TwinWatch {
   }
 
   /**
-   * @param run - the number that a peer gave itself at its start; undefined for an older release
+   * @param run - the number that a peer gave itself at its start, if its status has one
    * @returns `another` for a run that follows an earlier one, which may have ended or not; `twin` when an earlier run is
    *   first found to speak again
    */

@@ -157,7 +157,7 @@ export class Probes {
     return [...new Set(ports.filter((port) => port !== undefined).filter(isDialBackPort))].slice(0, MAX_DIAL_BACK_PORTS)
   }
 
-  /** Judges by the addresses alone, for a member that does not dial back, such as one of an older release. */
+  /** Judges by the addresses alone, for a member that does not dial back. */
   #guess(connection: Connection, probe: Probe): Probe['outcome'] {
     const { own, isPunched } = this.#init
     if ((connection.direction === 'inbound' && !isPunched(connection)) || this.#isVouchedFor(probe)) return 'reached'

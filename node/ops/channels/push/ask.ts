@@ -1,7 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { PUSH, pushAnswerCodec, type PushAnswer, type PushRequest } from '../../../../protocols/push/index.ts'
 import { callPeer } from '../../../../protocols/shared/call.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { openFeatureStream } from '../../../mesh/membership/index.ts'
 import type { Network } from '../../../mesh/network/index.ts'
 
@@ -12,12 +11,6 @@ export async function askPush(
   request: PushRequest,
   signal: AbortSignal,
 ): Promise<PushAnswer> {
-  const open = (ended: AbortSignal) =>
-    openFeatureStream({ network }, peer, { id: PUSH.id, topic: 'push', missing }, ended)
+  const open = (ended: AbortSignal) => openFeatureStream({ network }, peer, { id: PUSH.id, topic: 'push' }, ended)
   return pushAnswerCodec.decode(await callPeer(open, PUSH, request, { signal, maxBytes: pushAnswerCodec.maxBytes }))
-}
-
-function missing(cause: unknown): Error {
-  if (codeOf(cause) !== 'E_QUERY_UNKNOWN') return cause as Error
-  return new CodedError('E_MEMBER_OUTDATED', 'the node at home cannot send notifications', { hint: 'upgrade it' })
 }

@@ -9,6 +9,7 @@ import { createLibp2p } from 'libp2p'
 import {
   admissionEncrypter,
   ADMISSION_VERSION,
+  CHAIN_VERSION,
   issueTicket,
   meshIdOf,
   NOISE_ADMISSION_PROLOGUE,
@@ -67,6 +68,7 @@ export interface Scene {
 export const hello = ({ m }: Scene, more: Partial<Hello> = {}): Hello => ({
   mesh: meshIdOf(m.genesis),
   version: ADMISSION_VERSION,
+  chainVersion: CHAIN_VERSION,
   name: 'stranger',
   ...more,
 })

@@ -17,7 +17,7 @@ class IdleCell {
   /** The links that lose everything, as `FROM>TO`. */
   readonly cuts = new Set<string>()
   /** These members neither see nor send marks, like those of 0.6.0. */
-  readonly old = new Set<number>()
+  readonly unmarked = new Set<number>()
   delayMs = 1
   sent = 0
   #writes = 0
@@ -29,7 +29,7 @@ class IdleCell {
   async start(id, seed = 1) {
     const { time } = this
     const send = (to, message, snapshot) => {
-      const isPlain = (this.old.has(id) || this.old.has(to)) && readMark(message) !== MARK.none
+      const isPlain = (this.unmarked.has(id) || this.unmarked.has(to)) && readMark(message) !== MARK.none
       const bytes = message.slice(0, isPlain ? -3 : undefined)
       this.sent++
       if (!this.cuts.has(`${id}>${to}`))
@@ -227,11 +227,11 @@ describe('a quiet cell', () => {
     await cell.write(first, 20)
   })
 
-  it('stays awake on every member while one has an earlier release', async () => {
-    cell.old.add(second)
+  it('stays awake on every member while one sends and reads no marks', async () => {
+    cell.unmarked.add(second)
     await cell.pass(BEAT_MS + 200)
     expect(await cell.pass(10_000, () => cell.ids.some((id) => cell.get(id).isQuiet))).to.equal(false)
-    cell.old.clear()
+    cell.unmarked.clear()
     await cell.untilQuiet()
     expectSameLeader()
   })

@@ -73,7 +73,7 @@ class Member {
       },
     }
     const resolver = new IpnsResolver(records, content, () => undefined)
-    this.keys = new CellSecrets(cell, self, key, log as unknown as Log)
+    this.keys = new CellSecrets(cell, self, key)
     this.publisher = new IpnsPublisher(cell, this.keys, resolver, log as unknown as Log)
     this.importer = new IpnsImporter(
       cell,

@@ -1,20 +1,15 @@
 import { expect } from 'chai'
 import { z } from 'zod'
-import {
-  CORE_COMMANDS,
-  CORE_TABLE,
-  createCommandTable,
-  defineCommand,
-  requestOf,
-} from '../../../../consensus/cell-state/index.ts'
+import { CORE_COMMANDS, createCommandTable, defineCommand, requestOf } from '../../../../consensus/cell-state/index.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
-import { announcedHeads, CommandVersions } from '../../../../node/mesh/cell/command-versions.ts'
+import { announcedHeads, CommandVersions, MIN_COMMAND_VERSION } from '../../../../node/mesh/cell/command-versions.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 
+const NEXT = MIN_COMMAND_VERSION + 1
 const greet = defineCommand({
   type: 'greet',
-  since: 3,
+  since: NEXT,
   schema: { name: z.string() },
   grows: 0,
   apply: () => ({ ok: true }),
@@ -26,7 +21,7 @@ const [SELF, OTHER] = [peer('A'), peer('B')]
 function member(kept = new Map<string, Uint8Array>(), waitMs = 0) {
   const replica = new Replica()
   for (const peerId of [SELF, OTHER]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
-  const other: { heads: Record<string, string> | undefined } = { heads: {} }
+  const other: { heads: Record<string, string> | undefined } = { heads: { commands: '10' } }
   const store = {
     get: async (key: unknown) => kept.get(key as string),
     put: async (key: unknown, value: Uint8Array) => void kept.set(key as string, value),
@@ -55,7 +50,7 @@ describe('cell: commands of a later version', () => {
   it('wait for the version of a member that has just joined', async () => {
     const { versions, other } = member(undefined, 60_000)
     other.heads = undefined
-    const required = versions.require(3, 'greet')
+    const required = versions.require(NEXT, 'greet')
     setImmediate(() => (other.heads = announcedHeads(table)))
     await required
   })
@@ -67,7 +62,7 @@ describe('cell: commands of a later version', () => {
     await commands.submit(greeting)
     store.get = () => Promise.reject(new Error('the database was read again'))
     await commands.submit(greeting)
-    other.heads = {}
+    other.heads = { commands: '10' }
     expect(await commands.submit(greeting).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
     expect(proposed).to.have.lengthOf(2)
   })
@@ -84,7 +79,7 @@ describe('cell: commands of a later version', () => {
     expect(proposed).to.have.lengthOf(1)
     other.heads = announcedHeads(table)
     await commands.submit(greeting)
-    expect(table.codec.decode(proposed[1]!)).to.deep.include({ v: 3, type: 'greet', name: 'you' })
+    expect(table.codec.decode(proposed[1]!)).to.deep.include({ v: NEXT, type: 'greet', name: 'you' })
   })
 
   it('are proposed while a member is away that knew them last, after a restart too, until it comes back older', async () => {
@@ -98,11 +93,21 @@ describe('cell: commands of a later version', () => {
     expect(await commands.submit(requestOf(greet, { name: 'you' })).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
   })
 
-  it('a node that knows what every release knows announces nothing, and keeps nothing of others', async () => {
-    expect(announcedHeads(CORE_TABLE)).to.deep.equal({})
-    const { versions, kept } = member()
-    expect(await versions.of(OTHER)).to.equal(2)
-    expect(kept.size).to.equal(0)
+  it('are not needed for a command of release 0.8.0, also beside a member that is away and last ran an earlier one', async () => {
+    for (const kept of [new Map(), new Map([[`commands/${OTHER}`, Buffer.from('6')]])]) {
+      const { versions, other } = member(kept, 60_000)
+      other.heads = undefined
+      await versions.require(10, 'any')
+    }
+  })
+
+  it('are announced also at version 10, without which release 0.8.0 would assume version 2', async () => {
+    const { versions } = member()
+    await versions.refresh()
+    expect({ ...announcedHeads({ version: 10 }), ...versions.heads() }).to.eql({
+      commands: '10',
+      'member-commands': '2:10',
+    })
   })
 
   it('are proposed when a member announced them before it joined, and went away at once', async () => {
@@ -126,12 +131,12 @@ describe('cell: commands of a later version', () => {
     await older.refresh()
     const heard = { [OTHER]: announcedHeads(table) }
     const newcomer = at(SELF, heard)
-    const refused = await newcomer.require(3, 'greet').catch((error) => error)
+    const refused = await newcomer.require(NEXT, 'greet').catch((error) => error)
     expect(refused.message).to.include('has not told this node')
-    const { hint } = await newcomer.require(4, 'later').catch((error) => error)
+    const { hint } = await newcomer.require(NEXT + 1, 'later').catch((error) => error)
     expect(hint).to.include(OTHER).and.include(LOST)
     Object.assign(heard[OTHER], older.heads())
-    await newcomer.require(3, 'greet')
-    expect(await newcomer.require(4, 'later').catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
+    await newcomer.require(NEXT, 'greet')
+    expect(await newcomer.require(NEXT + 1, 'later').catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
   })
 })

@@ -71,17 +71,6 @@ describe('cell: a full state', () => {
     expect(cell.proposed).to.deep.equal(['pin-set', 'pin-set', 'state-limit-raise', 'pin-set', 'pin-set'])
   })
 
-  it('keeps the released limit in a half-upgraded cell, and names the member to upgrade', async () => {
-    const cell = new Cell()
-    cell.oldest = 5
-    fill(RELEASED_LIMIT)
-    const { code, message, hint } = await cell.pin(1)
-    expect([code, hint]).to.deep.equal(['E_STATE_FULL', 'start b anew'])
-    expect(message).to.include('b is old')
-    cell.oldest = 6
-    expect(await cell.pin(1)).to.equal(undefined)
-  })
-
   it('refuses pins at the raised limit, but still removes pins and ends one claim of several', async () => {
     const cell = new Cell()
     const cid = cidOf(2)

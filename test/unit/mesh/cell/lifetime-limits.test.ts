@@ -4,7 +4,8 @@ import { grantIssue } from '../../../../consensus/cell-state/grants.ts'
 import {
   CORE_COMMANDS,
   createCommandTable,
-  grantRequest,
+  memberGrantMore,
+  requestOf,
   isGranted,
   MAX_GRANTS,
 } from '../../../../consensus/cell-state/index.ts'
@@ -78,12 +79,11 @@ describe('a cell beyond its lifetime limits', () => {
   const states = () => ledger.rows().map(({ subject, state }) => `${subject} ${state}`)
 
   it('grants the right to invite after 1000 grants, and tells peers of any grantee', async () => {
-    expect(grantRequest(cell.tree, ONE, ONE).type).to.equal('member-grant-issue')
     cell.edit((draft) => {
       grantIssue(draft, ONE, ONE)
       for (let n = 1; n < MAX_GRANTS; n++) draft.tryWrite(`grant/former${n}`, get(draft.tree, `grant/${ONE}`))
     })
-    await cell.submit(grantRequest(cell.tree, TWO, ONE))
+    await cell.submit(requestOf(memberGrantMore, { peerId: TWO, by: ONE }))
     expect(isGranted(cell.tree, TWO)).to.equal(true)
     const told = (params) => Array.fromAsync(answerIssuers({ cellState: cell }, params), ({ peerId }) => peerId)
     expect(await told({}))

@@ -4,17 +4,16 @@ import { checkLinks, checkTolerance } from '../../../../node/mesh/cell/links/ind
 import { betterLeader, faultTolerance } from '../../../../node/mesh/cell/links/link-map.ts'
 import { LinkSurvey } from '../../../../node/mesh/cell/links/survey.ts'
 import { askLinks, serveLinks } from '../../../../protocols/links/index.ts'
-import { createQueryHandler } from '../../../../protocols/query/index.ts'
 import { memberRow } from '../../../helpers/cell/fake-cell.ts'
 import { connect, startLibp2p, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
 /** Members are letters. `ab` is a link, and `abc` one between a and b that c relays. Only the `asked` ones report. */
-function mapOf(asked: string, links: string, mayBeStale = false) {
+function mapOf(asked: string, links: string) {
   const reportOf = (member: string) =>
     links.split(' ').flatMap(([one, other, via]) => {
       return member === one || member === other ? [{ peerId: member === one ? other! : one!, ...(via && { via }) }] : []
     })
-  return new Map([...asked].map((member) => [member, { links: reportOf(member), mayBeStale }]))
+  return new Map([...asked].map((member) => [member, reportOf(member)]))
 }
 
 const allPairs = (members: string) =>
@@ -86,7 +85,7 @@ describe('the better leader', () => {
 
 describe('a leader that cannot reach every member', () => {
   /** The leader `a` looks every 2 s and stays leader. @returns the seconds of its hand-overs, and how often it asked */
-  async function run(seconds: number, linksAt: (second: number) => string, mayBeStale = false) {
+  async function run(seconds: number, linksAt: (second: number) => string) {
     let [second, surveys] = [0, 0]
     const handOvers: number[] = []
     const handOver = new HandOver({
@@ -95,8 +94,8 @@ describe('a leader that cannot reach every member', () => {
         transfer: async (leader) => (handOvers.push(second), { leader: leader! }),
       },
       survey: {
-        own: () => mapOf('a', linksAt(second)).get('a')!.links,
-        take: async () => (surveys++, mapOf('ac', linksAt(second), mayBeStale)),
+        own: () => mapOf('a', linksAt(second)).get('a')!,
+        take: async () => (surveys++, mapOf('ac', linksAt(second))),
       },
       isLeader: () => true,
       log: { info() {}, warn() {} },
@@ -116,11 +115,6 @@ describe('a leader that cannot reach every member', () => {
 
   it('stays when another voter only notices later that a member is down', async () => {
     expect((await run(60, (second) => (second < 5 ? 'ac bc' : 'ac'))).handOvers).to.deep.equal([])
-    expect((await run(60, (second) => (second < 31 ? 'ac bc' : 'ac'), true)).handOvers).to.deep.equal([])
-  })
-
-  it('hands over to a node of an earlier release after 35 s', async () => {
-    expect((await run(40, () => 'ac bc', true)).handOvers).to.deep.equal([36])
   })
 })
 
@@ -130,29 +124,15 @@ describe('the survey of links', () => {
   beforeEach(async () => void (nodes = await Promise.all([startLibp2p(), startLibp2p(), startLibp2p()])))
   afterEach(() => Promise.all(nodes.map((node) => node.stop())))
 
-  it('asks each member that is reached, and one of an earlier release by the query `peers`', async () => {
-    const [asker, current, released] = nodes as [TestLibp2p, TestLibp2p, TestLibp2p]
+  it('asks each member that is reached, and leaves out one that does not answer', async () => {
+    const [asker, current, silent] = nodes as [TestLibp2p, TestLibp2p, TestLibp2p]
     const [a, c, r] = nodes.map(({ peerId }) => peerId.toString()) as [string, string, string]
     await serveLinks(current, { mayAsk: () => true, links: () => [{ peerId: r, via: a }], judge() {} })
-    const rows = [
-      { peerId: a, connected: true },
-      { peerId: c, connected: false },
-      { peerId: 'other', connected: true },
-    ]
-    async function* serve(what: string) {
-      if (what === 'peers') yield* rows
-    }
-    await createQueryHandler({
-      libp2p: released,
-      topics: ['status', 'peers'],
-      serve,
-      log: released.logger.forComponent('test'),
-    }).start()
-    await Promise.all([connect(asker, current), connect(asker, released)])
+    await Promise.all([connect(asker, current), connect(asker, silent)])
     const map = await new LinkSurvey(asker, () => true).take([a, c, r], signal)
-    expect(map.get(a)!.links).to.have.deep.members([{ peerId: c }, { peerId: r }])
-    expect(map.get(c)).to.deep.equal({ links: [{ peerId: r, via: a }], mayBeStale: false })
-    expect(map.get(r)).to.deep.equal({ links: [{ peerId: a }], mayBeStale: true })
+    expect(map.get(a)).to.have.deep.members([{ peerId: c }, { peerId: r }])
+    expect(map.get(c)).to.deep.equal([{ peerId: r, via: a }])
+    expect(map.has(r)).to.equal(false)
   })
 
   it('tells nothing to a node of another cell', async () => {

@@ -1,8 +1,6 @@
 import { expect } from 'chai'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
-import { limitRaise, type Tree } from '../../../../consensus/cell-state/index.ts'
-import { writeBox } from '../../../../node/compute/agents/parts.ts'
-import { data } from '../../../../node/compute/agents/records.ts'
+import { requireVersion, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CellAdmin } from '../../../../node/mesh/cell/admin.ts'
 import { Replica } from '../../consensus/cell-state/cell.ts'
 
@@ -16,7 +14,7 @@ function edited(edit: (draft: Draft) => unknown): Tree {
   return draft.tree
 }
 
-/** What a cell with this state answers to nodes that know the versions 5 and 6 of the commands. */
+/** What a cell with this state answers to nodes that know the versions 10 and 11 of the commands. */
 function admissions(tree: Tree): Promise<string[]> {
   const admit = (commands: string) =>
     new CellAdmin({
@@ -28,19 +26,14 @@ function admissions(tree: Tree): Promise<string[]> {
       .admit('joiner', new Uint8Array(16))
       .then(() => 'admitted')
       .catch(({ code }) => code)
-  return Promise.all(['5', '6'].map(admit))
+  return Promise.all(['10', '11'].map(admit))
 }
 
-describe('a cell whose state an earlier release would misread', () => {
-  const withBox = (bytes: number) => edited((draft) => writeBox(draft, data, 'agent/key', new Uint8Array(bytes)))
+describe('a cell whose state needs a version of the commands', () => {
+  const needing = (version: number) => edited((draft) => requireVersion(draft, version))
 
-  it('refuses that release once an agent has a value in several parts', async () => {
-    expect(await admissions(withBox(4000))).to.deep.equal(['admitted', 'admitted'])
-    expect(await admissions(withBox(5000))).to.deep.equal(['E_MEMBER_OUTDATED', 'admitted'])
-  })
-
-  it('refuses that release once the limit of entries is raised', async () => {
-    const tree = edited((draft) => limitRaise.apply(draft, {}))
-    expect(await admissions(tree)).to.deep.equal(['E_MEMBER_OUTDATED', 'admitted'])
+  it('admits only the nodes that know that version', async () => {
+    expect(await admissions(needing(10))).to.deep.equal(['admitted', 'admitted'])
+    expect(await admissions(needing(11))).to.deep.equal(['E_MEMBER_OUTDATED', 'admitted'])
   })
 })

@@ -6,10 +6,8 @@ import { strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 import { identity } from '../../protocols/admission/fixtures.ts'
 
-const DAY_MS = 86_400_000
-
 /** The leader of a cell that has left its other founder behind in a recovery. */
-async function leader({ version, now = 2 * DAY_MS }) {
+async function leader() {
   const [self, other] = (await Promise.all([identity(), identity()])).map(({ id }) => id)
   const replica = new Replica()
   for (const peerId of [self, other]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
@@ -32,29 +30,22 @@ async function leader({ version, now = 2 * DAY_MS }) {
       genesis: { created: 0, operators: [{ cell: 'home', founders }] },
     },
     state: { tree, isLeader: true, leadership: { leader: 1 }, submit },
-    versions: { of: async () => version, hasAnnouncedBelow: () => false },
-    now: () => now,
     log: { debug() {} },
   })
   return { roster, other, proposals: () => roster.tend().then(() => proposed.splice(0)) }
 }
 
 describe('the leader of a cell', () => {
-  it('starts the roster a day after the last full node has joined', async () => {
-    expect(await (await leader({ version: 8, now: DAY_MS / 2 })).proposals()).to.deep.equal([])
-    expect(await (await leader({ version: 8 })).proposals()).to.deep.equal(['roster-derive'])
-  })
-
-  it('does not start it while a member that was left behind runs an earlier release', async () => {
-    expect(await (await leader({ version: 7 })).proposals()).to.deep.equal([])
+  it('proposes the roster at once', async () => {
+    expect(await (await leader()).proposals()).to.deep.equal(['roster-derive'])
   })
 
   it('repeats the revocations of its cell that only the chain still has', async () => {
-    const { roster, other, proposals } = await leader({ version: 7 })
+    const { roster, other, proposals } = await leader()
     roster.recorded({ revoked: [{ cell: 'beta', subject: strictKeyFrom(other) }] })
-    expect(await proposals()).to.deep.equal([])
+    expect(await proposals()).to.not.include('certificate-revoke')
     roster.recorded({ revoked: [{ cell: 'home', subject: strictKeyFrom(other) }] })
-    expect(await proposals()).to.deep.equal(['certificate-revoke'])
+    expect(await proposals()).to.include('certificate-revoke')
   })
 })
 
@@ -69,7 +60,7 @@ describe('the removal of another member', () => {
     const removals = new Removals({
       membership: { self: { peerId: self }, member() {} },
       chain: () => chain,
-      roster: { entry: () => ({ status: 'active' }) },
+      roster: { entry: () => ({ status: 'active' }), start() {} },
       tree: () => replica.tree,
       running: () => ({ cell, commands: { submit: (request) => replica.run(request) } }),
       reaches: () => true,

@@ -25,8 +25,8 @@ interface Member {
 class Cell {
   readonly names = new NameState()
   readonly proposed: string[] = []
-  readonly warnings: string[] = []
-  hasOldMember = false
+  /** The code with which the cell refuses commands. */
+  refusal: string | undefined
   /** Runs once, before the next read or command. */
   meanwhile: (() => void) | undefined
 
@@ -39,12 +39,10 @@ class Cell {
     this.meanwhile = undefined
   }
 
-  async requireKnown(type: string): Promise<void> {
-    if (this.hasOldMember && type !== 'name-secret') throw new CodedError('E_MEMBER_OUTDATED', 'old is outdated')
-  }
+  async requireKnown(): Promise<void> {}
 
   async submit({ type, ...fields }: { type: string }): Promise<void> {
-    await this.requireKnown(type)
+    if (this.refusal !== undefined) throw new CodedError(this.refusal, 'the command was refused')
     await this.read()
     this.proposed.push(type)
     expect(this.names.run(type, fields)).to.include({ ok: true })
@@ -54,8 +52,7 @@ class Cell {
     const key = await generateKeyPair('Ed25519')
     const peerId = peerIdFromPrivateKey(key).toString()
     this.names.run('member-join', { peerId, incarnation: new Uint8Array(16) })
-    const log = { warn: (text: string) => void this.warnings.push(text) }
-    return { peerId, key, secrets: new CellSecrets(this as unknown as CellState, peerId, key, log) }
+    return { peerId, key, secrets: new CellSecrets(this as unknown as CellState, peerId, key) }
   }
 
   remove({ peerId }: Member): void {
@@ -136,24 +133,21 @@ describe('the secrets of a cell', () => {
     expect([theirs.read(before), theirs.read(after), theirs.hash('counter')]).to.deep.equal([1, 2, name])
   })
 
-  it('need no new command until something is sealed after a removal', async () => {
+  it('are replaced by the leader as soon as a member is removed, and not before', async () => {
     await cell.join()
     await one.secrets.share()
-    await one.secrets.seal('test', PASSWORD)
+    expect(cell.proposed).to.not.include('secret-replace')
     cell.remove(thief)
     await one.secrets.share()
+    expect(cell.proposed).to.include('secret-replace')
     expect(await opens(two, early)).to.equal(true)
-    expect(cell.proposed).to.not.include('secret-replace')
-    expect(neededVersion(cell.tree)).to.equal(0)
   })
 
-  it('seal with the first secret and a warning until all members are upgraded', async () => {
-    cell.hasOldMember = true
+  it('seal nothing while the one that a removed member knows cannot be replaced', async () => {
     cell.remove(thief)
-    const box = await one.secrets.seal('test', PASSWORD)
-    expect(PASSWORD.equals(unsealFor(stolen[0]!, 'test', box))).to.equal(true)
-    expect(cell.warnings).to.have.length(1)
-    cell.hasOldMember = false
+    for (cell.refusal of ['E_MEMBER_OUTDATED', 'E_NO_QUORUM'])
+      expect(await one.secrets.seal('test', PASSWORD).catch(codeOf)).to.equal(cell.refusal)
+    cell.refusal = undefined
     expectHidden(await one.secrets.seal('test', PASSWORD))
   })
 

@@ -1,5 +1,4 @@
 import { expect } from 'chai'
-import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { ForwardTime } from '../../../../node/mesh/clock/mesh/forward-time.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
@@ -160,12 +159,5 @@ describe('mesh time across a power cut', () => {
     await node.time.close()
     await node.boot(-HOUR)
     expect(node.isWaiting).to.equal(false)
-  })
-
-  it('keeps the ceiling of earlier releases while one of them may have to run again', async () => {
-    beginTrial({})
-    const node = await Node.after(8 * MINUTE).finally(endTrial)
-    const [ceiling] = String(await node.store.get('ceiling')).split(' ')
-    expect(Number(ceiling) - node.shown).to.be.within(5000, 10_000)
   })
 })

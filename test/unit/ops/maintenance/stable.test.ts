@@ -61,8 +61,8 @@ describe('the question whether a node can be stopped', () => {
 })
 
 describe('callers that ask at the same time', () => {
-  /** The steps with which a node of 754b92c takes the lease. */
-  async function askReleased({ members, label }, peer) {
+  /** The steps with which a caller takes the lease after its turn has expired. */
+  async function askOutOfTurn({ members, label }, peer) {
     const holders = async () => (await members()).filter(({ labels }) => labels.stopping).map(({ name }) => name)
     const before = await holders()
     if (before.some((name) => name !== peer)) return false
@@ -71,7 +71,7 @@ describe('callers that ask at the same time', () => {
     if (!before.includes(peer)) await label(peer, 'stopping', null)
     return false
   }
-  const askUpgraded = async (source, peer) =>
+  const askInTurn = async (source, peer) =>
     (await askToStop(source, { peer, allowPause: false, dryRun: false })).isStable
 
   /** Lets the callers read and write labels in the order of the schedule. @returns the nodes that got a yes */
@@ -100,7 +100,7 @@ describe('callers that ask at the same time', () => {
     for (const peer of granted) expect(labels[peer]).to.have.keys('stopping')
     return [...granted]
   }
-  const THREE = ['b', 'b', 'c'].map((peer) => [askUpgraded, peer])
+  const THREE = ['b', 'b', 'c'].map((peer) => [askInTurn, peer])
   const schedules = (callers) => fc.array(fc.nat(callers - 1), { minLength: 30, maxLength: 60 })
   const check = (callers, cell = () => undefined) =>
     Promise.all(
@@ -181,8 +181,8 @@ describe('callers that ask at the same time', () => {
     expect((await check([[sweep], ...THREE.slice(1)], expired)).flat()).to.not.eql([])
   })
 
-  inFull.it('exclude a released caller, and are excluded by it', async () => {
-    const granted = await check([...THREE.slice(0, 2), [askReleased, 'c']])
+  inFull.it('exclude a caller whose turn has expired, and are excluded by it', async () => {
+    const granted = await check([...THREE.slice(0, 2), [askOutOfTurn, 'c']])
     expect([...new Set(granted.flat())]).to.have.members(['b', 'c'])
   })
 
@@ -224,7 +224,7 @@ describe('a change of validators that is under way', () => {
   inFull.it('ends a hand-over only when the earlier attestations are on the chain', async () => {
     let landed = 0
     const validators = async () => chainOf(WITHOUT_A, WITHOUT_A, { sets: [], attested: 4, landed: ++landed })
-    expect(await cellOf({ validators, unlist: async () => {} }).ask('a')).to.include({ isStable: true })
+    expect(await cellOf({ validators }).ask('a')).to.include({ isStable: true })
     expect(landed).to.be.above(4)
   })
 })

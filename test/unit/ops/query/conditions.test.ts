@@ -146,8 +146,8 @@ describe('query: a filter over many pages', () => {
   const failed = (source: any, params = {}, more = {}): Promise<any[]> =>
     Array.fromAsync(selectAt(source, 'one', { what: 'pins', params, where: ['status=pin_error'], ...more }))
 
-  for (const [title, source] of Object.entries({ 'this release': current, 'an earlier release': plain }))
-    inFull.it(`goes on until its page is full, at a node of ${title}`, async () => {
+  for (const [title, source] of Object.entries({ applies: current, 'does not know': plain }))
+    inFull.it(`goes on until its page is full, at a node that ${title} the conditions`, async () => {
       const first = await failed(source, { limit: 3 })
       expect(first.map(({ cid }) => cid)).to.eql(['c5999', 'c11999', 'c17999', undefined])
       expect(await failed(source, { after: first[3].next })).to.eql([pins[23_999]])
@@ -160,17 +160,16 @@ describe('query: a filter over many pages', () => {
     expect(travelled).to.equal(4 + 2)
   })
 
-  it('leaves only the labels to a node of 0.6.0, which reads conditions differently', async () => {
-    async function* released({ params }: any) {
-      if (params.topic !== 'pins') throw new CodedError('E_QUERY_UNKNOWN', 'unknown')
-      if (params.where0 === undefined && params.label0 === 'region=eu') yield* pins.slice(5998, 6001)
+  it('leaves only the labels to a node that does not know a condition', async () => {
+    async function* limited({ params }: any) {
+      if (params.where0 !== undefined) throw new CodedError('E_QUERY_UNKNOWN', 'unknown')
+      if (params.label0 === 'region=eu') yield* pins.slice(5998, 6001)
     }
-    expect(await failed(released, {}, { where: ['status=PIN_ERROR'], labels: ['region=eu'] })).to.eql([pins[5999]])
+    expect(await failed(limited, {}, { where: ['status=PIN_ERROR'], labels: ['region=eu'] })).to.eql([pins[5999]])
   })
 
-  it('does not guess the labels of a node of an earlier release', async () => {
-    const error = await failed(plain, {}, { labels: ['region=eu'] }).catch((thrown) => thrown)
-    expect(error.message).to.include('needs an upgrade')
+  it('reads the topic as release 0.8.0 names it', () => {
+    expect(selectionIn({ topic: 'pins/2' }).what).to.equal('pins')
   })
 
   it('continues a topic whose pages have no mark', async () => {

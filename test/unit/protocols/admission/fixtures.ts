@@ -3,6 +3,7 @@ import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import {
   ADMISSION_VERSION,
+  CHAIN_VERSION,
   createGenesis,
   issueCertificate,
   meshIdOf,
@@ -122,6 +123,7 @@ export async function codeThrownBy(run: () => unknown): Promise<string> {
 export const helloOf = ({ genesis }: Mesh, change: Partial<Hello> = {}): Hello => ({
   mesh: meshIdOf(genesis),
   version: ADMISSION_VERSION,
+  chainVersion: CHAIN_VERSION,
   name: 'joiner',
   ...change,
 })
@@ -139,4 +141,4 @@ export const redeem = (
   who: Identity,
   ticket: Uint8Array,
   name = who.id,
-): Promise<Admission> => issuer.host.admit(who.peerId, helloOf(m, { ticket, name, chainVersion: 3 }))
+): Promise<Admission> => issuer.host.admit(who.peerId, helloOf(m, { ticket, name }))

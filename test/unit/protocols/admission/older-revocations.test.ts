@@ -5,7 +5,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { until } from '../../../helpers/until.ts'
 import { identity } from './fixtures.ts'
 
-const [AWAY, OLD, BUSY] = ['E_PEER_UNREACHABLE', 'E_QUERY_UNKNOWN', 'E_QUERY_BUSY']
+const [AWAY, UNKNOWN, BUSY] = ['E_PEER_UNREACHABLE', 'E_QUERY_UNKNOWN', 'E_QUERY_BUSY']
 
 /** Whether a node refuses a light node of a cell whose voters fail to give the list in these ways. */
 async function isRefused(...failures: string[]): Promise<boolean> {
@@ -37,10 +37,10 @@ async function isRefused(...failures: string[]): Promise<boolean> {
 
 describe('a node that lacks the old revocations of a cell', () => {
   it('refuses its light nodes while a voter may still give the list', async () => {
-    expect([await isRefused(AWAY, AWAY), await isRefused(OLD, BUSY)]).to.deep.equal([true, true])
+    expect([await isRefused(AWAY, AWAY), await isRefused(UNKNOWN, BUSY)]).to.deep.equal([true, true])
   })
 
-  it('admits them if the cell runs an earlier release, even while one of its voters is away', async () => {
-    expect([await isRefused(OLD, OLD), await isRefused(OLD, OLD, AWAY)]).to.deep.equal([false, false])
+  it('also refuses them if no voter knows the question', async () => {
+    expect([await isRefused(UNKNOWN, UNKNOWN), await isRefused(UNKNOWN, UNKNOWN, AWAY)]).to.deep.equal([true, true])
   })
 })

@@ -45,8 +45,7 @@ async function scene() {
         return { isProven, entries: new Map(Object.entries(entries)) }
       },
     })
-    const verdict = (who, chain) =>
-      codeThrownBy(() => beta.host.admit(who.peerId, helloOf(m, { chain, chainVersion: 4 })))
+    const verdict = (who, chain) => codeThrownBy(() => beta.host.admit(who.peerId, helloOf(m, { chain })))
     return { beta, verdict }
   }
   return { m, one, two, gamma, guest, says, record, withoutFounder, start }
@@ -126,7 +125,7 @@ describe('admission: the roster of another cell', () => {
     expect(await witness.verdict(guest, [await first(guest, NOW + 2)])).to.equal('E_CERT_CROSSES_CELLS')
   })
 
-  it('is the only one that revokes its nodes, whatever an earlier release has committed here', async () => {
+  it('is the only one that revokes its nodes, whatever this cell has committed', async () => {
     const { m, start } = await scene()
     const { beta, verdict } = await start()
     beta.verifier.roster = { hasState: true, isRevoked: () => true, entry: () => undefined }

@@ -7,7 +7,6 @@ export const deClock = {
   'knows mesh time': 'kennt die Mesh-Zeit',
   'does not know mesh time yet': 'kennt die Mesh-Zeit noch nicht',
   'without a quorum': 'ohne Quorum',
-  'needs an upgrade': 'braucht eine neuere Version',
   'Its error against true UTC is unknown.': 'Ihre Abweichung von der wahren UTC ist unbekannt.',
   'It is within {0} of true UTC.': 'Sie weicht höchstens {0} von der wahren UTC ab.',
   'The clock of this node’s machine is {0}.': 'Die Rechneruhr dieses Knotens geht {0}.',

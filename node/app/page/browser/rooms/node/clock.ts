@@ -15,7 +15,6 @@ const STATES = {
   listening: t('does not know mesh time yet'),
   holdover: t('without a quorum'),
   silent: t('does not answer'),
-  unsupported: t('needs an upgrade'),
 }
 
 /** Mesh time, which ticks at the same moment on every page of the mesh, and the clocks that it comes from. */
