@@ -48,7 +48,7 @@ export interface Origin {
 /** The key whose path in the attested state proves a node's entry. */
 export const rosterKey = KEY.roster
 
-/** Whether the cell stores its roster. Until then, the rules of the earlier releases decide who is admitted. */
+/** Whether the cell stores its roster. Until then, `rosterEntry` derives each entry. */
 export function hasRoster(tree: Tree): boolean {
   return get(tree, KEY.rosterProgress) !== undefined
 }

@@ -4,12 +4,13 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { cleanEnv, ROOT } from '../helpers/kairos.ts'
 import type { Stage } from '../helpers/processes.ts'
+import { LAST_RELEASE } from '../helpers/releases.ts'
 import { baselineIn } from './baseline.ts'
 import { inTurns, median, type Figure, type Report } from './figure.ts'
 import { readCpuMs } from './cpu-time.ts'
 import { residentMb } from './resident.ts'
 
-const RELEASE = { commit: '69ccb81', version: '0.7.0' }
+const RELEASE = { commit: LAST_RELEASE, version: '0.8.0' }
 const STARTS = { program: 15, library: 7 }
 /** A calm node shrinks its heap after 20 s. */
 const IDLE_MS = 35_000

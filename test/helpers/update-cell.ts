@@ -1,4 +1,4 @@
-import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -15,12 +15,6 @@ export interface UpdateCellOptions {
   bin?: string
   /** Further options of the founder's `kairos init`. */
   founding?: string[]
-  /** Runs when the cell has grown, before its nodes restart with their variables. */
-  prepare?(stage: Stage): Promise<void>
-  /** Variables of single nodes. */
-  envOf?: Record<string, NodeJS.ProcessEnv>
-  /** Called with each `kairos run`, for example to feed its standard input. */
-  onStart?(name: string, child: ChildProcessWithoutNullStreams): void
 }
 
 /** A cell whose nodes restart by themselves. Like a service manager, it starts every `kairos run` again that has ended. */
@@ -52,7 +46,6 @@ export class UpdateCell extends CellApi {
       for (const name of ['a', 'b']) await grown.join(name, 'c')
       await grown.voters(3)
       await grown.acquainted()
-      await options.prepare?.(grown.stage)
       await Promise.all(grown.names.map((name) => grown.end(name)))
       for (const name of cell.names) cell.#start(name)
       await cell.stage.keeping(() => cell.whole())
@@ -137,12 +130,11 @@ export class UpdateCell extends CellApi {
   }
 
   #start(name: string): void {
-    const { bin, envOf, onStart } = this.#options
+    const { bin } = this.#options
     const child = startKairos(['--path', this.stage.path(name), 'run'], {
       bin,
-      env: { ...this.#env, ...envOf?.[name] },
+      env: this.#env,
     })
-    onStart?.(name, child)
     this.stage.watch(child, name)
     this.#children.set(name, child)
     this.starts[name] = (this.starts[name] ?? 0) + 1

@@ -289,11 +289,6 @@ class ContentService implements Content {
     return sent !== undefined
   }
 
-  async isSentBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean> {
-    this.#running()
-    return (await this.#blocks!.client.want(memberId(peerId), cid, { take: async () => {}, signal })) !== undefined
-  }
-
   async stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined> {
     const bytes = check === undefined ? collect(this.#store.get(cid)) : this.#store.getByChecksum(cid)
     return bytes.catch((error: unknown) => {

@@ -24,7 +24,6 @@ export const NO_CONTENT: Content = {
   listBlocks: refuse,
   sizeOf: refuse,
   isHeldBy: refuse,
-  isSentBy: refuse,
   built: { add: refuse, find: async () => 'none', sweep: async () => undefined },
   put: refuse,
   resolve: refuse,

@@ -108,8 +108,6 @@ export interface Content extends Service, ContentOperations {
   sizeOf(cid: CID): Promise<number | undefined>
   /** Whether this peer sends the block when it is asked. A failure counts as no. */
   isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean>
-  /** As `isHeldBy`, but the block is not stored, and a failure is thrown. */
-  isSentBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean>
   /**
    * Reads only from the store, and fetches nothing. A `checksum` finds damage at a fraction of the cost of the hash.
    */

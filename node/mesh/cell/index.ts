@@ -9,7 +9,6 @@ export { cellReasons, cellSummaries, isAway, namesOf, notInCell, rosterNamed } f
 export { formatInterimName } from './members/interim-name.ts'
 export { findRemoval, hasLostSeat } from './members/operator-exit.ts'
 export { listHalfRemoved } from './members/unfinished.ts'
-export { isOutdated } from './members/outdated.ts'
 export { identifyGeneration } from './members/succession.ts'
 export { recoverCell, rejoinCell } from './recovery/recover.ts'
 export { openSurvived, withStoppedCell } from './recovery/stopped-cell.ts'

@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { grantees, memberSleeps, seats } from '../../../consensus/cell-state/index.ts'
+import { grantees, seats } from '../../../consensus/cell-state/index.ts'
 import {
   brokenBy,
   MAX_ADDRESS_CHARS,
@@ -41,7 +41,7 @@ export async function invite(node: Inviter, { through, ...request }: InviteReque
   const { role, cell = self.cell, rights = [] } = request
   const limit = request.allow && { allow: parseLimit(role, request.allow) }
   const isOwnFull = isFellow(self, { role, cell })
-  if (request.sleeps) await requireSleepers(node, isOwnFull)
+  if (request.sleeps) requireSleepers(node, isOwnFull)
   const { addresses, scope } =
     through === undefined ? await currentRoutes(node, { role, cell, rights }) : routeThrough(node, through)
   const document = await node.membership.invite({
@@ -95,7 +95,7 @@ function routeThrough({ membership }: Inviter, address: string): RouteChoice {
   }
 }
 
-async function requireSleepers({ cellState }: Inviter, isOwnFull: boolean): Promise<void> {
+function requireSleepers({ cellState }: Inviter, isOwnFull: boolean): void {
   if (!isOwnFull || cellState === undefined)
     throw new CodedError(
       'E_INVALID_INPUT',
@@ -104,7 +104,6 @@ async function requireSleepers({ cellState }: Inviter, isOwnFull: boolean): Prom
         hint: 'leave out --sleeps: nodes of other roles have no vote anyway, and a new cell needs a node that is always on',
       },
     )
-  await cellState.requireKnown(memberSleeps.type)
 }
 
 function twoVotersAdvice({ cellState }: Inviter, uses: number): Pick<InviteDocument, 'twoVoters'> {

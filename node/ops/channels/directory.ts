@@ -87,7 +87,6 @@ export class Directory {
     const secret = given.kind === 'webhook' && given.secret === undefined ? secretOf(randomBytes(32)) : null
     const bytes = Buffer.from(JSON.stringify({ ...given, ...(secret !== null && { secret }) }))
     need(bytes.length <= MAX_DESTINATION_BYTES, `the URL and the keys are longer than ${MAX_DESTINATION_BYTES} bytes`)
-    if (given.kind === 'whatsapp') await this.#node.cellState?.requireKnown(whatsappSet.type)
     await this.#map.catchUp()
     const all = this.all()
     if (all.has(name) && !replaces)

@@ -3,7 +3,6 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
 import { stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
-import { updateSet } from './commands.ts'
 import type { Driver } from './driver.ts'
 import { awakeOf, begin, type Terms } from './rollout.ts'
 import { refusal } from './refusal.ts'
@@ -40,7 +39,6 @@ export async function applyRelease(updates: Updates, request: ApplyRequest, sign
   if (obstacle !== undefined) throw obstacle
   const view = await board.read()
   await driver.trust.require(view.root)
-  await node.cellState?.requireKnown(updateSet.type)
   await requireRoots(node, view, signal)
   // A cell of one has no way to restart without a pause.
   const terms = { ...given, allowPause: given.allowPause || awakeOf(view).length === 1 }

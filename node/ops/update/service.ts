@@ -9,7 +9,6 @@ import { isOwnerOnSocket, serve, type Call, type Handler } from '../../base/http
 import { Task } from '../../base/host/task.ts'
 import { applyRelease, type Updates } from './apply.ts'
 import { openBoard } from './board.ts'
-import { updateSet } from './commands.ts'
 import type { UpdateConfig } from './config.ts'
 import { Driver } from './driver.ts'
 import { expiryFindings } from './expiry.ts'
@@ -130,7 +129,6 @@ async function trust({ node, board, driver }: Updates, call: Call<{ root: string
     throw new CodedError('E_UPDATE_ROOT', `the root of trust expired at ${root.expires}`, {
       hint: 'ask whoever makes your releases for the current root.json',
     })
-  await node.cellState?.requireKnown(updateSet.type)
   const { members } = await board.read()
   await driver.trust.choose(anchor, call.params.root)
   await board.change((view) => (view.root?.digest === anchor.digest ? {} : { root: anchor }))

@@ -8,14 +8,10 @@ import { NODES } from '../../../bootstrap/local-mesh/plan.ts'
 import type { EpochDocument } from '../../../node/app/start/operations.ts'
 import { cleanEnv, ROOT } from '../../helpers/kairos.ts'
 import { document, eventually, pidOf } from '../../helpers/processes.ts'
-import { baselineIn } from '../baseline.ts'
-import { heldAgainst, type Figure, type Report } from '../figure.ts'
+import { type Figure, type Report } from '../figure.ts'
 
-/** The last commit before the mesh clock, named signals and the arithmetic `sites`. */
-const BASELINE = 'e8906e12'
 /** `BENCH_EPOCHS` sets how many epochs are watched under load. It takes 100 to tell 99 % from 100 %. */
 const EPOCHS = Number(process.env['BENCH_EPOCHS'] ?? 100)
-const BEFORE_SUMMARIES = '754b92c'
 const SETTLE_MS = 3000
 const SETTLED_MS = 80_000
 const CPU_MS = 8000
@@ -30,21 +26,14 @@ const TICK_MS = 10
 export async function benchEpochs(): Promise<Report> {
   const folder = await mkdtemp(join(tmpdir(), 'kairos-epochs-'))
   try {
-    const sources = await baselineIn(join(folder, 'sources'), BASELINE)
-    const before = sources === undefined ? undefined : await withMesh(sources, join(folder, 'before'), cpuOf)
-    const baseline = before && { ...before, name: `${before.name}, at commit ${BASELINE}` }
-    const figures = await withMesh(ROOT, join(folder, 'now'), async (mesh) => [
-      heldAgainst(await cpuOf(mesh), baseline, '≤', 1.1),
-      await completeUnderLoad(mesh),
-    ])
-    if (baseline === undefined) return { figures, remarks: [`The history lacks commit ${BASELINE}, the baseline.`] }
-    return { figures: [...figures, baseline], remarks: [] }
+    const figures = await withMesh(folder, async (mesh) => [await cpuOf(mesh), await completeUnderLoad(mesh)])
+    return { figures, remarks: [] }
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-/** Measures the local mesh two minutes after its start, against the last release without summaries. */
+/** Measures the local mesh two minutes after its start. */
 export async function settledMeshFigures(): Promise<Figure[]> {
   const folder = await mkdtemp(join(tmpdir(), 'kairos-epochs-'))
   const settled = async (mesh: string): Promise<Figure> => {
@@ -52,20 +41,17 @@ export async function settledMeshFigures(): Promise<Figure[]> {
     return { ...(await cpuOf(mesh, SETTLED_CPU_MS)), name: 'local mesh: CPU two minutes after its start' }
   }
   try {
-    const sources = await baselineIn(join(folder, 'sources'), BEFORE_SUMMARIES)
-    const before = sources === undefined ? undefined : await withMesh(sources, join(folder, 'before'), settled)
-    const baseline = before && { ...before, name: `${before.name}, at commit ${BEFORE_SUMMARIES}` }
-    const now = heldAgainst(await withMesh(ROOT, join(folder, 'now'), settled), baseline, '≤', 0.5)
-    return baseline === undefined ? [now] : [now, baseline]
+    return [await withMesh(folder, settled)]
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-async function withMesh<T>(sources: string, mesh: string, measure: (mesh: string) => Promise<T>): Promise<T> {
-  const command = [join(sources, 'bootstrap/local-mesh/main.ts'), '--path', mesh, '--timeout', String(READY_MS / 1000)]
+async function withMesh<T>(folder: string, measure: (mesh: string) => Promise<T>): Promise<T> {
+  const mesh = join(folder, 'mesh')
+  const command = [join(ROOT, 'bootstrap/local-mesh/main.ts'), '--path', mesh, '--timeout', String(READY_MS / 1000)]
   const launcher = spawn(process.execPath, command, {
-    cwd: sources,
+    cwd: ROOT,
     env: cleanEnv(),
     stdio: ['ignore', 'ignore', 'pipe'],
   })

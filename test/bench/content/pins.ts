@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { BIN } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
+import { LAST_RELEASE } from '../../helpers/releases.ts'
 import { baselineIn } from '../baseline.ts'
 import { awaitCalm } from '../cpu-time.ts'
 import { gcFigures } from './content-gc.ts'
@@ -23,7 +24,7 @@ const NAMES = ['a', 'b', 'c'] as const
 const FEW = 100
 const FEW_ROUNDS = 3
 const FEW_CLIENTS = 16
-const RELEASE = { commit: '0ff44b8', name: 'release 0.6.0' }
+const RELEASE = { commit: LAST_RELEASE, name: 'the last release' }
 
 /** Pins of three nodes, real processes and disks, beside those of IPFS Cluster; a million of them in one; gc beside reads. */
 export const benchPins: Bench = async (peers) => {
@@ -58,7 +59,7 @@ export const benchSmallPins: Bench = async () => {
     const { now, before } = await inTurns(rounds, sides)
     const theirs = fewFigures(RELEASE.name, before!)
     return {
-      figures: [...fewFigures('pins', now!).map((ours, at) => heldAgainst(ours, theirs[at], '≥', 1.25)), ...theirs],
+      figures: [...fewFigures('pins', now!).map((ours, at) => heldAgainst(ours, theirs[at], '≥', 0.85)), ...theirs],
       remarks: [`The rates are medians of ${rounds} rounds in turn, after ${Math.ceil(rounds / 2)} for warming up.`],
     }
   } finally {

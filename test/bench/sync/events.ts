@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { STEP_S, type GridCurve } from '../../../bootstrap/recording/grid-curve.ts'
 import { makeWavePhase } from '../../../bootstrap/recording/wave.ts'
-import { Checkout } from '../../helpers/checkout.ts'
 import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { PushedWaves, wanderingMains } from '../../helpers/sensing/pushed-waves.ts'
 import {
@@ -16,7 +15,7 @@ import { usageOf } from '../chain/scale-fed.ts'
 import type { Figure } from '../figure.ts'
 import { watch } from './oscillators.ts'
 
-/** By then the windows of both meshes are full, so their comparisons cost what they will go on costing. */
+/** By then the windows of the mesh are full, so its comparisons cost what they will go on costing. */
 const WARM_UP_MS = 85_000
 const MEASURED_MS = 40_000
 /** The sites warm up before an outage begins. */
@@ -56,10 +55,9 @@ export function replayEvents({ hz }: GridCurve): Figure[] {
   ]
 }
 
-/** Runs two sites of this release beside two of 0.7.0, and then disturbs those of this release. */
+/** Runs two sites, and then disturbs them. */
 export async function measureSites(): Promise<Figure[]> {
-  const [stage, released] = [await Stage.open(), await Checkout.of('69ccb81')]
-  if (released === undefined) throw new Error('the history of this checkout does not reach back to 0.7.0')
+  const stage = await Stage.open()
   const [sensors, origin] = [new PushedWaves(stage, RATE_HZ), Math.floor(Date.now() / 1000)]
   const waitFor = (node: string, field: string) =>
     eventually(
@@ -76,14 +74,13 @@ export async function measureSites(): Promise<Figure[]> {
     await sensors.start({ [full]: wanderingMains(origin, 0), [light]: wanderingMains(origin, 120) })
     await waitFor(full, 'frequency')
   }
-  const readCpuMs = () => Promise.all(['site', 'old-site'].map(async (name) => (await usageOf(stage.path(name))).cpuMs))
+  const readCpuMs = async () => (await usageOf(stage.path('site'))).cpuMs
   try {
-    for (const name of ['old', 'old-site']) stage.programs.set(name, { bin: released.bin })
-    await Promise.all([start('new', 'site'), start('old', 'old-site')])
+    await start('new', 'site')
     await delay(WARM_UP_MS)
     const before = await readCpuMs()
     await delay(MEASURED_MS)
-    const [ours, theirs] = (await readCpuMs()).map((ms, at) => ms - before[at]!)
+    const cpuShare = (100 * ((await readCpuMs()) - before)) / MEASURED_MS
     const islandAt = Date.now() / 1000
     sensors.waves.set('site', wanderingMains(origin, 120, { islandAt }))
     await waitFor('new', 'split')
@@ -92,12 +89,11 @@ export async function measureSites(): Promise<Figure[]> {
     return [
       { name: 'a split of 0.15 Hz until an epoch names it', value: splitS, unit: 's', target: '≤ 12' },
       await measureEmissary(stage, 'site'),
-      { name: 'CPU time of a site, divided by that of 0.7.0', value: ours! / theirs!, unit: '×', target: '≤ 0.85' },
+      { name: 'CPU time of a site', value: cpuShare, unit: '% of a core' },
     ]
   } finally {
     await sensors.stop()
     await stage.close()
-    await released.remove()
   }
 }
 

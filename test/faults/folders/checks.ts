@@ -76,7 +76,6 @@ async function extracted(world: World, node: string, command: string[]): Promise
  * marks a file as superseded if a person replaced it before any version had it, and the oracle finds a wrong mark as a loss.
  */
 export async function checkTrash(world: World, device: string): Promise<void> {
-  if (world.isReleased) return
   // A file also counts as not stored while the search for it goes on.
   await eventually(`the trash of ${device} has rescued nothing`, async () => {
     const { files } = await world.insist(device, `folder trash ls ${world.folder}`)

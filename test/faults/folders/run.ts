@@ -6,7 +6,6 @@ import { writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Operators } from '../../helpers/chain/operators.ts'
 import type { RunOptions } from '../../helpers/kairos.ts'
-import { eventually } from '../../helpers/processes.ts'
 import { Dice } from '../../simulation/dice.ts'
 import { DISTURBING, EXCLUSIVE, HARMLESS } from './actions.ts'
 import { checkHost, checkRound } from './checks.ts'
@@ -41,12 +40,6 @@ async function play(world: World, dice: Dice, rounds: string[][]): Promise<void>
   await world.found()
   world.edit('desk', dice, (person) => person.addAlbum())
   await world.addFolder()
-  // A release may lose files if it shares them during this upload, and would then fail before its first round.
-  if (world.isReleased)
-    await eventually('the first upload', async () => {
-      const { folders } = await world.insist('desk', 'folder ls')
-      return folders[0].state === 'in sync'
-    })
   // A test that expects a fault of the rounds must not accept one of the setup.
   let version = await checkRound(world, undefined, dice.fork()).catch((cause: unknown) => {
     throw new Error('the run failed before its first round', { cause })
@@ -70,8 +63,6 @@ async function play(world: World, dice: Dice, rounds: string[][]): Promise<void>
 interface Options {
   /** The actions of each round, instead of all actions in a random order. */
   rounds?: string[][]
-  /** An earlier release for the nodes to run. Its failures are expected, and leave nothing behind. */
-  bin?: string
   /** The program of the laptop, if it runs on another system. */
   laptop?: Pick<RunOptions, 'node' | 'bin'>
 }
@@ -79,11 +70,11 @@ interface Options {
 /** @returns the commands that were started */
 export async function runSeed(seed: number, options: Options = {}): Promise<string[]> {
   const dice = new Dice(seed)
-  const world = new World(await Operators.open(options.bin), options.bin !== undefined)
+  const world = new World(await Operators.open())
   if (options.laptop !== undefined) world.mesh.stage.programs.set('laptop', options.laptop)
   const work = () => play(world, dice.fork(), options.rounds ?? deal(dice))
   try {
-    await (world.isReleased ? work() : world.mesh.stage.keeping(work))
+    await world.mesh.stage.keeping(work)
     return [...world.commands]
   } finally {
     world.end()

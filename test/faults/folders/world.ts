@@ -15,8 +15,6 @@ export const ROLES: Record<string, string> = { laptop: 'owner', friend: 'writer'
 
 export class World {
   readonly mesh: Operators
-  /** Whether the nodes run an earlier release, which lacks some verbs. */
-  readonly isReleased: boolean
   readonly peerIds: Record<string, string> = {}
   readonly trace: string[] = []
   /** Every command that was started. */
@@ -39,15 +37,14 @@ export class World {
   #https: NodeJS.ProcessEnv = {}
   #names = 0
 
-  constructor(mesh: Operators, isReleased: boolean) {
+  constructor(mesh: Operators) {
     this.mesh = mesh
-    this.isReleased = isReleased
   }
 
   async found(): Promise<void> {
     await this.mesh.found(['desk', 'friend'], 1000, [], '--idle-epoch', '1h')
     await this.mesh.wire(['desk', 'friend'])
-    if (!this.isReleased) this.#https = (await selfMadeHttps(this.path('site'))).env
+    this.#https = (await selfMadeHttps(this.path('site'))).env
     await Promise.all([this.start('desk'), this.start('friend')])
     await this.insist('desk', 'members')
     await this.mesh.join('laptop', 'desk', 'light')
@@ -162,7 +159,7 @@ export class World {
     const said = ended.code === 0 ? '' : (ended.stderr + ended.stdout).replaceAll(/\s+/g, ' ')
     this.note(`${node}: ${line}: exit ${ended.code} after ${Date.now() - begunMs} ms ${said.slice(0, 800)}`)
     const isExcused = (this.isDisturbed || expected?.test(said)) && !said.includes('E_INTERNAL')
-    assert.ok(ended.code === 0 || isExcused || this.isReleased, `${line} failed on ${node}: ${said}`)
+    assert.ok(ended.code === 0 || isExcused, `${line} failed on ${node}: ${said}`)
     return ended
   }
 }

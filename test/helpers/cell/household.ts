@@ -8,8 +8,6 @@ const PROFILE = ['--profile', 'test', '-q']
 export class Household {
   readonly stage: Stage
   readonly #running = new Map()
-  /** The programs of the nodes that run an earlier release. */
-  readonly programs = new Map<string, string>()
   readonly #ports = new Map<string, number>()
 
   private constructor(stage: Stage) {
@@ -25,11 +23,11 @@ export class Household {
   }
 
   kairos(name: string, ...args: string[]) {
-    return this.stage.kairos(name, args, this.#program(name))
+    return this.stage.kairos(name, args)
   }
 
   did(name: string, ...args: string[]): Promise<string> {
-    return this.stage.did(name, args, this.#program(name))
+    return this.stage.did(name, args)
   }
 
   async json(name: string, ...args: string[]) {
@@ -63,8 +61,7 @@ export class Household {
 
   async run(name: string): Promise<void> {
     this.#ports.set(name, this.#ports.get(name) ?? (await freePort()))
-    const [env, bin] = [{ KAIROS_NETWORK_LISTEN: this.#address(name) }, this.programs.get(name)]
-    this.#running.set(name, await (bin ? this.stage.runApart(name, [], { env, bin }) : this.stage.run(name, env)))
+    this.#running.set(name, await this.stage.run(name, { KAIROS_NETWORK_LISTEN: this.#address(name) }))
   }
 
   /** Runs a node in a process of its own, so that it can be killed. */
@@ -128,10 +125,6 @@ export class Household {
     const terms = ['--name', name, '--cell', name, '--weight', '1', '--member', await this.peerId(name)]
     await this.succeeds(by, 'validator', 'move', 'operator', ...terms)
     await this.succeeds(name, 'kv', 'set', 'founded', '1')
-  }
-
-  #program(name: string): { bin?: string } {
-    return this.programs.has(name) ? { bin: this.programs.get(name) } : {}
   }
 
   #address(name: string): string {

@@ -40,9 +40,8 @@ export class Operators {
     this.stage = stage
   }
 
-  /** @param bin - the program, if it is not that of this checkout */
-  static async open(bin?: string): Promise<Operators> {
-    return new Operators(await Stage.open(bin))
+  static async open(): Promise<Operators> {
+    return new Operators(await Stage.open())
   }
 
   async close(): Promise<void> {

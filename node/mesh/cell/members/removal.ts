@@ -93,7 +93,6 @@ export class Removals {
     const member = currentMembers(this.#tree).find((one) => one.peerId === peerId)
     if (member === undefined) throw unknownMember(name)
     if (!on && !sleeps(this.#tree, peerId)) return this.#withdrawRelease(peerId)
-    await commands.requireKnown(memberSleeps.type)
     if (on) await this.#requireDispensable(peerId)
     if (on && !(await this.#release(peerId)))
       throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {

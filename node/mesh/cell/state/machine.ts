@@ -16,7 +16,6 @@ import {
   isAtUnfoldedMark,
   isRootCheap,
   layered,
-  neededVersion,
   root,
   stateOf,
   withoutAnnex,
@@ -225,7 +224,7 @@ export class CellMachine implements StateMachine {
   async #keep(tree: Tree, index: number): Promise<void> {
     await this.#store.save(tree, index, { isSnapshot: true })
     const isCopied = hasSpare(tree) && (await this.#blocks.copy(tree, index))
-    await this.#store.allowEarlierReleases(isCopied && neededVersion(tree) === 0)
+    await this.#store.recordVersion()
     if (!isCopied) await this.#blocks.clear()
   }
 }

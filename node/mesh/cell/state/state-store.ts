@@ -19,7 +19,7 @@ import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { collectGarbage } from '../../../base/host/heap.ts'
-import { DATA_VERSION, setVersion, type DatabaseOptions } from '../../../base/storage/database.ts'
+import { setVersion, type DatabaseOptions } from '../../../base/storage/database.ts'
 import { BlockIndex } from './block-index.ts'
 import { KEPT_SNAPSHOTS } from './block-store.ts'
 import { readFlatState, removeFlatState, stampRemoval } from './flat-state.ts'
@@ -27,7 +27,7 @@ import { Intake, type IntakePorts } from '../members/intake.ts'
 import { damagedState, NodeStore, type NodeStoreInit, type Part } from './node-store.ts'
 import { ViewHolds, type Period } from './view-holds.ts'
 
-/** The data version of a store that earlier releases must refuse. */
+/** The data version of a store that keeps the state as a tree. */
 const STATE_VERSION = 2
 /** The store writes batches of a megabyte, so it takes a larger write buffer. */
 export const STATE_DATABASE: Partial<DatabaseOptions> = {
@@ -153,12 +153,9 @@ export class StateStore {
       this.#removing ??= this.#inBackground(removeFlatState(this.#init.database, this.#closed.signal))
   }
 
-  /**
-   * An earlier release finds this store empty, and rebuilds its state from the spare copy and the log. It must refuse
-   * the store if there is no spare copy, or if it would misread that copy.
-   */
-  allowEarlierReleases(areAllowed: boolean): Promise<void> {
-    return setVersion(this.#init.database, areAllowed ? DATA_VERSION : STATE_VERSION)
+  /** Call it before the spare copy can go. A release that knows no tree on disk would take this store for empty. */
+  recordVersion(): Promise<void> {
+    return setVersion(this.#init.database, STATE_VERSION)
   }
 
   /**

@@ -112,7 +112,6 @@ export class Browsers {
     return this.#changing.run(async () => {
       const exists = (): boolean => this.#keys.all().has(VAPID)
       if (exists()) return
-      await this.#node.cellState?.requireKnown(pushSet.type)
       const pair = keyPair()
       const box = await sealBox(this.#node, 'push key', pair.getPrivateKey())
       if (exists()) return

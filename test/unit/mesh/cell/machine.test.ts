@@ -10,7 +10,6 @@ import {
   createCommandTable,
   defineCommand,
   initialState,
-  limitRaise,
   load,
   members,
   size,
@@ -100,11 +99,11 @@ describe('cell: the state machine on its disk', () => {
     expect(sizes.map((size) => Math.floor(size / 3000))).to.deep.equal([2, 2, 1])
   })
 
-  it('is refused by an earlier release once its snapshot needs version 6', async () => {
-    const raised = await CellMachine.open({ ...SILENT, ...stores, commands: createCommandTable([limitRaise]) })
-    await raised.apply([entry(1, { type: limitRaise.type, v: 6 }, createCommandTable([limitRaise]).codec)], new Map())
-    await raised.snapshot()
-    await raised.close()
+  it('records the data version of its store with the first snapshot', async () => {
+    const one = await CellMachine.open({ ...SILENT, ...stores })
+    await one.apply([entry(1, join1)], new Map())
+    await one.snapshot()
+    await one.close()
     await stores.close()
     const opened = openDatabase(join(cell(), 'state'), { onFatal: () => undefined }).then((one) => one.close())
     expect(await opened.catch(({ code }) => code)).to.equal('E_DATA_VERSION')

@@ -297,13 +297,4 @@ describe('the state store', () => {
       })
     })
   })
-
-  inFull.it('is refused by an earlier release exactly while it says so', async () => {
-    const openAsBefore = async () =>
-      (await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })).close()
-    await cell.using(({ state }) => state.allowEarlierReleases(false))
-    expect((await refused(openAsBefore())).code).to.equal('E_DATA_VERSION')
-    await cell.using(({ state }) => state.allowEarlierReleases(true))
-    await openAsBefore()
-  })
 })
