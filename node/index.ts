@@ -13,7 +13,7 @@
  */
 export { startNode, type NodeHelia, type NodeInit, type RunningNode } from './node.ts'
 export type * from './app/start/operations.ts'
-export { ROLES, type RoleServices, type WitnessLayer } from './base/host/roles.ts'
+export { ROLES, type RoleServices } from './base/host/roles.ts'
 export { version } from './base/host/version.ts'
 export { checkConfig } from './sensing/coherence/check-config.ts'
 export { loadConfig } from './app/start/configuration.ts'

@@ -1,35 +1,17 @@
 /**
- * Releases before 0.7.0 say some things only in a sentence. This module translates those sentences into the codes and
- * fields by which the program decides. No other module may match our own English, and a lint rule checks that.
- * The texts here are frozen, because released programs send them.
+ * Some things reach a node only as a sentence. These words are frozen, because other nodes send them or the agreed state
+ * holds them. No other module may match our own English, and a lint rule checks that.
  */
 import type { ErrorDetails } from './errors.ts'
-
-interface ReportedError {
-  code: string
-  message: string
-  hint?: string | undefined
-  details?: ErrorDetails | undefined
-}
 
 // The protocols between peers carry no details, so a limited node knows a full node's refusal by these words.
 export const NOT_FOR_LIMITED = 'no limited node may do this'
 export const LIMITED_TO = 'it is limited to'
 
-/** Returns the details of an error that a node of any release has reported. */
-export function readDetails({ code, message, hint = '', details }: ReportedError): ErrorDetails | undefined {
-  if (details !== undefined) return details
-  if (code === 'E_MESH_WAL_AHEAD' && message.includes('has only the epochs')) return { kind: 'epochs-missing' }
-  if (code === 'E_FOLDER_PATH' && message.includes(' overlaps ')) return { kind: 'overlap' }
-  if (code === 'E_FORBIDDEN' && [NOT_FOR_LIMITED, LIMITED_TO].some((words) => message.includes(words)))
-    return { kind: 'limited-node' }
-  if (!hint.includes('/api/v1/openapi.json')) return undefined
-  if (code === 'E_NO_ROUTE') return { kind: 'unknown-route' }
-  if (code !== 'E_PARAMETER') return undefined
-  const [, unknown] = /^Unrecognized keys?: "(\w+)"/.exec(message) ?? []
-  if (unknown !== undefined) return { kind: 'unknown-parameter', subject: unknown }
-  const [, invalid] = /^([\w.]+): /.exec(message) ?? []
-  return invalid === undefined ? undefined : { kind: 'invalid-parameter', subject: invalid }
+/** Returns the details that an error has lost on its way from a peer. */
+export function readDetails({ code, message }: { code: string; message: string }): ErrorDetails | undefined {
+  const isLimited = code === 'E_FORBIDDEN' && [NOT_FOR_LIMITED, LIMITED_TO].some((words) => message.includes(words))
+  return isLimited ? { kind: 'limited-node' } : undefined
 }
 
 // The agreed records below have a text but no code. Every release reads them, so this one must write the same words.

@@ -219,7 +219,7 @@ describe('a phone behind a router', function () {
       await press('Join', other)
       await see(sentence, other)
     }
-    const [expired, fresh] = [await home.invite('--expires', '1s'), await home.invite()]
+    const [expired, fresh] = [await home.invite('--for', '1s'), await home.invite()]
     await tryCode(code, 'This code has been used already')
     await picture('used', others.at(-1))
     await tryCode(expired, 'This code has expired.')

@@ -231,7 +231,7 @@ async function tokenOf(world: World, name: string, days: number): Promise<() => 
 
 async function pinForAMonth(world: World, name: string): Promise<void> {
   const [input, { cell }] = [world.unique('draft'), world.nodes.get(name)!]
-  const cid = (await world.stage.did(name, ['add', '-Q', '-', '--pin', '--expire-in', '30d'], { input })).trim()
+  const cid = (await world.stage.did(name, ['add', '-Q', '-', '--pin', '--for', '30d'], { input })).trim()
   await world.did(name, 'kv', 'set', input, cid, '--for', '30d')
   const made = world.calendar.today
   world.promise(`${input} on ${name} is kept for 30 days, and no longer`, 400, async () => {

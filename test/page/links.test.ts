@@ -91,7 +91,7 @@ describe('a link to one file, in a browser', () => {
     await says(/has been changed/)
     await visitor.page.goto(`${url}).`)
     await visitor.page.getByText('film.mp4').waitFor()
-    const brief = await link('film.mp4', '--expires', '1s')
+    const brief = await link('film.mp4', '--for', '1s')
     const manifest = `${new URL(brief).pathname}/manifest`
     await eventually('it has expired', async () => (await askHttps(site, manifest)).status === 410)
     await visit(brief)

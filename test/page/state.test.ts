@@ -33,7 +33,7 @@ describe('keys and registers on the page', () => {
     const watching = page.waitForResponse(/kv\/watch\?prefix=YXBw/)
     await page.getByLabel('Prefix of the keys').fill('app/')
     await watching
-    await did('alpha', 'kv', 'set', 'app/mode', '<b>fast</b>', '--ttl', '1h')
+    await did('alpha', 'kv', 'set', 'app/mode', '<b>fast</b>', '--for', '1h')
     await page.locator('key-list table').getByText('<b>fast</b>').waitFor()
     await page.locator('.changes').getByText('app/mode').waitFor()
     await page.getByText('2 concurrent values').waitFor()

@@ -19,7 +19,7 @@ const CONVERSIONS = new Set(['toLowerCase', 'toString', 'trim', 'slice'])
 const WRAPPERS = new Set(['ChainExpression', 'TSNonNullExpression', 'TSAsExpression'])
 
 const ADVICE =
-  'This decides by the words of a sentence. Use a code or a field. The texts of released nodes belong in ' +
+  'This decides by the words of a sentence. Use a code or a field. Words that other nodes send belong in ' +
   'protocols/shared/released-texts.ts. If another program wrote the text, disable the rule here and name that program.'
 
 function isSentence(node) {

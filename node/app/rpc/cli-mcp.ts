@@ -1,6 +1,4 @@
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { createClient } from '../../base/cli/client.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, listArgument, type Register } from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
@@ -12,7 +10,6 @@ import { chooseTools, type Choice } from './mcp-tools.ts'
 
 /** An assistant should hear soon that the node is down. The next call tries again. */
 const RECONNECT_MS = 5000
-const PROBE_TIMEOUT_MS = 10_000
 
 export const register: Register = (program, io) => {
   const command = program
@@ -22,7 +19,7 @@ export const register: Register = (program, io) => {
     .option('--only <names>', 'offer these groups or methods, such as pins,names.get', listArgument)
     .option('--list', 'print the tools instead of serving them')
     .action(async (flags: Choice & { list?: true }) => {
-      const mesh = await connectTo(io).catch((error: unknown) => explain(io, error))
+      const mesh = await connectTo(io)
       try {
         const { methods } = (await mesh.call('rpc.methods', { schemas: true }, io)) as { methods: MethodInfo[] }
         const tools = chooseTools(methods, flags)
@@ -36,17 +33,6 @@ export const register: Register = (program, io) => {
       }
     })
   examples(command, 'kairos mcp --list', 'kairos mcp --list --only pins,names --write')
-}
-
-/** A WebSocket hides why it was refused. Over HTTP, a node of an earlier release says that it lacks the route. */
-async function explain(io: Io, error: unknown): Promise<never> {
-  if (codeOf(error) !== 'E_NODE_UNREACHABLE') throw error
-  const { openRpc } = await import('./routes.ts')
-  const signal = anySignal([io.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)])
-  const refusal: unknown = await createClient({ ...io, signal })
-    .ask(openRpc)
-    .catch((reason: unknown) => reason)
-  throw codeOf(refusal) === 'E_NO_ROUTE' ? refusal : error
 }
 
 async function connectTo({ flags: { api, token, path }, env }: Io): Promise<Mesh> {

@@ -8,7 +8,7 @@ import type { Lobby } from './lobby.ts'
 import { isEndless } from '../../base/http/methods.ts'
 import { onSharedAbort } from '../../base/http/shared-abort.ts'
 import { RpcCall, type Respond } from './rpc-call.ts'
-import { checkRepeat } from '../../base/http/repeats.ts'
+import { repeatError } from '../../base/http/repeats.ts'
 import { errorText, parseMessage, resultText, type Id, type Refusal, type Request } from './rpc-messages.ts'
 
 /** The node reads ahead of the calls that it runs by this much, so that a cancellation can overtake them. */
@@ -35,7 +35,6 @@ export class RpcSession implements Receiver {
   /** Stops waiting for the end of the caller's token. */
   #stopListening: (() => void) | undefined
   #isAuthenticating = false
-  #hasWarned = false
   #isAwaitingDrain = false
   #window = Infinity
   #finishing: CodedError | undefined
@@ -123,12 +122,7 @@ export class RpcSession implements Receiver {
       throw new CodedError('E_NO_ROUTE', `there is no method ${JSON.stringify(request.method)}`, {
         hint: 'rpc.methods lists all methods',
       })
-    if (request.repeated !== undefined) {
-      // JSON-RPC has no place for a warning, so the log gets the first of each connection.
-      const warning = checkRepeat(method.route, request.repeated)
-      if (!this.#hasWarned) backend.log.warn(warning, { method: method.name })
-      this.#hasWarned = true
-    }
+    if (request.repeated !== undefined) throw repeatError(request.repeated)
     if (id !== undefined && this.#open.has(id)) throw new CodedError('E_RPC_REQUEST', 'an open call has the same id')
     if (isEndless(method.route, params) && (id === undefined || this.#finishing !== undefined))
       throw this.#finishing ?? new CodedError('E_RPC_REQUEST', 'a stream needs an id')

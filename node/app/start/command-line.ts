@@ -2,7 +2,7 @@ import { CommanderError, type Command } from 'commander'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { setLongTimeout } from '../../../protocols/shared/pause.ts'
-import { reportDroppedOptions } from './dropped-options.ts'
+import { refuseDroppedOptions } from './dropped-options.ts'
 import { loaderOf, outlineVerbs, VERBS } from './verb-table.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { usageError, report } from '../../base/cli/failure.ts'
@@ -62,7 +62,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
   const timeout = new AbortController()
   const signal = anySignal([interrupt, timeout.signal])
   const io = createIo(streams, () => globalFlags(program), signal)
-  const warnings = reportDroppedOptions(program, io, args)
+  refuseDroppedOptions(program, args)
   let words: string[] = []
   try {
     words = createProgram(streams.stdout).parseOptions(args).operands
@@ -79,7 +79,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
     const verb = verbIn(program, words)
-    if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb), warnings)
+    if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb))
     // A flag that cannot be read may stand before --json.
     if (args.includes('--json')) program.setOptionValue('json', true)
     const elsewhere = calledElsewhere(words, error)

@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { clockConfigOf } from '../../mesh/clock/config.ts'
 import { NodeClock } from '../../mesh/clock/node-clock.ts'
-import { noteDrives, prepareSurvey } from '../../base/host/drives.ts'
+import { prepareSurvey } from '../../base/host/drives.ts'
 import { prepareDirectories, requireNode } from '../../base/host/preflight.ts'
 import type { CellRecord } from '../../mesh/membership/cell-record.ts'
 import { openIdentity } from '../../mesh/membership/identity.ts'
@@ -68,7 +68,6 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
     () => openDatabase(paths.data, { onFatal: fatal, configKey: 'storage.path', remedy: RECOVER_HINT }),
     (open) => open.close(),
   )
-  await noteDrives(paths)
   const clock = await life.hold(
     'clock',
     () =>

@@ -1,9 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import type { ErrorBody } from '../host/errors.ts'
-import { ERROR_TRAILER } from '../http/answer.ts'
 import { FrameReader, FRAMES_HEADER } from '../http/frames.ts'
 
 /** @throws {CodedError} E_NOT_A_NODE, E_NODE_UNREACHABLE */
@@ -37,7 +35,7 @@ export async function refusalOf(response: IncomingMessage): Promise<CodedError> 
 
 /** @throws {CodedError} the error that the node ends an answer with; E_NODE_UNREACHABLE if the answer was cut */
 export async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Array> {
-  // Older releases know no frames, and send a trailer.
+  // Only a stream comes in frames.
   const frames = response.headers[FRAMES_HEADER] === undefined ? undefined : new FrameReader()
   try {
     for await (const piece of response as AsyncIterable<Uint8Array>) {
@@ -47,8 +45,7 @@ export async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Ar
   } catch (cause) {
     throw cutShort(cause)
   }
-  const end = frames === undefined ? (response.trailers[ERROR_TRAILER] ?? '') : frames.end
-  if (end !== '') throw errorIn(end ?? '') ?? cutShort(undefined)
+  if (frames !== undefined && frames.end !== '') throw errorIn(frames.end ?? '') ?? cutShort(undefined)
 }
 
 /** @throws {CodedError} as `bytesOf`; and the error that a stream may end with, a line with `error` as its only key */
@@ -95,7 +92,7 @@ function errorIn(text: string): CodedError | undefined {
 }
 
 function reviveError({ error }: ErrorBody): CodedError {
-  return new CodedError(error.code, error.message, { hint: hintOf(error), details: readDetails(error) })
+  return new CodedError(error.code, error.message, { hint: hintOf(error), details: error.details })
 }
 
 function isLastError(row: unknown): row is ErrorBody {

@@ -203,7 +203,7 @@ function openRequest(
   signal: AbortSignal,
   { method, target, type }: Target,
 ): ClientRequest {
-  const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, te: 'trailers', [FRAMES_HEADER]: '1' }
+  const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, [FRAMES_HEADER]: '1' }
   if (type !== undefined) headers['content-type'] = type
   const open = url.startsWith('https:') ? httpsRequest : httpRequest
   return open(`${url}${target}`, { method, headers, signal, agent: false, socketPath, rejectUnauthorized: !isOwn })

@@ -30,11 +30,10 @@ export function usageError(error: CommanderError, verb: Command): CodedError {
  *
  * @returns the exit code
  */
-export function report(io: Io, given: unknown, warnings: readonly string[] = []): number {
+export function report(io: Io, given: unknown): number {
   const error = ofFile(given)
   const { exit } = kindOf(error)
-  if (io.flags.json)
-    io.stderr.write(`${JSON.stringify({ ...errorBody(error), ...(warnings.length > 0 && { warnings }) })}\n`)
+  if (io.flags.json) io.stderr.write(`${JSON.stringify(errorBody(error))}\n`)
   else if (exit !== EXIT.interrupted) io.stderr.write(describe(io, error))
   if (io.flags.debug && given instanceof Error) io.stderr.write(`${given.stack}\n`)
   return exit

@@ -22,7 +22,7 @@ const EXIT_CODES = Object.entries(EXIT).map(([name, code]) => ({
   meaning: EXIT_MEANINGS[name as keyof typeof EXIT],
 }))
 
-/** Aliases are the spellings of earlier releases, so the help leaves them out. */
+/** An alias is only the plural of a verb, so the help leaves it out. */
 export const HELP: HelpConfiguration = {
   showGlobalOptions: true,
   formatHelp: fullHelp,

@@ -1,26 +1,15 @@
 // A drive may be mounted after the service manager has started its node.
 import { existsSync, lstatSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { join, sep } from 'node:path'
+import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { applyConfiguredPaths, type Paths } from '../config/paths.ts'
 import { peerIdOfKey } from '../sealing/node-key.ts'
-import { writeFileDurable } from '../storage/files.ts'
 import { lockHolder } from '../storage/lock.ts'
 import { adviseOnStoreFaults, describeStoreFault, findStoreFaults, refuseStoreFaults } from '../storage/own-stores.ts'
 import type { SurveyInit } from '../storage/store-survey.ts'
 
 const LOOK_MS = 1000
-
-/** After a rollback, the service of an earlier release waits for the directories in this list. */
-export async function noteDrives({ root, data, blocks, memory }: Paths): Promise<void> {
-  const file = join(root, 'outside.json')
-  const text = JSON.stringify([data, blocks, memory].filter((path) => !path.startsWith(root + sep)))
-  // A full disk must not stop the start.
-  if (text !== (await readFile(file, 'utf8').catch(() => '[]')))
-    await writeFileDurable(file, text).catch(() => undefined)
-}
 
 export const lacksNode = ({ key, genesis }: Paths): boolean => !existsSync(key) && !existsSync(genesis)
 

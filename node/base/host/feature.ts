@@ -63,7 +63,7 @@ export interface Feature<Provided = unknown> {
   wants?: readonly string[]
   /** The topic under which `kairos help` lists its verbs. */
   helpTopic?: string
-  /** Another topic for a verb, and its plural in earlier releases. Help and suggestions read these without loading a verb. */
+  /** Another topic for a verb, and its plural. Help and suggestions read these without loading a verb. */
   verbLabels?: Readonly<Record<string, { topic?: string; alias?: string }>>
   /** In the order of `help`. */
   verbs?: Readonly<Record<string, Load<{ register: Register }>>>

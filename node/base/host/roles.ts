@@ -1,8 +1,5 @@
 import type { Role } from '../../../protocols/admission/index.ts'
 
-/** The layers of the journal, as `witnessing.layers` names them. */
-export type WitnessLayer = 'micro' | 'meso' | 'macro' | 'epoch'
-
 /** The services that a role runs, and their modes. */
 export interface RoleServices {
   emissary: boolean
@@ -14,12 +11,6 @@ export interface RoleServices {
   dht: 'server' | 'client'
   /** Whose connections the node relays if it is reachable. An unreachable node of any role uses relays. */
   relay: 'mesh' | 'cell' | 'none'
-  /** @deprecated The node does not read this field. */
-  clock: boolean
-  /** @deprecated The node does not read this field. */
-  phaseGossip: 'publish' | 'listen' | 'forward'
-  /** @deprecated The node does not read this field. The key `witnessing.layers` chooses the layers. */
-  witnessLog: readonly WitnessLayer[]
 }
 
 /** What each role runs of the core. A feature lists its own `roles`. */
@@ -32,9 +23,6 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'allocations',
     dht: 'server',
     relay: 'cell',
-    clock: true,
-    phaseGossip: 'publish',
-    witnessLog: ['micro', 'meso', 'macro'],
   },
   light: {
     emissary: true,
@@ -44,9 +32,6 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'cache',
     dht: 'client',
     relay: 'none',
-    clock: true,
-    phaseGossip: 'publish',
-    witnessLog: ['micro'],
   },
   witness: {
     emissary: false,
@@ -56,9 +41,6 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'witness-log',
     dht: 'server',
     relay: 'none',
-    clock: true,
-    phaseGossip: 'listen',
-    witnessLog: ['micro', 'meso', 'macro', 'epoch'],
   },
   relay: {
     emissary: false,
@@ -69,8 +51,5 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'forward',
     dht: 'server',
     relay: 'mesh',
-    clock: false,
-    phaseGossip: 'forward',
-    witnessLog: [],
   },
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { findRepeatedKey } from './repeats.ts'
+import { refuseRepeatedKey, repeatError } from './repeats.ts'
 import type { Route } from './route.ts'
 
 /** The type of a parameter, ignoring wrappers such as defaults. */
@@ -11,25 +11,18 @@ const TRUE_OR_FALSE = z.stringbool()
 /**
  * The inverse of `queryOf`. Text that cannot be converted stays text, so that the schema refuses it.
  *
- * @param onRepeat - is told of a key in an object, or an undeclared parameter, whose value a later one replaces
  * @throws {CodedError} E_PARAMETER for a repeated parameter or invalid JSON
  */
-export function readQuery(
-  { params, repeatsLists }: Route,
-  pairs: [string, string][],
-  onRepeat?: (name: string) => void,
-): Record<string, unknown> {
+export function readQuery({ params, repeatsLists }: Route, pairs: [string, string][]): Record<string, unknown> {
   const values = new Map<string, unknown>()
   for (const [name, text] of pairs) {
     const schema = Object.hasOwn(params.shape, name) ? params.shape[name] : undefined
     if (repeatsLists && schema !== undefined && kindOfParam(schema) === 'list')
       values.set(name, [...((values.get(name) ?? []) as string[]), text])
-    else if (schema !== undefined && values.has(name)) throw new CodedError('E_PARAMETER', `${name}: give it only once`)
+    else if (values.has(name) && (schema !== undefined || values.get(name) !== text)) throw repeatError(name)
     else {
-      if (values.has(name) && values.get(name) !== text) onRepeat?.(name)
       values.set(name, valueOf(schema, name, text))
-      const key = schema !== undefined && kindOfParam(schema) === 'object' ? findRepeatedKey(text) : undefined
-      if (key !== undefined) onRepeat?.(key)
+      if (schema !== undefined && kindOfParam(schema) === 'object') refuseRepeatedKey(text)
     }
   }
   return Object.fromEntries(values)

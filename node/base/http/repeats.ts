@@ -1,22 +1,14 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Route } from './route.ts'
 
-/** The paths of routes that delete something, besides those with the method DELETE. */
-const DELETING =
-  /\/(rm|remove(-site)?|delete|erase|prune|gc|compact|revoke|leave|settle|observe|relearn|reset|retention|txn|unpublish|unbind|only|recovery|chain\/recover|pins\/update|replacements|journal\/renew|(agents|collectives)\/stop)(\/|$)/
+/** The name may be a caller's long or broken text. */
+export function repeatError(name: string): CodedError {
+  return new CodedError('E_PARAMETER', `${name.slice(0, 64).toWellFormed()}: give it only once`)
+}
 
-/**
- * Decides on a request in which a later value has replaced an earlier one. Released programs may rely on that.
- *
- * @returns a warning that is safe in a header
- * @throws {CodedError} E_PARAMETER if the route deletes
- */
-export function checkRepeat({ method, path }: Route, name: string): string {
-  const shown = encodeURIComponent(name.slice(0, 64).toWellFormed())
-  const setsRetention = /\/(signals|hosting)\//.test(path) && /^(keep|retain)/.test(name)
-  if (method === 'DELETE' || setsRetention || (method !== 'GET' && DELETING.test(path)))
-    throw new CodedError('E_PARAMETER', `${shown}: give it only once`)
-  return `${shown} is given more than once, and only the last value counts`
+/** @param json - must be valid @throws {CodedError} E_PARAMETER */
+export function refuseRepeatedKey(json: string): void {
+  const key = findRepeatedKey(json)
+  if (key !== undefined) throw repeatError(key)
 }
 
 /** Finds a key that one object has twice, which `JSON.parse` accepts. @param json - must be valid */

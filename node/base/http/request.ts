@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { mediaTypeOf } from './media-type.ts'
 import { readQuery } from './query-text.ts'
-import { checkRepeat, findRepeatedKey } from './repeats.ts'
+import { refuseRepeatedKey } from './repeats.ts'
 import { JSON_TYPE, type Route } from './route.ts'
 
 export const MAX_BODY_BYTES = 1_048_576
@@ -39,20 +39,19 @@ export async function readInput(
   search: string,
   outgoing: ServerResponse,
 ): Promise<unknown> {
-  const onRepeat = (name: string): void => void outgoing.setHeader('warning', `299 - "${checkRepeat(route, name)}"`)
   // A deletion must not ignore a body that was meant to narrow it.
   const hasOptions = route.method === 'DELETE' && Object.keys(route.params.shape).length > inPath.length
   if (hasOptions && /[:=]/.test(await readBody(outgoing.req)))
     throw new CodedError('E_PARAMETER', `${route.path} takes its parameters in the query, not in the body`)
   const query = new URLSearchParams(search)
-  if (!route.accepts.includes(JSON_TYPE)) return readQuery(route, [...query, ...inPath], onRepeat)
+  if (!route.accepts.includes(JSON_TYPE)) return readQuery(route, [...query, ...inPath])
   if (query.size > 0)
     throw new CodedError('E_PARAMETER', `${route.path} takes its parameters in the body, not in the query`, {
       hint: `move ${[...query.keys()].join(', ')} into the JSON body`,
     })
   const text = await readBody(outgoing.req, route.maxBodyBytes)
-  const [body, key] = [parseJson(text), findRepeatedKey(text)]
-  if (key !== undefined) onRepeat(key)
+  const body = parseJson(text)
+  refuseRepeatedKey(text)
   if (inPath.length === 0 || body === null || typeof body !== 'object' || Array.isArray(body)) return body
   const [repeated] = inPath.find(([name]) => Object.hasOwn(body, name)) ?? []
   if (repeated !== undefined) throw new CodedError('E_PARAMETER', `${repeated}: belongs in the path, not in the body`)

@@ -2,7 +2,6 @@ import { InvalidArgumentError, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { lifetimeFlag } from '../../base/cli/lifetime.ts'
 import { durationArgument, examples, listArgument, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable, table } from '../../base/cli/text.ts'
@@ -65,16 +64,18 @@ export const register: Register = (program, io) => {
     'kairos tally open incidents --counters phishing,malware --trustees beta',
     'kairos tally close incidents',
   )
-  const open = routeVerb(tally, io, openTally, {
+  const typedRoute = { ...openTally, params: openTally.params.omit({ days: true }) }
+  const open: Command = routeVerb(tally, io, typedRoute, {
     name: 'open',
     arguments: ['name'],
     flags: { counters: { value: 'names' }, trustees: { value: 'operators' } },
     description: 'open a tally that only all its trustees together can decrypt',
     examples: ['kairos tally open incidents --counters phishing,malware --trustees beta,gamma'],
+    meant: async (given) => ({ ...given, days: open.getOptionValue('for') }),
     text: ({ name, counters }) =>
       io.flags.quiet ? name : `${name} is open; any node can run \`kairos tally add ${name} ${counters[0]}=NUMBER\``,
   })
-  lifetimeFlag(open, '--days', { description: 'delete the tally after this long; 30d by default', parse: daysArgument })
+  open.option('--for <duration>', 'delete the tally after this long; 30d by default', daysArgument)
   addAdd(tally, io)
   routeVerb(tally, io, closeTally, {
     name: 'close',

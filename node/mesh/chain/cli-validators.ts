@@ -3,7 +3,6 @@ import type { Policy } from '../../../consensus/chain/types.ts'
 import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { lifetimeFlag } from '../../base/cli/lifetime.ts'
 import { examples, countArgument, durationArgument, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
@@ -68,7 +67,7 @@ const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 export interface When {
   effectiveAt?: number
   /** A number counts epochs. */
-  expiresIn?: number | { seconds: number }
+  for?: number
 }
 
 interface OperatorFlags extends When {
@@ -170,25 +169,22 @@ function registerPolicy(move: Command, io: Io): void {
 }
 
 export function whenFlags(command: Command): Command {
-  command
+  return command
     .option(
       '--effective-at <height>',
       'the epoch at which the change takes effect; by default the earliest possible',
       countArgument(1),
     )
-    .option('--expires-in <epochs>', 'the motion expires if it has not passed by then', countArgument(1, 1_000_000))
-  return lifetimeFlag(command, '--expires-in', {
-    description: 'keep the motion open for at least this long; the chain counts the time in epochs',
-    parse: (text) => ({ seconds: durationArgument(text) }),
-  })
+    .option(
+      '--for <duration>',
+      'keep the motion open for at least this long; the chain counts the time in epochs',
+      durationArgument,
+    )
 }
 
-export async function sendMotion(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: When): Promise<void> {
+export async function sendMotion(io: Io, change: ChangeDocument, { effectiveAt, for: seconds }: When): Promise<void> {
   const client = createClient(io)
-  if (typeof expiresIn === 'object') {
-    const { policy } = await client.ask(showValidators, {})
-    expiresIn = Math.ceil((expiresIn.seconds * 1000) / policy.epochMs)
-  }
+  const expiresIn = seconds && Math.ceil((seconds * 1000) / (await client.ask(showValidators, {})).policy.epochMs)
   const document = await client.ask(moveMotion, { change, effectiveAt, expiresIn })
   await io.document(document, () => motionText(document))
 }

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { adviceOf, command, onNodes, phrase, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
-import { readDetails } from '../../../protocols/shared/released-texts.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
 import { giveUp, listNames, recoverWith, sendLine, startThem } from './advice.ts'
@@ -115,7 +114,7 @@ function ownCopyPlan(facts: RunningFacts, request: Request): Plan | undefined {
       ],
     })
   }
-  const lacksEpochs = problem !== null && readDetails(problem)?.kind === 'epochs-missing'
+  const lacksEpochs = problem?.details?.kind === 'epochs-missing'
   return lacksEpochs ? missingEpochsPlan(facts, request, sentence(problem.message)) : undefined
 }
 

@@ -3,7 +3,7 @@ import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { lifetimeFlag } from '../../base/cli/lifetime.ts'
+import { spelled } from '../../base/cli/typed-words.ts'
 import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { printable } from '../../base/cli/text.ts'
@@ -22,13 +22,13 @@ export const register: Register = (program, io) => {
   const command = program
     .command('lock <name> [command...]')
     .description('run a command while holding a lock of the cell; without a command, hold it until interrupted')
-    .option('--ttl <duration>', 'how long the lock outlasts a holder that has died; 15s by default', durationArgument)
-    .action(async (name: string, words: string[], { ttl = DEFAULT_TTL_SECONDS }: { ttl?: number }) => {
+    .option('--for <duration>', 'how long the lock outlasts a holder that has died; 15s by default', durationArgument)
+    .action(async (name: string, words: string[], { for: ttl = DEFAULT_TTL_SECONDS }: { for?: number }) => {
       if (name === '') throw new CodedError('E_USAGE', 'the name of the lock is empty')
       if (words[0] === '') throw new CodedError('E_USAGE', 'the command is empty')
       io.exitCode = await withOrderlyEnd(io, (ending) => hold(ending, name, Math.ceil(ttl), words))
     })
-  lifetimeFlag(command, '--ttl')
+  spelled(command, { ttl: '--for' })
   examples(command, 'kairos lock deploy -- ./deploy.sh', 'kairos lock deploy --for 1m -- make release')
 }
 

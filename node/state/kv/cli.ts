@@ -3,7 +3,7 @@ import { MAX_VALUE_BYTES } from '../../../consensus/kv/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { lifetimeFlag } from '../../base/cli/lifetime.ts'
+import { spelled } from '../../base/cli/typed-words.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../base/cli/program.ts'
 import { readBytes } from '../../base/cli/read-text.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
@@ -85,13 +85,13 @@ function withConditions(command: Command): Command {
 }
 
 function registerPut(kv: Command, io: Io): void {
-  type Flags = Conditions & { ttl?: number; lease?: string; file?: string }
+  type Flags = Conditions & { for?: number; lease?: string; file?: string }
   const command = withConditions(kv.command('set <key> [value]'))
     .description('set a key; without a value, read the value from stdin')
     .option('--file <path>', 'read the value from a file')
-    .option('--ttl <duration>', 'delete the key after this long (30s, 1h)', durationArgument)
+    .option('--for <duration>', 'delete the key after this long (30s, 1h)', durationArgument)
     .option('--lease <id>', 'delete the key when this lease ends')
-    .action(async (key: string, given: string | undefined, { was, ifRevision, ttl, lease, file }: Flags) => {
+    .action(async (key: string, given: string | undefined, { was, ifRevision, for: ttl, lease, file }: Flags) => {
       if (given !== undefined && file !== undefined) throw new CodedError('E_USAGE', 'give either a value or --file')
       const value = given === undefined ? await readWhole(io, file, MAX_VALUE_BYTES) : Buffer.from(given)
       const document = await createClient(io).ask(putKey, {
@@ -105,7 +105,7 @@ function registerPut(kv: Command, io: Io): void {
       })
       await io.document(document, () => `${io.flags.quiet ? '' : 'revision '}${document.revision}`)
     })
-  lifetimeFlag(command, '--ttl')
+  spelled(command, { ttl: '--for' })
   examples(command, 'kairos kv set app/mode fast --was none --for 1h', 'kairos kv set app/logo --file logo.png')
 }
 

@@ -1,5 +1,5 @@
 /**
- * Lists every path that a program can read in an exported value, with its type: `ROLES.full.clock: boolean`.
+ * Lists every path that a program can read in an exported value, with its type: `ROLES.full.master: boolean`.
  * A class has the paths of its static members and of its prototype.
  */
 export function pathsOf(value: unknown, path: string, depth = 4): string[] {

@@ -1,9 +1,9 @@
 // The cases are generated from the tables of verbs and routes, and run in this process.
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { loadRoutes } from '../../../node/app/start/api-document.ts'
-import { reportDroppedOptions } from '../../../node/app/start/dropped-options.ts'
+import { refuseDroppedOptions } from '../../../node/app/start/dropped-options.ts'
 import { VERBS } from '../../../node/app/start/verb-table.ts'
 import { createProgram } from '../../../node/base/cli/program.ts'
 import { listWords, verbIn } from '../../../node/base/cli/typed-words.ts'
@@ -33,8 +33,6 @@ const SAMPLES = [
   'k=1 k=2',
   'a=1 b=2',
 ]
-const RELEASED = JSON.parse(readFileSync('test/fixtures/released/0b7743f/surface.json', 'utf8')).commands
-const SAYS_IT_DELETES = /^(remove|delete|discard|revoke|erase|abandon|forget)s? /i
 
 const listVerbs = (group) => group.commands.flatMap((one) => [...(one._actionHandler ? [one] : []), ...listVerbs(one)])
 
@@ -61,9 +59,9 @@ async function parse(line: string[]) {
   let options, error
   for (const argument of verb.registeredArguments) argument.argParser(String)
   verb.action(() => void (options = verb.optsWithGlobals()))
-  reportDroppedOptions(program, io, line)
+  refuseDroppedOptions(program, line)
   await program.parseAsync(line, { from: 'user' }).catch((thrown) => (error = thrown))
-  return { options, error, said: io.written() }
+  return { options, error }
 }
 
 describe('the options of all verbs and routes', () => {
@@ -74,38 +72,28 @@ describe('the options of all verbs and routes', () => {
   })
   after(() => stage.close())
 
-  it('add up when they are repeated, or warn, or are refused if the verb deletes', async () => {
-    const unreleased: string[] = []
+  it('add up when they are repeated, or are refused', async () => {
     const path = program.options.find(({ long }) => long === '--path')
     for (const verb of verbs)
       for (const option of [path, ...verb.options].filter((one) => one.required || one.optional)) {
         assert.ok(findSamples(option).length > 0, `add a sample for ${listWords(verb)} ${option.long}`)
         for (const [first, last] of findSamples(option).filter(([a, b]) => a !== b)) {
           const line = [...buildLine(verb, option), option.long, first, `${option.long}=${last}`]
-          const { options, error, said } = await parse(line)
-          const [value, about] = [options?.[option.attributeName()], `${line.join(' ')}: ${error ?? said}`]
+          const { options, error } = await parse(line)
+          const [value, about] = [options?.[option.attributeName()], `${line.join(' ')}: ${error}`]
           if (error) assert.match(error.message, /more than once|only one/, about)
-          else if (said === '') assert.ok(typeof value === 'object' && Object.keys(value).length >= 2, about)
-          else {
-            assert.ok(said.startsWith(`warning: ${option.long} `), about)
-            assert.doesNotMatch(verb.description(), SAYS_IT_DELETES, about)
-            const released = Object.keys(RELEASED[`kairos ${listWords(verb).join(' ')}`]?.options ?? {})
-            if (option !== path && !released.some((flags) => flags.includes(`${option.long} `))) unreleased.push(about)
-            if (!option.parseArg) assert.equal(value, last, about)
-          }
+          else assert.ok(typeof value === 'object' && Object.keys(value).length >= 2, about)
         }
       }
-    assert.deepEqual(unreleased, [], 'a new option must add up, or be in REFUSED of dropped-options.ts')
   })
 
-  it('keep an error under --json one document', async () => {
-    const { stderr } = await stage.kairos('none', 'pin ls --limit 1 --limit 2 --json'.split(' '))
-    assert.match(JSON.parse(stderr).warnings[0], /^--limit is given/)
+  it('are refused in JSON if --json follows the repeat', async () => {
+    const { stderr } = await stage.kairos('none', 'pin ls --timeout 1 --timeout 2 --json'.split(' '))
+    assert.match(JSON.parse(stderr).error.message, /^--timeout is given/)
   })
 
-  it('warn of two spellings, of opposites and of a group’s option, but not of the same value', async () => {
+  it('are refused in two spellings, as opposites and from a group, but not with the same value', async () => {
     for (const [line, wanted] of Object.entries({
-      'pin add x -q --expire-in 1d --for 2d': /--expire-in or --for is given/,
       'pin add x --rmin 1 --replication-min 2': /--rmin or --replication-min is given/,
       'pin add x --public --no-public': /--public or --no-public is given/,
       'function deploy a b --no-allow --allow x': /--no-allow or --allow is given/,
@@ -114,9 +102,7 @@ describe('the options of all verbs and routes', () => {
       'memory snapshot --peer a': /--peer has no effect/,
       'signal erase a --from 1h --from 1h --where a=1 --where b=1 --where a=1 -y -y': /^$/,
     })) {
-      const { said, error } = await parse(line.split(' '))
-      assert.ifError(error)
-      assert.match(said, wanted)
+      assert.match((await parse(line.split(' '))).error?.message ?? '', wanted)
     }
   })
 
@@ -139,20 +125,18 @@ describe('the options of all verbs and routes', () => {
     }
   })
 
-  it('add up in a query or are refused, and a repeated JSON key warns unless the route deletes', async () => {
+  it('add up in a query or are refused, as is a repeated JSON key', async () => {
     const routes = await loadRoutes()
     // The server has no handlers, so no call has an effect.
     const server = createHost().serve({ routes, handlers: [] })
     await server.start()
     try {
       for (const route of routes) {
-        const { method, accepts, params, summary } = route
+        const { method, accepts, params } = route
         const path = route.path.replace(/\{\w+\}|\*/g, 'x')
         const check = async (query: string, body?: string) => {
           const answer = await ask(server, path + query, { method, headers: { 'content-type': accepts[0] }, body })
-          if (answer.body.includes('k: give it only once')) return
-          assert.match(answer.headers.warning ?? '', /^299 - "k is given more/, `${method} ${path}`)
-          assert.doesNotMatch(summary, SAYS_IT_DELETES, path)
+          assert.match(answer.body, /k: give it only once/, `${method} ${path}`)
         }
         if (accepts.includes(JSON_TYPE)) await check('', '{"where":{"k":"1","k":"2"}}')
         else
@@ -187,10 +171,7 @@ describe('the options of all verbs and routes', () => {
       const { code, stderr } = await run('signal erase home --where room=bed --where room=bath --yes')
       assert.deepEqual([code, await listRooms()], [128, ['bath', 'bed']])
       assert.match(stderr, /--where room is given more than once/)
-      assert.deepEqual(await listRooms(' --where room=bath --where room=bed'), ['bed'])
       assert.deepEqual(await listRooms(' --where room=bath --where floor=1'), ['bath'])
-      assert.match((await run('signal series home --to 1s --to 2s --json')).stderr, /^warning: --to/)
-      assert.match((await run(`signal import home ${table} --where value=1 --where value=2`)).stderr, /two values/)
     })
 
     it('delete nothing for a repeated key in JSON-RPC', async () => {
@@ -207,7 +188,7 @@ describe('the options of all verbs and routes', () => {
       const token = await did(`token create guest ${rights} -q`)
       for (const [line, code] of Object.entries({
         'signal series home --where room=bath --where floor=1': 0,
-        'signal series home --where room=bath --where room=bed': 8,
+        'signal series home --where room=bed': 8,
         'reg set plans/a 1': 0,
         'reg set plans/a 1 --with plans/b=1 --with plans/a2=1': 8,
         'reg set plans/a 1 --with plans/a2=1 --with plans/b=1': 8,

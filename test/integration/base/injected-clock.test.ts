@@ -30,7 +30,7 @@ describe('a node with an injected clock', () => {
         if (type === 'coherence') break
       }
       expect(operations.coherenceHistory({ limit: 1 })[0].time).to.be.at.least(started)
-      const cid = await kairos('add', '-q', '--pin', '--expire-in', '1d', '-')
+      const cid = await kairos('add', '-q', '--pin', '--for', '1d', '-')
       const { pins } = await operations.pins.list({}, { limit: 100 }, new AbortController().signal)
       expect(Date.parse(pins.find((pin) => pin.cid === cid).expires)).to.be.at.least(started + DAY_MS)
     } finally {

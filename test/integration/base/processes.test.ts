@@ -110,7 +110,7 @@ describe('nodes that a person runs', () => {
 
     it('refuse a ticket used up, altered or expired, each with its own code', async () => {
       const used = await ticketOf('one')
-      const short = await ticketOf('one', '--expires', '1s', '--uses', '100')
+      const short = await ticketOf('one', '--for', '1s', '--uses', '100')
       await enter('three', used)
       const refused = async (name: string, ticket: string) => {
         const { code, stderr } = await stage.kairos(name, ['join', ticket, '--name', name, '--json'])

@@ -77,7 +77,9 @@ describe('learning and tallies between three operators', () => {
   })
 
   it('sum a tally once three nodes have contributed', async () => {
-    await did('alpha', 'tally', 'open', 'faults', '--counters', 'disk,net', '--trustees', 'beta')
+    const flags = '--counters disk,net --trustees beta --for 2w --json'.split(' ')
+    const { expires } = JSON.parse(await did('alpha', 'tally', 'open', 'faults', ...flags))
+    expect(Math.round((Date.parse(expires) - Date.now()) / 86_400_000)).to.equal(14)
     await did('alpha', 'tally', 'add', 'faults', 'disk=3')
     await did('beta', 'tally', 'add', 'alpha/faults', 'disk=4', 'net=1')
     await did('beta', 'tally', 'add', 'alpha/faults', 'net=1', 'disk=4')

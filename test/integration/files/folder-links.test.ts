@@ -89,7 +89,7 @@ describe('a link to one file', function () {
     await did('resume', 'photos')
     assert.match(await refusal('link', 'photos', '../tls/key.pem'), /has no file/)
     assert.match(await refusal('link', 'photos', '.'), /is a directory/)
-    assert.match(await refusal('link', 'photos', 'note', '--expires', '91d'), /--expires.*is over 90 days/)
+    assert.match(await refusal('link', 'photos', 'note', '--for', '91d'), /--for.*is over 90 days/)
   })
 
   it('cannot be made with a token', async () => {

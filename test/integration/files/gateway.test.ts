@@ -311,12 +311,12 @@ describe('the gateway of a cell', () => {
   it('ends a publication with the owner’s claim, and lets no other claim or token extend it', async () => {
     const { post, run } = await withToken('laptop', 'pin.read', 'pin.write')
     const root = await did('add', '-rQ', await writeTree(stage.path('top'), { a: 'below a direct pin' }))
-    await did('pin', 'add', root, '--mode', 'direct', '--expire-in', '1h', '--public')
+    await did('pin', 'add', root, '--mode', 'direct', '--for', '1h', '--public')
     const request = await post('/pinning/pins', JSON.stringify({ cid: root }), { 'content-type': 'application/json' })
     expect(request.status).to.equal(202)
     for (const terms of [
       ['--mode', 'recursive'],
-      ['--expire-in', '2h'],
+      ['--for', '2h'],
     ])
       expect((await run('pin', 'add', root, ...terms)).stderr).to.include('pin.public')
     await expectError(['pin', 'add', root, '--mode', 'recursive'], '', 'only the root block')
@@ -333,9 +333,9 @@ describe('the gateway of a cell', () => {
     const cid = await add('public for a moment')
     await did('name', 'set', 'keeper', cid)
     await did('pin', 'add', '@keeper', '--follow')
-    await did('pin', 'add', cid, '--expire-in', '1h', '--public')
+    await did('pin', 'add', cid, '--for', '1h', '--public')
     expect((await get(`/ipfs/${cid}`)).status).to.equal(200)
-    await did('pin', 'add', cid, '--expire-in', '1s')
+    await did('pin', 'add', cid, '--for', '1s')
     await eventually('it is private', async () => (await get(`/ipfs/${cid}`)).status === 404)
     await expectHidden(cid)
     expect(await did('pin', 'ls')).to.include(cid)

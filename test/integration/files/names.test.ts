@@ -58,13 +58,13 @@ describe('names of a cell of two', () => {
   it('keep their claim when the owner ends another, until all claims are ended', async () => {
     const cid = await add('a', 'claimed twice')
     const expiry = async () => JSON.parse(await did('b', 'pin', 'ls', cid, '--json')).expires
-    await did('a', 'pin', 'add', cid, '--expire-in', '30d')
+    await did('a', 'pin', 'add', cid, '--for', '30d')
     await cell.stage.did('a', ['add', '-', '--pin'], { input: 'claimed twice' })
     expect(await expiry(), 'add --pin lifts the expiry').to.equal(null)
     await did('a', 'name', 'set', 'twice', cid)
     await did('b', 'pin', 'add', '@twice', '--follow')
     expect(await did('a', 'pin', 'rm', cid)).to.equal(`${cid} stays pinned: it is claimed by the followed name @twice`)
-    await did('a', 'pin', 'add', cid, '--expire-in', '1s')
+    await did('a', 'pin', 'add', cid, '--for', '1s')
     await eventually(
       'the claim of the owner has expired',
       async () => !(await did('b', 'pin', 'ls', cid)).includes('the owner'),

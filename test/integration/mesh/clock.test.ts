@@ -32,7 +32,7 @@ describe('a node that is started once with its clock far ahead', () => {
     const node = await stage.run('one')
     await stage.did('one', ['validators', 'move', 'policy', 'epochMs=200ms', 'idleEpochMs=200ms'])
     expiring = await pin('for a month')
-    await stage.did('one', ['pin', 'add', expiring, '--expire-in', '30d'])
+    await stage.did('one', ['pin', 'add', expiring, '--for', '30d'])
     await node.stop()
   })
   afterEach(() => stage.close())

@@ -108,7 +108,7 @@ describe('limited members in a mesh of two cells', () => {
     await eventually('the report', async () =>
       JSON.parse(await did('beta', 'coherence', '--json')).reports.some(({ name }) => name === 'sensor'),
     )
-    await did('sensor', 'kv', 'set', 'hall/mode', 'on', '--ttl', '1h')
+    await did('sensor', 'kv', 'set', 'hall/mode', 'on', '--for', '1h')
     expect(await did('sensor', 'kv', 'ls', 'hall/')).to.equal('hall/mode = on')
   })
 

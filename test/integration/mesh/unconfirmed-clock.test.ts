@@ -22,7 +22,7 @@ describe('a lone node whose clock is unconfirmed', () => {
 
   /** Stores a pin and a key for 30 days. @returns a function that tells how many days each has left */
   async function keepForAMonth(name: string): Promise<() => Promise<number[]>> {
-    const cid = (await stage.did('one', ['add', '-Q', '-', '--pin', '--expire-in', '30d'], { input: name })).trim()
+    const cid = (await stage.did('one', ['add', '-Q', '-', '--pin', '--for', '30d'], { input: name })).trim()
     await did('kv', 'set', name, 'value', '--for', '30d')
     return async () =>
       [await did('pin', 'ls', cid, '--json'), await did('kv', 'get', name, '--json')].map((text) =>

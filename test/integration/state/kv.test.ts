@@ -30,7 +30,7 @@ describe('keys in a mesh of two cells and a light node', () => {
   after(() => mesh.close())
 
   it('puts, compares, lists and deletes, also through the light node', async () => {
-    expect(await did('lamp', 'kv', 'set', 'app/mode', 'fast', '--was', 'none', '--ttl', '1h')).to.equal('revision 2')
+    expect(await did('lamp', 'kv', 'set', 'app/mode', 'fast', '--was', 'none', '--for', '1h')).to.equal('revision 2')
     expect(await refused('lamp', 'kv', 'set', 'app/mode', 'slow', '--was', 'none')).to.include('E_KV_CHANGED')
     await did('alpha', 'kv', 'set', 'app/mode', 'slow', '--was', 'fast')
     await did('alpha', 'kv', 'set', 'app/ünï', 'a\u001b[2J')
@@ -57,7 +57,7 @@ describe('keys in a mesh of two cells and a light node', () => {
     let text = ''
     child.stdout.on('data', (chunk) => (text += chunk))
     await watching.until('the present key', async () => text.includes('present'))
-    await did('alpha', 'kv', 'set', 'seen/b', '2', '--ttl', '1s')
+    await did('alpha', 'kv', 'set', 'seen/b', '2', '--for', '1s')
     await watching.until('the expiry', async () => text.includes('delete'))
     await watching.stop('SIGINT')
     expect(text).to.match(/^\d+ present seen\/a = 1\n\d+ put seen\/b = 2\n\d+ delete seen\/b\n$/)
@@ -97,7 +97,7 @@ describe('keys in a mesh of two cells and a light node', () => {
     expect(await refused('alpha', ...other, 'kv', 'lease', 'revoke', lease)).to.include('E_KV_LEASE_FOREIGN')
     const txn = mesh.stage.path('txn.json')
     await writeFile(txn, JSON.stringify({ failure: [{ txn: { success: [{ delete: { key: 'large' } }] } }] }))
-    for (const args of [['put', 'shoe', '1'], ['ls', 'shop'], ['watch'], ['compact', '2'], ['txn', txn]])
+    for (const args of [['set', 'shoe', '1'], ['ls', 'shop'], ['watch'], ['compact', '2'], ['txn', txn]])
       expect(await refused('alpha', ...shop, 'kv', ...args), args[0]).to.include('E_FORBIDDEN')
     const policy = mesh.stage.path('policy')
     await writeFile(
@@ -151,7 +151,7 @@ describe('keys in a mesh of two cells and a light node', () => {
       const file = mesh.stage.path(name)
       const script = `trap "" TERM; echo $$ > ${file}.new; mv ${file}.new ${file}; exec sleep 600`
       // A holder that is paused for half of the TTL gives up, which must not happen before `lose`.
-      const holder = tried('beta', 'lock', 'job', '--ttl', '12s', '--', 'sh', '-c', script)
+      const holder = tried('beta', 'lock', 'job', '--for', '12s', '--', 'sh', '-c', script)
       await eventually('the command runs', async () => existsSync(file))
       await lose()
       expect((await holder).stderr).to.include('E_LOCK_LOST')

@@ -64,7 +64,7 @@ interface Flags extends WaitFlags {
   public?: true
   rmin?: number
   rmax?: number
-  expireIn?: number | 'never'
+  for?: number | 'never'
 }
 
 export const register: Register = (program, io) => {
@@ -156,7 +156,7 @@ function checkFlags(paths: string[], flags: Flags): void {
   if (name?.includes('\uFFFD') === true) throw notUtf8('the value of --name')
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
-  if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
+  if (pin === undefined && [flags.rmin, flags.rmax, flags.for, flags.wait].some((flag) => flag !== undefined))
     refuse('--rmin, --rmax, --for and --wait go with --pin')
   if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
     refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
@@ -240,7 +240,7 @@ async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<Ad
     yield row
 }
 
-function pinParams({ pin, name, rmin, rmax, expireIn, wait, waitLimit, waitTimeout }: Flags) {
+function pinParams({ pin, name, rmin, rmax, for: lifetime, wait, waitLimit, waitTimeout }: Flags) {
   if (pin === undefined) return {}
   const waitTimeoutMs = waitTimeout === undefined ? undefined : Math.ceil(waitTimeout * 1000)
   return {
@@ -248,7 +248,7 @@ function pinParams({ pin, name, rmin, rmax, expireIn, wait, waitLimit, waitTimeo
     pinName: name,
     replicationMin: rmin,
     replicationMax: rmax,
-    expiresInSeconds: expireIn,
+    expiresInSeconds: lifetime,
     wait,
     waitCopies: waitLimit,
     waitTimeoutMs,

@@ -1,7 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import type { PinOptions, PinWait } from '../schemas.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
-import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
 import {
   countArgument,
   durationArgument,
@@ -16,7 +15,7 @@ export interface PinFlags {
   rmin?: number
   rmax?: number
   allocations?: string[]
-  expireIn?: number | 'never'
+  for?: number | 'never'
   metadata?: Record<string, string>
   priority?: number
 }
@@ -45,12 +44,10 @@ export function replicationFlags(command: Command): Command {
 }
 
 export function expiryFlag(command: Command): Command {
-  command.option(
-    '--expire-in <duration>',
-    'your claim expires after this long (12h, 30d); never lifts an expiry',
-    (text) => (text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text))),
+  command.option('--for <duration>', 'your claim expires after this long (12h, 30d); never lifts an expiry', (text) =>
+    text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text)),
   )
-  return lifetimeFlag(command, '--expire-in', { parameter: 'expiresInSeconds' })
+  return spelled(command, { expiresInSeconds: '--for' })
 }
 
 export function pinFlags(command: Command): Command {
@@ -81,12 +78,12 @@ export function metadataOption(description: string): Option {
 }
 
 export function optionsOf(flags: PinFlags): PinOptions {
-  const { replication, rmin = replication, rmax = replication, allocations, expireIn, metadata, priority } = flags
+  const { replication, rmin = replication, rmax = replication, allocations, metadata, priority } = flags
   return {
     ...(rmin === undefined ? {} : { replicationMin: rmin }),
     ...(rmax === undefined ? {} : { replicationMax: rmax }),
     ...(allocations === undefined ? {} : { allocations }),
-    ...(expireIn === undefined ? {} : { expiresInSeconds: expireIn }),
+    ...(flags.for === undefined ? {} : { expiresInSeconds: flags.for }),
     ...(metadata === undefined ? {} : { metadata }),
     ...(priority === undefined ? {} : { priority }),
   }

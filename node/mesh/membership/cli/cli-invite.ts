@@ -5,7 +5,7 @@ import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
 import type { Right, Role } from '../../../../protocols/admission/types.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
-import { lifetimeFlag } from '../../../base/cli/lifetime.ts'
+import { spelled } from '../../../base/cli/typed-words.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
 import { counted, printable, someOf } from '../../../base/cli/text.ts'
@@ -22,7 +22,7 @@ interface Flags {
   phone?: true
   sleeps?: true
   as?: 'owner' | 'writer' | 'reader'
-  expires?: number
+  for?: number
   uses?: number
   requireTpm?: string
 }
@@ -53,13 +53,13 @@ export const register: Register = (program, io) => {
     )
     .addOption(new Option('--phone', 'show a QR code with which a phone opens the folder').conflicts('link'))
     .option('--require-tpm <roots>', 'admit only machines whose TPM is certified by an authority in this PEM file')
-    .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
+    .option('--for <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
-    .action(async ({ expires, link, ...flags }: Flags) => {
+    .action(async ({ for: seconds, link, ...flags }: Flags) => {
       // A person's computer keeps its one key, so it must be able to sync the folders that are shared with it later.
       if (link && flags.folder !== undefined) flags.allow = ['folder.sync', ...(flags.allow ?? [])]
       if (flags.requireTpm !== undefined) flags.requireTpm = await readText(io, flags.requireTpm, MAX_ROOTS_BYTES)
-      const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
+      const request = { ...flags, ...(seconds === undefined ? {} : { expiresInSeconds: Math.ceil(seconds) }) }
       const invite = () => createClient(io).ask(inviteMember, request)
       const document = await invite().catch(async (error: unknown) =>
         (await import('./cli-phone.ts')).offerHttps(io, error).then(invite),
@@ -67,7 +67,7 @@ export const register: Register = (program, io) => {
       if (flags.phone) return (await import('./cli-phone.ts')).showPhoneCode(io, document)
       await announce(io, document, link === true)
     })
-  lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
+  spelled(command, { expiresInSeconds: '--for' })
   examples(
     command,
     'kairos invite --sleeps',

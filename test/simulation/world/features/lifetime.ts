@@ -85,7 +85,7 @@ export function createFeature(world: World): Feature {
 
   async function keepDraft(node: Node, noun: string, days: number): Promise<void> {
     const [name, period] = [world.numbered('draft'), new Period(world, days * DAY_MS)]
-    const command = noun === 'key' ? `kv set ${name}. yes --for` : 'add - --pin --expire-in'
+    const command = noun === 'key' ? `kv set ${name}. yes --for` : 'add - --pin --for'
     const { ok, stdout } = await world.type(node, `${command} ${days}d --timeout 20s`, { input: name })
     if (!ok) return
     const [list, word] = noun === 'key' ? ['kv ls draft-', `${name}.`] : ['pin ls', /baf\w+/.exec(stdout)![0]]

@@ -20,7 +20,7 @@ describe('verbs of pins', () => {
     it('says all that its flags say, in the units of the API', async () => {
       const { run, calls } = await start()
       const { code } = await run(
-        `pin add ${FAKE_CID} --name n --mode direct --rmin 1 --rmax -1 --allocations a,b --expire-in 30d ` +
+        `pin add ${FAKE_CID} --name n --mode direct --rmin 1 --rmax -1 --allocations a,b --for 30d ` +
           '--metadata k=v --metadata l=a=b --origins /ip4/1.2.3.4/tcp/1 --priority 7',
       )
       expect(code).to.equal(undefined)
@@ -106,7 +106,7 @@ describe('verbs of pins', () => {
       '--rmin 0',
       '--rmin two',
       '--replication -2',
-      '--expire-in 30',
+      '--for 30',
       '--metadata k',
       '--priority 10',
       '--mode all',

@@ -63,9 +63,9 @@ describe('verbs of validators', () => {
   }
 
   it('move an operator with its nodes, weight and time', async () => {
-    const line = `operator --name Delta --cell delta --weight 3 --member ${PEER} delta-2 --effective-at 90 --expires-in 10`
+    const line = `operator --name Delta --cell delta --weight 3 --member ${PEER} delta-2 --effective-at 90`
     const change = { type: 'operator-set', name: 'Delta', cell: 'delta', weight: 3, members: [PEER, 'delta-2'] }
-    expect(await moved(line)).to.deep.equal([`mesh.move ${JSON.stringify(change)} {"effectiveAt":90,"expiresIn":10}`])
+    expect(await moved(line)).to.deep.equal([`mesh.move ${JSON.stringify(change)} {"effectiveAt":90}`])
   })
 
   inFull.it('count the time of --for in epochs', async () => {
@@ -103,7 +103,6 @@ describe('verbs of validators', () => {
       'remove-operator delta --effective-at 0',
       'policy',
       'operator --name Delta --cell delta --weight 8589934592',
-      'remove-operator delta --expires-in 1000001',
       'policy speed=1',
       'policy constructor=1',
       'policy epochMs',

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { checkRepeat, findRepeatedKey } from '../../../../node/base/http/repeats.ts'
+import { findRepeatedKey } from '../../../../node/base/http/repeats.ts'
 
 describe('a repeated key in JSON', () => {
   it('is found at any depth and in any spelling', () => {
@@ -10,9 +10,5 @@ describe('a repeated key in JSON', () => {
   it('is not confused with a value, or with a key of another object', () => {
     for (const value of [{ a: 'a', b: { a: 1 } }, [{ a: 1 }, { a: 1 }], { a: '","a":"', 'a\\': '}' }, 'a:', null])
       expect(findRepeatedKey(JSON.stringify(value))).to.equal(undefined)
-  })
-
-  it('cannot break the header that names it', () => {
-    expect(checkRepeat({ method: 'GET', path: '/' }, '"\r\n\ud800'.repeat(99))).to.match(/^[\w%, ]{1,700}$/)
   })
 })

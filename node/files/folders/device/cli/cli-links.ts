@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { createClient } from '../../../../base/cli/client.ts'
 import { advise, type Io } from '../../../../base/cli/io.ts'
-import { lifetimeFlag } from '../../../../base/cli/lifetime.ts'
+import { spelled } from '../../../../base/cli/typed-words.ts'
 import { durationArgument, examples } from '../../../../base/cli/program.ts'
 import { routeVerb } from '../../../../base/cli/route-verb.ts'
 import { humanSize, printable, table } from '../../../../base/cli/text.ts'
@@ -21,15 +21,15 @@ export function linkVerbs(folder: Command, io: Io): void {
     .description('print a link with which anybody can download one file')
     .argument('<name>', 'the name or id of the folder')
     .argument('<path>', 'a file in the folder')
-    .option('--expires <duration>', 'the link ends after this long, at most 90d; 7d by default', durationArgument)
-    .action(async (name: string, path: string, flags: { expires?: number }) => {
-      const made = await createClient(io).ask(addFolderLink, { name, path, expiresInSeconds: flags.expires })
+    .option('--for <duration>', 'the link ends after this long, at most 90d; 7d by default', durationArgument)
+    .action(async (name: string, path: string, flags: { for?: number }) => {
+      const made = await createClient(io).ask(addFolderLink, { name, path, expiresInSeconds: flags.for })
       await io.document(made, () => printable(made.url))
       if (io.flags.json !== undefined) return
       advise(io, `Anybody who has this link can download the file until ${made.expires}. It is shown only now.`)
       advise(io, printable(`"kairos folder unlink ${made.name} ${made.link}" revokes it.`))
     })
-  lifetimeFlag(make, '--expires', { parameter: 'expiresInSeconds' })
+  spelled(make, { expiresInSeconds: '--for' })
   examples(make, 'kairos folder link photos 2025/beach.jpg', 'kairos folder link photos film.mp4 --for 1d')
   routeVerb(folder, io, listFolderLinks, {
     name: 'links',
