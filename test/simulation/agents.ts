@@ -101,7 +101,8 @@ export class AgentSimulation {
 
   append(request, by) {
     const index = this.#log.length
-    const head = { v: 5, id: `c.${index}`, session: { client: 'c', opened: 0, sequence: index }, time: this.time }
+    const v = request.type.endsWith('-large') ? 6 : 5
+    const head = { v, id: `c.${index}`, session: { client: 'c', opened: 0, sequence: index }, time: this.time }
     const entry = { index, term: 1, kind: 'normal', data: TABLE.codec.encode({ ...head, ...request }) }
     const { state, result, changes } = applyEntry(this.#log.at(-1).state, entry, undefined, TABLE)
     if (!result.ok) this.violations.push(`${request.type}: ${result.code}`)
@@ -119,7 +120,8 @@ export class AgentSimulation {
   }
 
   #commit(member, type, items) {
-    const isFormer = ({ agent }) => type === 'agent-steps' && agentRecords.get(this.tree, agent).owner !== member.name
+    const isFormer = ({ agent }) =>
+      type === 'agent-steps-large' && agentRecords.get(this.tree, agent).owner !== member.name
     const former = items.map(isFormer)
     const verdicts = this.append({ type, items }, member.name)
     if (former.includes(true)) this.fenced += 1
@@ -163,7 +165,7 @@ export class AgentSimulation {
         cell: member,
         barrier,
         vault: this.#vault,
-        steps: new Batcher((items) => this.#propose(member, 'agent-steps', items)),
+        steps: new Batcher((items) => this.#propose(member, 'agent-steps-large', items)),
         engine: { run, discard() {}, isAwake: () => true },
         clock: { now: () => this.time, after: (ms, task) => this.#after(ms, task) },
         count() {},
@@ -197,7 +199,7 @@ export class AgentSimulation {
   async #send(note) {
     const message = this.#vault.seal(JSON.stringify({ method: 'note', arg: note, from: 'client' }))
     const letter = { agent: 'first', message, hash: `send-${note}`, sentAt: null }
-    await this.#propose(this.#members.get(this.#dice.pick(MEMBERS)), 'agent-send', [letter])
+    await this.#propose(this.#members.get(this.#dice.pick(MEMBERS)), 'agent-send-large', [letter])
     return null
   }
 

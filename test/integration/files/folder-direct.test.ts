@@ -58,7 +58,7 @@ describe('two laptops whose desktop is off', function () {
     await arrives('ash', 'draft', false)
   })
 
-  it('say with whom they are level and what waits, with the state and the exit code of earlier releases', async () => {
+  it('say with whom they are level and what waits, with the state and the exit code of a failure', async () => {
     fs.rmSync(at('ash', 'old'))
     await eventually('bay knows of the deletion', async () => (await row('bay'))?.waitingChanges === 1)
     const { code, stdout } = await stage.kairos('ash', ['folder', 'status', 'docs'])

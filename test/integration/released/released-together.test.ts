@@ -1,3 +1,4 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import type {
   CellDocument,
@@ -82,6 +83,34 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
     await did('new', 'name', 'set', 'site', cid)
     expect(await did('old', 'name', 'get', 'site')).to.include(cid)
+  })
+
+  it('sync a folder with symbolic links, and see each other’s progress', async () => {
+    await mkdir(stage.path('old-docs'))
+    await did('old', 'folder', 'add', stage.path('old-docs'), '--name', 'docs')
+    await did('old', 'folder', 'share', 'docs', 'new', '--yes')
+    await did('old', 'folder', 'symlinks', 'docs', 'on')
+    await did('new', 'folder', 'join', 'docs', stage.path('new-docs'))
+    for (const [by, other] of [
+      ['old', 'new'],
+      ['new', 'old'],
+    ]) {
+      await writeFile(stage.path(`${by}-docs`, by), by)
+      await eventually('the file arrives', () => readFile(stage.path(`${other}-docs`, by)).catch(() => false))
+      const status = async () => (await stage.kairos(by, ['folder', 'status', 'docs'], binOf(by))).stdout
+      await eventually('the other is up to date', async () => /: (owner|writer), up to date/.test(await status()))
+      expect(await status()).to.not.include('Warnings')
+    }
+  })
+
+  it('move an agent between them with its state', async () => {
+    const script = stage.path('counter.js')
+    await writeFile(script, 'export default { add: (_, me) => (me.state.total = (me.state.total ?? 0) + 1) }')
+    await did('new', 'agent', 'start', 'counter', script)
+    for (const [at, owner] of ['new', 'old', 'new'].entries()) {
+      await did('new', 'agent', 'move', 'counter', owner)
+      expect(Number(await did('old', 'agent', 'ask', 'counter', 'add'))).to.equal(at + 1)
+    }
   })
 
   it('have the same epochs, and answer each other', async () => {

@@ -17,7 +17,7 @@ export default async function run(dice, note) {
       events.push(['move', [MEMBERS.indexOf(owner)]])
     }
     let follows = 0
-    for (const [at, item] of (type === 'agent-steps' ? items : []).entries()) {
+    for (const [at, item] of (type === 'agent-steps-large' ? items : []).entries()) {
       const isDone = verdicts[at] === 'd'
       if (isDone) events.push(...item.sends.map(() => ['send', []]))
       if (item.agent !== AGENT) continue
@@ -28,14 +28,15 @@ export default async function run(dice, note) {
     const [steps, next] = heads.get(tree, AGENT)
     const view = steps + 256 * (next - first) + 65_536 * MEMBERS.indexOf(owner)
     for (const event of events) note(...event, event === events.at(-1) ? view : undefined)
-    const done = type === 'agent-steps' && items.findLast((item, at) => item.agent === AGENT && verdicts[at] === 'd')
+    const done =
+      type === 'agent-steps-large' && items.findLast((item, at) => item.agent === AGENT && verdicts[at] === 'd')
     if (done && dice.chance(0.3)) proposeOutdated(done, steps, next, by)
   }
   // The real owners' late steps are outdated in several ways at once, so that one guard hides the lack of another.
   // These steps have only an older state, or only a letter that has been handled.
   function proposeOutdated(done, steps, next, by) {
     const outdated = done.mail + 1 < next && dice.chance(0.8) ? { mail: done.mail + 1 } : { step: steps }
-    simulation.append({ type: 'agent-steps', items: [{ ...done, ...outdated }] }, by)
+    simulation.append({ type: 'agent-steps-large', items: [{ ...done, ...outdated }] }, by)
   }
   await simulation.run(300)
 }

@@ -68,7 +68,7 @@ const termsSchema = z.strictObject({ isDirect: z.boolean(), expires: whole.nulla
 export type PublicTerms = z.output<typeof termsSchema>
 
 /**
- * Limits what the public mark of the same key publishes. The released commands that change a claim know nothing of marks,
+ * Limits what the public mark of the same key publishes. The commands that change a claim know nothing of marks,
  * so a request that was planned before the mark was set can still extend the claim, but not these terms.
  */
 export const publicTerms = defineFeatureMap('pin-public-terms', termsSchema.extend({ time: whole }), {
@@ -86,7 +86,7 @@ export const publicTermsSet = defineCommand({
   grows: ({ terms }) => (terms === null ? 0 : 1),
   apply(draft, { key: name, terms }) {
     if (terms === null) return publicTerms.delete(draft, name)
-    // The released commands that end a mark leave its terms behind.
+    // The commands that end a mark leave its terms behind.
     if (publicTerms.use(draft.tree).keys >= publicMarks.use(draft.tree).keys + SPARE_TERMS)
       for (const [other, { time }] of Array.from(publicTerms.entries(draft.tree)))
         if (time + MARK_DELAY_MS < draft.time && publicMarks.get(draft.tree, other) === undefined)
