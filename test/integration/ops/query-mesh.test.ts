@@ -176,7 +176,7 @@ describe('kairos query in a mesh of four nodes', () => {
     }
     expect((await query('one', 'status --role full --strict')).code).to.equal(0)
     await eventually('it is absent', async () =>
-      /web-2 .*not connected .*s ago\n/.test(await stage.did('one', ['peers'])),
+      /web-2 .*not connected .*s ago /.test(await stage.did('one', ['peers'])),
     )
   })
 

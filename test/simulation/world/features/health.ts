@@ -15,7 +15,7 @@ export function createFeature(world: World): Feature {
     const sumPower = (some): number => some.reduce((sum, { power }) => sum + power, 0)
     const down = validators.filter(({ peerId }) => isDown(peerId))
     const votes = validators.some(({ isSelf, power }) => isSelf && power > 0)
-    if (votes && 3 * sumPower(down) >= sumPower(validators) && isContent(/^record( quorum)?$/))
+    if (votes && 3 * sumPower(down) >= sumPower(validators) && isContent(/^chain( quorum)?$/))
       return `${node.id} is content with a chain whose validators ${down.map(({ name }) => name).join(', ')} are down`
     return undefined
   }
