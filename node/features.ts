@@ -21,6 +21,8 @@ import { functions } from './compute/functions/feature.ts'
 import { gates } from './sensing/gate/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
+import { MIGRATIONS } from './app/start/migrations/table.ts'
+import { registerMigrations } from './base/storage/migrate.ts'
 import { registerFeatures } from './base/host/catalog.ts'
 import type { Feature } from './base/host/feature.ts'
 import { hosting } from './files/hosting/feature.ts'
@@ -148,6 +150,7 @@ export const OPTIONAL: readonly Feature[] = [
 export const FEATURES: readonly Feature[] = [...CORE, ...OPTIONAL]
 
 registerFeatures(FEATURES)
+registerMigrations(MIGRATIONS)
 
 /** Every error code, now that those of the features are known. A test compares the table with the sources. */
 export { ERRORS } from './base/host/errors.ts'

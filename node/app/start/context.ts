@@ -4,7 +4,7 @@ import type { EarlyContext, Parts } from '../../base/host/node-context.ts'
 import type { Agreeing } from './consensus.ts'
 import type { Runtime } from './runtime.ts'
 
-/** Released nodes wrote these stores without the prefix of features. */
+/** These stores have no prefix. A new name would hide their rows from the replaced release after a rollback. */
 const UNPREFIXED_STORES = ['phase']
 
 /** What a feature can use once the network, the cell and the chain run. */

@@ -65,7 +65,8 @@ export async function openStorage(runtime: Runtime, passphrase?: AskPassphrase):
   )
   const database = await life.hold(
     'database',
-    () => openDatabase(paths.data, { onFatal: fatal, configKey: 'storage.path', remedy: RECOVER_HINT }),
+    () =>
+      openDatabase(paths.data, { onFatal: fatal, migrations: 'node', configKey: 'storage.path', remedy: RECOVER_HINT }),
     (open) => open.close(),
   )
   const clock = await life.hold(

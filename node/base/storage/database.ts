@@ -14,6 +14,7 @@ import { ensureDataDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
 import { InlineReads } from './inline-reads.ts'
+import { runMigrations, type StoreName } from './migrate.ts'
 import { writeDelayOf } from './slow-writes.ts'
 import { RESTORE_HINT, storageError } from './storage-error.ts'
 import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation } from './sublevel.ts'
@@ -98,6 +99,8 @@ export interface DatabaseOptions {
   remedy?: string | Advice
   /** The newest data version that the caller can read, if it is above DATA_VERSION (see {@link setVersion}). */
   newestVersion?: number
+  /** Runs the migrations of this store that are due. A restore leaves it out while it fills a new database with old rows. */
+  migrations?: StoreName
   /** Spends up to one more flush a second, so that a file that was cut short is noticed after a power cut too. */
   flushesMark?: boolean
   /** LevelDB options that differ from the usual ones. */
@@ -138,7 +141,9 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     declareFormat(USUAL_FORMAT, DATA_VERSION)
     if (options.newestVersion !== undefined) declareFormat(formatOf(directory), options.newestVersion)
     FORMATS.set(database, formatOf(directory))
-    await checkVersion(level, database, directory, options.newestVersion ?? DATA_VERSION)
+    const isNew = await checkVersion(level, database, directory, options.newestVersion ?? DATA_VERSION)
+    if (options.migrations !== undefined)
+      await runMigrations(options.migrations, { database, directory, meta: database.sublevel(META), isNew })
     opened = true
     OPENED.set(directory, database)
     return database
@@ -297,12 +302,14 @@ export async function setVersion(database: Database, version: number): Promise<v
   if (!value.equals((await meta.get(VERSION_KEY))!)) await meta.put(VERSION_KEY, value)
 }
 
-async function checkVersion(level: Level, database: Database, directory: string, newest: number): Promise<void> {
+/** @returns whether the database is new */
+async function checkVersion(level: Level, database: Database, directory: string, newest: number): Promise<boolean> {
   const meta = database.sublevel(META)
   const stored = await meta.get(VERSION_KEY)
   if (stored === undefined) {
     if ((await level.keys({ limit: 1 }).all()).length > 0) throw corrupt(directory, 'it is not a store of Kairos')
-    return meta.put(VERSION_KEY, Buffer.from(String(writableVersion(formatOf(directory), DATA_VERSION, USUAL_FORMAT))))
+    await meta.put(VERSION_KEY, Buffer.from(String(writableVersion(formatOf(directory), DATA_VERSION, USUAL_FORMAT))))
+    return true
   }
   const version = Number(Buffer.from(stored).toString())
   if (!Number.isInteger(version) || version < 1) throw corrupt(directory, 'its version record is not a number')
@@ -313,6 +320,7 @@ async function checkVersion(level: Level, database: Database, directory: string,
       { hint: 'install that release again; data is never downgraded' },
     )
   }
+  return false
 }
 
 function corrupt(directory: string, why: string, cause?: unknown): CodedError {

@@ -3,11 +3,8 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 
 const KEY = '\u0000position'
-/** Earlier releases wrote the applied index at a clean stop: under the second key too, if the backlog was whole. */
-const RELEASED_KEYS = ['\u0000at', '\u0000looked']
 
 const whole = z.int().min(0)
-const released = defineCodec('pinset index position', 64, whole)
 const position = defineCodec(
   'pinset index position',
   256,
@@ -30,14 +27,8 @@ export type Position = ReturnType<typeof position.decode>
 /** @returns undefined unless the index can continue from the state that the cell has loaded */
 export async function readPosition(
   store: Sublevel,
-  state: { applied: number; generation: string; count: number },
+  state: { applied: number; generation: string },
 ): Promise<Position | undefined> {
-  const [at, looked] = await Promise.all(RELEASED_KEYS.map((key) => store.get(key)))
-  if (at !== undefined) {
-    await store.batch([...RELEASED_KEYS, KEY].map((key) => ({ type: 'del', key })))
-    const isBacklogWhole = looked !== undefined && released.decode(looked) === state.applied
-    return released.decode(at) === state.applied ? { ...state, highest: state.applied, isBacklogWhole } : undefined
-  }
   const bytes = await store.get(KEY)
   const stored = bytes && position.decode(bytes)
   // A node with an empty state may be joining another cell.

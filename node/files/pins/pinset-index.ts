@@ -93,7 +93,7 @@ export class PinsetIndex {
     if (isReplaced) return this.#rebuild()
     const generation = generationIn(tree)
     this.#enqueue(async () => {
-      const position = await readPosition(this.#store, { applied, generation, count })
+      const position = await readPosition(this.#store, { applied, generation })
       if (this.#rebuilds > 0) return
       this.#position = position
       await (position === undefined ? this.#compare() : this.#flush())

@@ -107,7 +107,7 @@ async function hasJoiners({ paths, env }: Workplace): Promise<boolean> {
   await (await import('../../base/host/drives.ts')).requireDrives(paths, env)
   if (!(await exists(data))) return false
   const { openDatabase } = await import('../../base/storage/database.ts')
-  const database = await openDatabase(data, { onFatal: () => undefined, configKey: 'storage.path' })
+  const database = await openDatabase(data, { onFatal: () => undefined, migrations: 'node', configKey: 'storage.path' })
   try {
     return await hasRedemptions(database.sublevel('admission'))
   } finally {

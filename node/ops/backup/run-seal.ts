@@ -187,7 +187,7 @@ async function settle({ paths, env }: Workplace, key: Ed25519PrivateKey, toSeal:
   const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
   await requireDrives(paths, env)
   if (!existsSync(data)) return
-  const database = await openDatabase(data, { onFatal: () => undefined, remedy: RECOVER_HINT })
+  const database = await openDatabase(data, { onFatal: () => undefined, migrations: 'node', remedy: RECOVER_HINT })
   try {
     const stores = await settleStores(database, key, toSeal)
     // An earlier attempt may have been interrupted after it had encrypted a store.

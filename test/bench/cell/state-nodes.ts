@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { CELL_OPTIONS } from '../../../consensus/raft/index.ts'
 import { entries as allEntries, type Tree, type TreeEntry } from '../../../consensus/cell-state/index.ts'
+import '../../../node/features.ts'
 import { STATE_DATABASE, StateStore } from '../../../node/mesh/cell/state/state-store.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'

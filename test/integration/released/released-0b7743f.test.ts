@@ -44,7 +44,7 @@ for (const source of ['store', 'backup'])
 
     it('verifies the proof of its clocks', async () => {
       const verified = await did('epoch', 'verify', stage.path('clocks.proof'), '--checkpoint', contents.epoch)
-      expect(verified).to.match(/T_global 1\.00 of the clocks, locked, with 2 of 2 operators/)
+      expect(verified).to.match(/T_global: +1\.00 of the clocks, locked, with 2 of 2 operators/)
     })
 
     if (source === 'backup') return

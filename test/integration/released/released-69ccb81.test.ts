@@ -45,7 +45,7 @@ for (const source of ['store', 'backup'])
     })
 
     it('lists its signed event', async () => {
-      const isListed = async () => / 12s +49\.500 Hz .* 42$/.test(await did('signal', 'events', 'mains'))
+      const isListed = async () => /^\d.* 12s +49\.500 Hz .* 42$/m.test(await did('signal', 'events', 'mains'))
       await eventually('the node has read the event from its epochs', isListed)
     })
 

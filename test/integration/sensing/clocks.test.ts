@@ -43,7 +43,7 @@ describe('the clocks of three machines without a sensor', function () {
     await mesh.did('nas', 'epoch', 'export', String(signed.epoch), '--output', file)
     const { meshId } = await mesh.stage.json('nas', ['id'])
     const verdict = await mesh.did('stranger', 'epoch', 'verify', file, '--genesis', meshId)
-    expect(verdict).to.match(/T_global 0\.67 of the clocks, locked, with 2 of 3 voters in step; \S+ is out of step/)
+    expect(verdict).to.match(/T_global: +0\.67 of the clocks, locked, with 2 of 3 voters in step; \S+ is out of step/)
   })
 
   it('count a dead machine as 0, and count it again when it returns with the right time', async () => {

@@ -71,7 +71,6 @@ export class CellMachine implements StateMachine {
 
   /** @throws {CodedError} E_CELL_STATE_CORRUPT, E_STATE_FORMAT */
   static async open(init: MachineInit): Promise<CellMachine> {
-    await init.state.migrate()
     const { tree } = init.state
     return new CellMachine(init, tree === undefined ? initialState() : stateOf(tree))
   }

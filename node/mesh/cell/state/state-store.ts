@@ -22,7 +22,6 @@ import { collectGarbage } from '../../../base/host/heap.ts'
 import { setVersion, type DatabaseOptions } from '../../../base/storage/database.ts'
 import { BlockIndex } from './block-index.ts'
 import { KEPT_SNAPSHOTS } from './block-store.ts'
-import { readFlatState, removeFlatState, stampRemoval } from './flat-state.ts'
 import { Intake, type IntakePorts } from '../members/intake.ts'
 import { damagedState, NodeStore, type NodeStoreInit, type Part } from './node-store.ts'
 import { ViewHolds, type Period } from './view-holds.ts'
@@ -32,6 +31,7 @@ const STATE_VERSION = 2
 /** The store writes batches of a megabyte, so it takes a larger write buffer. */
 export const STATE_DATABASE: Partial<DatabaseOptions> = {
   newestVersion: STATE_VERSION,
+  migrations: 'cell state',
   level: { writeBufferSize: 4 << 20 },
 }
 const HEAD_KEY = 'head'
@@ -78,16 +78,12 @@ export class StateStore {
   readonly #cores = new WeakMap<NodeRef, Link[]>()
   readonly #closed = new AbortController()
   #head: Head
-  #hasStamp = false
-  /** The state of an earlier release, until it is saved in this format. */
-  #flat: { tree: Tree; applied: number } | undefined
   /** Writes of the head take turns. */
   #queue: Promise<unknown> = Promise.resolve()
   /** Checkpoints take turns too, each with its fold. */
   #saving: Promise<unknown> = Promise.resolve()
   #sweeping: Promise<void> | undefined
   #swept = { at: -Infinity, entries: 0 }
-  #removing: Promise<void> | undefined
   #freeing: Promise<void> | undefined
   #fetches = 0
   #parts: NodeRef[] = []
@@ -110,11 +106,6 @@ export class StateStore {
   static async open(init: StateStoreInit, incarnation: Uint8Array): Promise<StateStore> {
     try {
       const store = new StateStore(init, incarnation)
-      // If there is a head too, the node has been taken back to an earlier release since, so the rows are newer.
-      const flat = await readFlatState(init.database)
-      store.#hasStamp = flat !== undefined
-      if (flat !== undefined) store.#head.incarnation = flat.incarnation
-      if (flat !== undefined && flat.applied > 0) store.#flat = flat
       if (store.tree !== undefined) stateOf(store.tree)
       return store
     } catch (error) {
@@ -127,13 +118,13 @@ export class StateStore {
   }
 
   get applied(): number {
-    return this.#flat?.applied ?? this.#head.state?.index ?? 0
+    return this.#head.state?.index ?? 0
   }
 
   /** The saved state; undefined before the first save. */
   get tree(): Tree | undefined {
     const { state } = this.#head
-    return this.#flat?.tree ?? (state === null ? undefined : this.held({ top: this.#nodes.node(state) }))
+    return state === null ? undefined : this.held({ top: this.#nodes.node(state) })
   }
 
   /** Ties a view to the latest checkpoint. Call it for the latest view before that view is edited. */
@@ -144,13 +135,6 @@ export class StateStore {
   /** @throws the error of the first read that failed */
   throwIfFailed(): void {
     this.#nodes.throwIfFailed()
-  }
-
-  /** Converts the state of an earlier release. Its rows stay valid until the last write, and are then removed. */
-  async migrate(): Promise<void> {
-    if (this.#flat !== undefined) await this.save(this.#flat.tree, this.#flat.applied)
-    if (!this.#hasStamp)
-      this.#removing ??= this.#inBackground(removeFlatState(this.#init.database, this.#closed.signal))
   }
 
   /** Call it before the spare copy can go. A release that knows no tree on disk would take this store for empty. */
@@ -208,9 +192,8 @@ export class StateStore {
       head = { ...head, state, snapshots, offers: head.offers.filter((offer) => offer.index > index) }
       return this.#headParts(head)
     })
-    this.#saved(head)
+    this.#head = head
     this.#holds.complete(period, top)
-    this.#flat = undefined
   }
 
   /** Replaces the state with entries in ascending order, of which only a few are in memory at a time. */
@@ -271,7 +254,7 @@ export class StateStore {
       await this.#inTurn(async () => {
         const head = { ...this.#head, offers: withRoot(this.#head.offers, { ...fetched, index }) }
         await this.#init.database.batch(this.#headParts(head))
-        this.#saved(head)
+        this.#head = head
       })
       this.#parts = []
     })
@@ -289,7 +272,7 @@ export class StateStore {
     await this.#inTurn(async () => {
       const head = { ...this.#head, snapshots: this.#head.snapshots.filter((root) => root.index >= index) }
       await this.#init.database.batch(this.#headParts(head))
-      this.#saved(head)
+      this.#head = head
     })
     // The index for sending snapshots keeps the old roots. It is built again if a member asks for a block.
     const served = this.#served
@@ -327,20 +310,11 @@ export class StateStore {
   async close(): Promise<void> {
     this.#closed.abort(new CodedError('E_STORAGE_CLOSED', 'the database is closed'))
     clearTimeout(this.#served?.timer)
-    await Promise.all([this.#sweeping, this.#removing, this.#freeing, this.#saving, this.#queue])
-  }
-
-  #saved(head: Head): void {
-    this.#head = head
-    this.#hasStamp = false
+    await Promise.all([this.#sweeping, this.#freeing, this.#saving, this.#queue])
   }
 
   #headParts(head: Head): Part[] {
-    const part: Part = {
-      sublevel: this.#nodes.meta,
-      writes: [{ type: 'put', key: HEAD_KEY, value: headCodec.encode(head) }],
-    }
-    return this.#hasStamp ? [part, stampRemoval(this.#init.database)] : [part]
+    return [{ sublevel: this.#nodes.meta, writes: [{ type: 'put', key: HEAD_KEY, value: headCodec.encode(head) }] }]
   }
 
   #inTurn<T>(work: () => T | Promise<T>): Promise<T> {

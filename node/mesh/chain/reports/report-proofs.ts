@@ -89,7 +89,8 @@ export class ReportProofs {
   async #write(epoch: number, value: Uint8Array, end: number): Promise<void> {
     const key = heightKey(epoch)
     const replaced = (await this.#store.get(key))?.length ?? 0
-    let total = (this.#total ?? (await this.#storedTotal())) + value.length - replaced
+    this.#total ??= Number(Buffer.from((await this.#store.get(TOTAL_KEY)) ?? []).toString())
+    let total = this.#total + value.length - replaced
     const writes: Write[] = []
     if (total > this.#maxBytes || end > heightOfKey(this.#pruned) + 1) {
       const lt = total > this.#maxBytes ? key : heightKey(end)
@@ -102,15 +103,6 @@ export class ReportProofs {
     this.#total = total
     writes.push({ type: 'put', key, value }, { type: 'put', key: TOTAL_KEY, value: Buffer.from(String(total)) })
     await this.#store.batch(writes, { sync: false })
-  }
-
-  /** Earlier releases stored no total, so their reports are counted once. */
-  async #storedTotal(): Promise<number> {
-    const stored = await this.#store.get(TOTAL_KEY)
-    if (stored !== undefined) return Number(Buffer.from(stored).toString())
-    let total = 0
-    for await (const [, bytes] of this.#store.entries()) total += bytes.length
-    return total
   }
 
   /**

@@ -5,7 +5,7 @@ import { peerIdFromKey, type Member } from '../../../../protocols/admission/inde
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import type { LedgerStore } from '../ticket-ledger.ts'
 
-/** Earlier releases stored the chain's list under this key. All further revocations are in the pages `KEY/0`, `KEY/1` and so on. */
+/** Earlier releases stored the chain's list under this key, also in browsers, where no migration runs. All further revocations are in the pages `KEY/0`, `KEY/1` and so on. */
 const KEY = 'mesh/revocations'
 const ASKED_KEY = `${KEY}/asked`
 const PAGE_SIZE = 256

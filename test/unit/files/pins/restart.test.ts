@@ -212,23 +212,15 @@ describe('the pins of a full node across restarts', () => {
     await member.stop()
   })
 
-  for (const [marks, looked] of [
-    [['at', 'looked'], 0],
-    [['at'], 10],
-    [[], 10],
-  ] as const) {
-    it(`continue from the index of an earlier release with the marks [${marks}]`, async () => {
-      const member = await holding(10)
-      await member.stop()
-      member.indexRows.delete('\0position')
-      // CBOR writes a number below 24 as one byte.
-      for (const mark of marks) member.indexRows.set(`\0${mark}`, Uint8Array.of(member.log[10]!.state.applied.index))
-      await member.start()
-      await member.rest()
-      expect(member.looked.size).to.equal(looked)
-      await member.stop()
-    })
-  }
+  it('are all compared if the index has no position', async () => {
+    const member = await holding(10)
+    await member.stop()
+    member.indexRows.delete('\0position')
+    await member.start()
+    await member.rest()
+    expect(member.looked.size).to.equal(10)
+    await member.stop()
+  })
 
   it('are all compared if the backlog is empty although a copy is missing', async () => {
     const member = await holding(5)

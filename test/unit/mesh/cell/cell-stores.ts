@@ -3,9 +3,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { CID } from 'multiformats/cid'
-import { openDatabase } from '../../../../node/base/storage/database.ts'
-import { removeFlatState } from '../../../../node/mesh/cell/state/flat-state.ts'
-import { StateStore } from '../../../../node/mesh/cell/state/state-store.ts'
+import '../../../../node/features.ts'
 import type { Configuration, Entry, SnapshotMeta } from '../../../../consensus/raft/index.ts'
 import { openCellStores, type CellStores } from '../../../../node/mesh/cell/open.ts'
 import type { LogFlush } from '../../../../node/mesh/cell/log/log.ts'
@@ -94,27 +92,6 @@ export class CellDirectory {
     const directory = join(this.root, name)
     await cp(this.path, directory, { recursive: true, filter: (path) => !path.endsWith('LOCK') })
     return directory
-  }
-
-  /** Converts the state of an earlier release, and fails as in a crash after `most` writes. @returns whether it ended */
-  async migrate(cell: string, most = Infinity): Promise<boolean> {
-    const [directory, onFatal] = [join(cell, 'state'), () => undefined]
-    const database = await openDatabase(directory, { onFatal })
-    let writes = 0
-    for (const target of [database, database.sublevel('cell-state-a'), database.sublevel('cell-state-slots')]) {
-      const batch = target.batch.bind(target) as (...args: unknown[]) => Promise<void>
-      target.batch = (...args: unknown[]) => (++writes > most ? Promise.reject(new Error('killed')) : batch(...args))
-    }
-    const state = await StateStore.open({ database, directory, onFatal }, new Uint8Array())
-    try {
-      if (state.tree!.top!.id === 0) await state.save(state.tree!, state.applied)
-      await removeFlatState(database, new AbortController().signal)
-    } catch (error) {
-      if (writes <= most) throw error
-    }
-    await state.close()
-    await database.close()
-    return writes <= most
   }
 
   /** The database as LevelDB has it, past our checks. */

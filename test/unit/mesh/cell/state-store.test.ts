@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { setImmediate as turn } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { encode } from '@ipld/dag-cbor'
 import { expect } from 'chai'
 import {
   blocks,
@@ -20,7 +19,6 @@ import {
 import { encodeNode } from '../../../../consensus/cell-state/tree-block.ts'
 import { cidOf } from '../../../../consensus/cell-state/tree-node.ts'
 import { withoutAnnex } from '../../../../consensus/cell-state/tree.ts'
-import { openDatabase } from '../../../../node/base/storage/database.ts'
 import { directorySize } from '../../../../node/base/storage/directory-size.ts'
 import type { StateStore } from '../../../../node/mesh/cell/state/state-store.ts'
 import { eventually } from '../../../helpers/processes.ts'
@@ -247,54 +245,6 @@ describe('the state store', () => {
       expect(error.message).to.contain('has no other copy')
       expect(error.hint).to.match(/`kairos recover`.*`kairos recover --backup FILE`/)
       expect(await readdir(cell.path)).not.to.include('state.damaged')
-    })
-  })
-
-  describe('the rows of an earlier release', () => {
-    async function plant(tree: Tree, applied: number, batches = 1): Promise<void> {
-      const incarnation = await cell.using(async ({ log }) => log.incarnation)
-      const database = await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })
-      const one = Buffer.from('0000000000000001', 'hex')
-      const stamp = { version: 1, incarnation, generation: 'a', sequence: batches, since: 0, applied }
-      await database
-        .sublevel('cell-state-a')
-        .batch([...entries(tree)].map(([key, value]) => ({ type: 'put', key, value })))
-      await database.sublevel('cell-state-slots').put(one, one)
-      await database.sublevel('cell-state').put('stamp', encode(stamp))
-      await database.close()
-    }
-
-    inFull.it('are converted and removed, and a crash after any write loses nothing', async () => {
-      const tree = first(2100, 1100)
-      await plant(tree, 7)
-      const whole = [7, readRoot(tree)]
-      expect(await stored(), 'reading alone converts nothing').to.deep.equal(whole)
-      expect(await rowsOf('tree-')).to.deep.equal([])
-      for (let writes = 1, isDone = false; !isDone; writes++) {
-        const directory = await cell.copy(`crash-${writes}`)
-        isDone = await cell.migrate(directory, writes)
-        expect(await stored(directory)).to.deep.equal(whole)
-        expect(isDone && writes < 4, 'the conversion takes several writes').to.equal(false)
-        expect(await cell.migrate(directory)).to.equal(true)
-        expect(await stored(directory)).to.deep.equal(whole)
-      }
-      await cell.migrate(cell.path)
-      expect(await rowsOf('cell-state')).to.deep.equal([])
-    })
-
-    inFull.it('take the place of the tree after the node was taken back for a while', async () => {
-      await cell.using(({ state }) => state.save(first(), 1))
-      await plant(first(50), 9)
-      await cell.migrate(cell.path)
-      expect(await stored()).to.deep.equal([9, readRoot(first(50))])
-    })
-
-    it('are given up if one of their batches is lost', async () => {
-      await plant(first(50), 9, 2)
-      await cell.using(async ({ state, renewed }) => {
-        expect(renewed[0]?.message).to.contain('1 of its batches are lost')
-        expect(state.applied).to.equal(0)
-      })
     })
   })
 })

@@ -84,7 +84,6 @@ describe('the reports that a cell of forty sites keeps', () => {
     }
     expect(await heightsAfter([1, 1], [2, 1], [3, 1], [4, 6], [4, 6])).to.deep.equal([1, 2, 3, 4])
     expect(await heightsAfter([5, 2])).to.deep.equal([3, 4, 5])
-    await store.del(Uint8Array.of(0xff))
     expect(await heightsAfter([6, 2])).to.deep.equal([5, 6])
   })
 

@@ -1,11 +1,12 @@
-// Earlier releases stored the state as one row for each entry. This file reads that format, and removes it.
+// Releases before 1d45bbe stored the cell's state as one row for each entry.
 import { z } from 'zod'
 import { TreeBuilder, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { Database } from '../../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
+import { StateStore } from '../../../mesh/cell/state/state-store.ts'
 
 const STAMP_KEY = 'stamp'
 const GENERATIONS = ['a', 'b'] as const
@@ -26,30 +27,41 @@ const stampSchema = z.strictObject({
 type Stamp = z.infer<typeof stampSchema>
 const stampCodec = defineCodec('cell state stamp', 65_536, stampSchema)
 
-/**
- * Reads the whole state into memory, as the releases that wrote it did.
- *
- * @returns undefined if the database has no state of this format
- * @throws {CodedError} E_STORAGE_CORRUPT, E_TREE_ENTRY
- */
-export async function readFlatState(database: Database): Promise<(Stamp & { tree: Tree }) | undefined> {
-  const record = await database.sublevel('cell-state').get(STAMP_KEY)
-  if (record === undefined) return undefined
-  const stamp = decodeStamp(record)
+/** The rows are the state for as long as they have their stamp. @throws {CodedError} E_STORAGE_CORRUPT */
+export async function migrate(database: Database, directory: string): Promise<void> {
+  const stamps = database.sublevel('cell-state')
+  const record = await stamps.get(STAMP_KEY)
+  if (record !== undefined) {
+    const stamp = decodeStamp(record)
+    if (stamp.applied > 0) await saveTree(database, directory, stamp)
+    await stamps.del(STAMP_KEY)
+  }
+  await removeRows(database)
+}
+
+async function saveTree(database: Database, directory: string, stamp: Stamp): Promise<void> {
+  const tree = await readTree(database, stamp)
+  // A head is left from an interrupted run, or is older than the rows because the node was taken back since.
+  await database.sublevel('tree-meta').del('head')
+  // A failure is thrown as well, so nobody needs to be told.
+  const store = await StateStore.open({ database, directory, onFatal: () => undefined }, stamp.incarnation)
+  await store.save(tree, stamp.applied).finally(() => store.close())
+}
+
+/** Reads the whole state into memory, as the releases that wrote it did. */
+async function readTree(database: Database, stamp: Stamp): Promise<Tree> {
   await checkSlots(database.sublevel('cell-state-slots'), stamp)
   const builder = new TreeBuilder()
-  for await (const [key, value] of database.sublevel(`cell-state-${stamp.generation}`).entries())
-    builder.add(keyOf(key), value)
-  return { ...stamp, tree: builder.finish() }
+  try {
+    for await (const [key, value] of database.sublevel(`cell-state-${stamp.generation}`).entries())
+      builder.add(keyOf(key), value)
+    return builder.finish()
+  } catch (error) {
+    throw codeOf(error) === 'E_TREE_ENTRY' ? corrupt(messageOf(error), error) : error
+  }
 }
 
-/** The write after which no release reads the rows any longer. */
-export function stampRemoval(database: Database): { sublevel: Sublevel; writes: Write[] } {
-  return { sublevel: database.sublevel('cell-state'), writes: [{ type: 'del', key: STAMP_KEY }] }
-}
-
-/** Deletes the rows that have no stamp. The slots go last: from them an earlier release learns not to use the rest. */
-export async function removeFlatState(database: Database, signal: AbortSignal): Promise<void> {
+async function removeRows(database: Database): Promise<void> {
   for (const name of [...GENERATIONS, 'slots']) {
     const rows = database.sublevel(`cell-state-${name}`)
     let writes: Write[] = []
@@ -57,7 +69,6 @@ export async function removeFlatState(database: Database, signal: AbortSignal): 
     for await (const key of rows.keys()) {
       isEmpty = false
       if (writes.push({ type: 'del', key }) < DELETED_PER_BATCH) continue
-      if (signal.aborted) return
       await rows.batch(writes)
       writes = []
     }
@@ -87,5 +98,5 @@ function decodeStamp(record: Uint8Array): Stamp {
 }
 
 function corrupt(what: string, cause?: unknown): CodedError {
-  return new CodedError('E_STORAGE_CORRUPT', what, { cause })
+  return new CodedError('E_STORAGE_CORRUPT', `the stored state of the cell is damaged: ${what}`, { cause })
 }
