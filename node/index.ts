@@ -30,6 +30,5 @@ export {
   type Right,
   type Role,
 } from '../protocols/admission/index.ts'
-export { PHASE_TOPIC_PREFIX } from '../protocols/phase/constants.ts'
 export { QUERY_PROTOCOL } from '../protocols/query/constants.ts'
 export { STATUS_PROTOCOL } from '../protocols/status/constants.ts'

@@ -28,8 +28,8 @@ export async function raiseAlert(
     )
   const wait = (seconds: number) => delay(1000 * seconds, undefined, { signal })
   try {
-    // A mesh that was stopped half-way still has the signal, which earlier releases called `memory`.
-    for (const name of [SIGNAL, 'memory']) await kairos(path, ['signal', 'rm', name], signal).catch(() => undefined)
+    // A mesh that was stopped half-way still has the signal.
+    await kairos(path, ['signal', 'rm', SIGNAL], signal).catch(() => undefined)
     await kairos(path, ['signal', 'add', SIGNAL, '--push', '--level'], signal)
     for (let count = 0; count < FIRST_READINGS; count++) await push().then(() => wait(1))
     let alert: Alert | undefined

@@ -106,7 +106,7 @@ export async function foundMesh(
   const entries = await all(founders.map((node) => writeEntry(node, options)))
   const genesis = genesisFile(options.root)
   const shape = ['--name', 'local', '--weight', String(OPERATOR_WEIGHT), ...flags]
-  const create = ['genesis', 'create', ...shape, ...entries]
+  const create = ['genesis', 'create', '--reference', 'mesh', ...shape, ...entries]
   await writeFile(genesis, await kairos(founders[0]!.path, create, options.signal))
   await all(founders.map((node) => kairos(node.path, ['init', '--genesis', genesis], options.signal)))
 }

@@ -7,7 +7,6 @@ import { LATE_HOURS, paceHzOf, rhythmHzOf } from './replay.ts'
 import type { Sight } from './story.ts'
 
 const HEAD = 'NODE    ROLE    CELL  PINS  T_SYNC'
-const ON_OSCILLATOR = 'The sites are still compared with a fixed oscillator, and not with each other.'
 /** The commands stand in a column of their own, where the terminal has room for that. */
 const SIGHT_WIDTH = 42
 const MAX_COLUMNS = 80
@@ -54,8 +53,7 @@ function globalLines(sync: SyncOverview | undefined): string[] {
   if (sync === undefined) return ['T_global is unknown, because no node answers.']
   // The agreed frequency would make the line too long.
   const signed = sync.signed && { ...sync.signed, frequencyHz: null }
-  const line = `T_global ${formatT(signed?.tGlobal)} ${describeGlobal({ ...sync, signed })}`
-  return sync.reference === 'oscillator' ? [line, ON_OSCILLATOR] : [line]
+  return [`T_global ${formatT(signed?.tGlobal)} ${describeGlobal({ ...sync, signed })}`]
 }
 
 /** Says what changed since the last look: for logs and terminals that cannot be redrawn. */
@@ -67,8 +65,7 @@ export class Changes {
     for (const row of sync?.nodes ?? [])
       if (this.#changed(`node ${row.name}`, row.state)) yield `${row.name} is ${describeRow(row)}`
     const { isLocked, count } = sync?.signed ?? {}
-    if (sync !== undefined && this.#changed('mesh', `${sync.reference} ${isLocked} ${count?.inStep}`))
-      yield* globalLines(sync)
+    if (sync !== undefined && this.#changed('mesh', `${isLocked} ${count?.inStep}`)) yield* globalLines(sync)
     for (const { name, leader } of cellsOf(mesh.running)) {
       const isKnown = this.#last.has(`cell ${name}`)
       if (leader !== null && this.#changed(`cell ${name}`, leader) && isKnown) yield `cell ${name} is led by ${leader}`

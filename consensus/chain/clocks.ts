@@ -38,7 +38,7 @@ export function judgeClock(value: number, { collapseThreshold }: Pick<Policy, 'c
   return hundredths * hundredths * ONE >= 10_000 * collapseThreshold ? 'in-step' : 'out-of-step'
 }
 
-/** Validators of earlier releases cannot read a vote with clocks, so a chain without the policy must have none. */
+/** A chain without the policy `clocks` accepts no vote with clocks. */
 export function hasEarlyClocks(witnesses: readonly Pick<Witness, 'extension'>[], policy: Policy): boolean {
   return !policy.clocks && witnesses.some(({ extension }) => extension.clocks !== undefined)
 }

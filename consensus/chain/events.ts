@@ -32,7 +32,7 @@ const GROUP_GAP_PPB = 1_000_000
 /** The clocks of two sites, and the arrival of one event at both, may differ by this much. */
 const SAME_TIME_MS = 2000
 
-/** Whether the chain has seen a motion for the policy key `events`. Earlier releases cannot read such a chain. */
+/** Whether the chain has seen a motion for the policy key `events`. */
 export function knowsEvents({ version = 1 }: Pick<MeshState, 'version'>): boolean {
   return version >= EVENTS_VERSION
 }

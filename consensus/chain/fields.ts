@@ -116,7 +116,7 @@ export function record<T extends object>(fields: { readonly [K in keyof T]-?: Re
   }
 }
 
-/** Adds a field that may be absent, so that a record without it has the same bytes as in earlier releases. */
+/** Adds a field that may be absent, so that a record without it keeps its bytes and its hash. */
 export function withOptional<T extends object, K extends string, V>(
   name: K,
   readField: Read<V>,

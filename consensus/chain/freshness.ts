@@ -2,7 +2,7 @@ import { pulseMs } from './pace.ts'
 import type { Policy } from './types.ts'
 
 // An epoch has the time of the votes that name its reports. These limits decide what a node sends, signs and names. They
-// are no part of a block's validity, so validators of all releases accept the same blocks (adr/0005).
+// are no part of a block's validity, so validators with different clocks accept the same blocks (adr/0005).
 
 /** A report or summary gives way to others when it has not been repeated for this many of its periods. */
 export const STALE_PERIODS = 3

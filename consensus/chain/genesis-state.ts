@@ -3,13 +3,15 @@ import { FOUNDING_VALIDATORS, foundingValidators, powersOf } from '../light/powe
 import { DEFAULT_TRUSTING_MS } from '../light/skip.ts'
 import { keyOfPeerId } from '../light/text.ts'
 import { IDLE_FACTOR } from './pace.ts'
+import { SWITCH_VERSION } from './sites.ts'
 import type { MeshState, Operator, Policy } from './types.ts'
 import { inOrder } from './validators.ts'
 
 /** The part of a genesis (`protocols/admission`) from which the chain's first state is made. */
 export interface GenesisLike {
-  /** A genesis of version 2 starts with the arithmetic `sites`, and one of version 3 also with summaries. */
-  readonly version?: number
+  /** Version 2 starts with the arithmetic `sites`, version 3 also with summaries, and version 4 with all of today's rules. */
+  readonly version: number
+  readonly reference?: Policy['reference']
   readonly created: number
   readonly collapseThreshold: number
   readonly epochMs: number
@@ -50,13 +52,15 @@ export function genesisState(genesis: GenesisLike, mesh: Uint8Array): MeshState 
     nextValidators: validators,
     reporters: [],
     policy: firstPolicy(genesis),
+    ...(genesis.reference === 'mesh' && { reference: { used: 'mesh', next: 'mesh' } }),
+    ...(genesis.version >= 4 && { version: SWITCH_VERSION }),
     motions: [],
     revoked: [],
     out: [],
   }
 }
 
-function firstPolicy({ version = 1, epochMs, idleEpochMs, collapseThreshold }: GenesisLike): Policy {
+function firstPolicy({ version, reference = 'auto', epochMs, idleEpochMs, collapseThreshold }: GenesisLike): Policy {
   return {
     epochMs,
     idleEpochMs: idleEpochMs ?? epochMs * IDLE_FACTOR,
@@ -66,6 +70,7 @@ function firstPolicy({ version = 1, epochMs, idleEpochMs, collapseThreshold }: G
     doubleVote: 'remove',
     ...(version >= 2 && { arithmetic: 'sites' }),
     ...(version >= 3 && { summaries: true }),
+    ...(version >= 4 && { reference, events: true, clocks: true }),
   }
 }
 

@@ -54,11 +54,11 @@ function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: 
   if (change.type === 'policy-set' && namesReference(change.policy))
     draft.version = Math.max(draft.version ?? 0, REFERENCE_VERSION)
   if (change.type === 'policy-set' && change.policy.events) draft.version = Math.max(draft.version ?? 0, EVENTS_VERSION)
-  if (change.type === 'policy-set' && change.policy.clocks) draft.version = CLOCKS_VERSION
+  if (change.type === 'policy-set' && change.policy.clocks) draft.version = Math.max(draft.version ?? 0, CLOCKS_VERSION)
   return undefined
 }
 
-/** A new mesh passes the motion for the clocks by itself, so that one does not use up the room of its founder. */
+/** Validators pass the motion for the clocks by themselves, so that one does not use up the room of its mover. */
 export function limitedMotions(motions: readonly Motion[]): readonly Motion[] {
   const free = motions.find(({ change, carried }) => change.type === 'policy-set' && change.policy.clocks && carried)
   return motions.filter((motion) => motion !== free)

@@ -1,12 +1,11 @@
-import { bandPpm, isLocked, knowsReferences, BILLION, nominalHzOf } from './reference.ts'
-import { hasSummaries } from './sites.ts'
-import type { ComplexQ30, MeshState, Policy, Reference, SiteEvent, SiteValue } from './types.ts'
+import { bandPpm, isLocked, BILLION, nominalHzOf } from './reference.ts'
+import type { ComplexQ30, Policy, Reference, SiteEvent, SiteValue } from './types.ts'
 
-/** Until a mesh is quiet, its idle epochs come after this many times `epochMs`. */
+/** The pulse is this many times `epochMs`. So is the idle epoch of a genesis that names none. */
 export const IDLE_FACTOR = 10
 const MIN_PULSE_MS = 1000
 const ONE = 2 ** 30
-/** In a quiet mesh with summaries, a site's T counts as changed when it has moved this far in the complex plane. */
+/** In a quiet mesh, a site's T counts as changed when it has moved this far in the complex plane. */
 const MIN_MOVE = 0.01 * ONE
 /** A common turn and noise get an epoch after `factor` times `epochMs`. Beyond `ms`, the least factor applies. */
 const REST = { factor: 60, ms: 60_000, leastFactor: 5 }
@@ -37,11 +36,6 @@ export function pulseMs({ epochMs, idleEpochMs }: Pace): number {
 /** Whether idle epochs are so rare that the mesh needs wake-ups and heartbeats (protocols/pace/spec.md). */
 export function isQuiet(policy: Pace): boolean {
   return policy.idleEpochMs > pulseMs(policy)
-}
-
-/** A lock to the mesh lets even a chain with frequent idle epochs rest, so its sites must be able to wake it. */
-export function hasWakeUps(state: Pick<MeshState, 'policy' | 'version'>): boolean {
-  return isQuiet(state.policy) || knowsReferences(state)
 }
 
 function restMs({ epochMs }: Pace): number {
@@ -83,7 +77,7 @@ export class NoiseMeter {
    * @param restedMs - the time since the last epoch
    */
   covers(from: SiteValue, to: SiteValue, policy: Policy, restedMs: number): boolean {
-    if (this.#reversals <= NOISE.reversals || !hasSummaries(policy) || !isQuiet(policy)) return false
+    if (this.#reversals <= NOISE.reversals || !isQuiet(policy)) return false
     if (from.reference !== to.reference || from.isWarming !== to.isWarming || hasNews(from, to, policy)) return false
     // Such a site has no news but its frequency.
     if (to.reference === 'mesh' && isLocked(from, policy) && isLocked(to, policy)) return false
@@ -96,8 +90,8 @@ export class NoiseMeter {
 }
 
 /**
- * Returns a function that tells, site by site, whether a change of T is worth an epoch. Without summaries, a site may run a
- * release that sends no wake-ups, so any change counts.
+ * Returns a function that tells, site by site, whether a change of T is worth an epoch. In a chain that is not quiet,
+ * any change is.
  *
  * A signal beside the nominal frequency turns the T of all sites alike, and never stops. That changes neither the
  * coherence nor the decision, so it waits.
@@ -105,7 +99,7 @@ export class NoiseMeter {
  * @param restedMs - the time since the last epoch
  */
 export function moveJudge(policy: Policy, restedMs: number): (from: ComplexQ30, to: ComplexQ30) => boolean {
-  if (!hasSummaries(policy) || !isQuiet(policy)) return (from, to) => from[0] !== to[0] || from[1] !== to[1]
+  if (!isQuiet(policy)) return (from, to) => from[0] !== to[0] || from[1] !== to[1]
   if (restedMs >= restMs(policy)) return (from, to) => isDistinct(from, to, policy)
   let commonTurn: number | undefined
   return (from, to) => {

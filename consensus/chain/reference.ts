@@ -23,7 +23,7 @@ export interface WeighedSite extends SiteValue {
   readonly author: Uint8Array | undefined
 }
 
-/** Whether the chain has the policy key `reference` or has seen a motion for it. Earlier releases cannot read such a chain. */
+/** Whether the chain has the policy key `reference` or has seen a motion for it. */
 export function knowsReferences({ version = 1 }: Pick<MeshState, 'version'>): boolean {
   return version >= REFERENCE_VERSION
 }

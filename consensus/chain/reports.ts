@@ -142,9 +142,9 @@ export function includedOf(report: OpenedReport, bytes: Uint8Array): IncludedRep
   }
 }
 
-/** Validators of earlier releases cannot read a report or summary that names a reference or an event, so their chain must have none. */
+/** A report or a summary may name a reference or an event only once the chain has seen a motion for that policy key. */
 export function isReadable(
-  { reference, summary, slip, event }: OpenedReport,
+  { reference, summary, slip, event }: Pick<OpenedReport, 'reference' | 'summary' | 'slip' | 'event'>,
   state: Pick<MeshState, 'version'>,
 ): boolean {
   if ((slip ?? event ?? summary?.slips ?? summary?.event) !== undefined) return knowsEvents(state)

@@ -1,5 +1,5 @@
 import { equalBytes } from '../light/bytes.ts'
-import type { MeshState, Operator, Policy } from './types.ts'
+import type { Operator, Policy } from './types.ts'
 
 // The arithmetic `sites` (adr/0003-an-agreed-value-that-hears-every-site.md). All nodes must compute the same bits, so
 // this file uses only the operations + − · of IEEE 754, in a fixed order.
@@ -21,20 +21,6 @@ export function hasSummaries({ summaries }: Pick<Policy, 'summaries'>): boolean 
   return summaries === true
 }
 
-/** Whether the chain contains the switch or a motion for it. Earlier releases cannot read such a chain. */
-export function knowsSites({ policy, motions }: Pick<MeshState, 'policy' | 'motions'>): boolean {
-  return countsSites(policy) || motions.some(({ change }) => change.type === 'policy-set' && countsSites(change.policy))
-}
-
-/** Whether the chain has summaries or a motion for them. */
-export function knowsSummaries({ policy, motions }: Pick<MeshState, 'policy' | 'motions'>): boolean {
-  return (
-    hasSummaries(policy) || motions.some(({ change }) => change.type === 'policy-set' && hasSummaries(change.policy))
-  )
-}
-
-/** The version of the chain that has resolutions. */
-export const RESOLUTIONS_VERSION = 3
 /** The version of the chain that has the motion `cell-members`. */
 export const MEMBERS_VERSION = 4
 /** The version of the chain that has the policy keys `reference` and `frequencyBandPpm`. */
@@ -43,25 +29,12 @@ export const REFERENCE_VERSION = 5
 export const EVENTS_VERSION = 6
 /** The version of the chain that has the policy key `clocks`. */
 export const CLOCKS_VERSION = 7
+/** The version of the chain that has the genesis of version 4, and whose validators vote for the switch. */
+export const SWITCH_VERSION = 8
 
 /** Whether a policy, or a change of it, needs version 5 of the chain. */
 export function namesReference(policy: Pick<Policy, 'reference' | 'frequencyBandPpm'>): boolean {
   return policy.reference !== undefined || policy.frequencyBandPpm !== undefined
-}
-
-/** The version of the chain that a node must know to follow it from this state on. */
-export function versionToFollow({ policy = {}, resolutions, version = 1 }: ChainFeatures): number {
-  return Math.max(version, chainVersionOf(policy), resolutions === undefined ? 1 : RESOLUTIONS_VERSION)
-}
-
-export interface ChainFeatures extends Pick<MeshState, 'resolutions' | 'version'> {
-  readonly policy?: Pick<Policy, 'arithmetic' | 'summaries'>
-}
-
-/** The version of the chain that a node must know to follow this policy (protocols/admission/spec.md). */
-export function chainVersionOf(policy: Pick<Policy, 'arithmetic' | 'summaries'>): number {
-  if (hasSummaries(policy)) return 3
-  return countsSites(policy) ? 2 : 1
 }
 
 /** The nodes that share an operator's weight. While its cell names no site that is a member, all members do. */

@@ -247,7 +247,7 @@ export interface MeshState {
   readonly out: readonly Uint8Array[]
   /** The last recovery. It is absent in a chain that has had none. */
   readonly recovery?: RecoveryRecord
-  /** The resolutions that hold, by name. It is absent until the first one is moved, which earlier releases cannot read. */
+  /** The resolutions that hold, by name. It is absent until the first one is moved. */
   readonly resolutions?: readonly Resolution[]
   /** The version of the chain that a node must know, from the first motion of version 4 or later on. */
   readonly version?: number

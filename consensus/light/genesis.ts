@@ -26,8 +26,8 @@ export function readGenesis(bytes: Uint8Array): LightGenesis {
   const { name, created, operators } = fieldsOf(
     'the genesis',
     genesis,
-    ...(genesis instanceof Map && genesis.has('idleEpochMs') ? (['idleEpochMs'] as const) : []),
-    ...(['version', 'name', 'created', 'open', 'omega', 'collapseThreshold', 'epochMs', 'operators'] as const),
+    ...(['idleEpochMs', 'open', 'reference'] as const).filter((name) => genesis instanceof Map && genesis.has(name)),
+    ...(['version', 'name', 'created', 'omega', 'collapseThreshold', 'epochMs', 'operators'] as const),
   )
   return {
     name: textOf('the name of the mesh', name),

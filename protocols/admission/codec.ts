@@ -91,10 +91,11 @@ export const foundersSchema = z.array(
 ) satisfies z.ZodType<Founder[]>
 
 export const genesisSchema = z.strictObject({
-  version: z.literal([1, 2, 3]),
+  version: z.literal([1, 2, 3, 4]),
   name: nameSchema,
   created: timeSchema,
-  open: z.boolean(),
+  reference: z.enum(['auto', 'mesh', 'oscillator']).exactOptional(),
+  open: z.boolean().exactOptional(),
   omega: z.number().positive(),
   collapseThreshold: z.number().gt(0).lt(1),
   epochMs: z.int().min(1).max(86_400_000),

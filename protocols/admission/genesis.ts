@@ -21,16 +21,15 @@ const OPERATORS_TO_TOLERATE_ONE = 4
 const DEFAULT_IDLE_EPOCH_MS = 300_000
 
 export interface GenesisOptions {
-  /** The default is 1. */
-  version?: Genesis['version']
   name: string
   /** Unix milliseconds; the current time by default. */
   created?: number
-  open?: boolean
+  /** The default is `auto`. */
+  reference?: Genesis['reference']
   omega?: number
   collapseThreshold?: number
   epochMs?: number
-  /** The default is five minutes in version 3, or ten times `epochMs` if that is longer. Earlier versions have none. */
+  /** The default is five minutes, or ten times `epochMs` if that is longer. */
   idleEpochMs?: number
   /** Keyed by cell. An operator that is not listed is named after its cell and has weight 1. */
   operators?: Record<string, { name?: string; weight?: number }>
@@ -47,17 +46,16 @@ export function createGenesis(entries: readonly Founder[], options: GenesisOptio
   const cells = [...new Set(founders.map(({ cell }) => cell))].sort()
   const stray = Object.keys(options.operators ?? {}).find((cell) => !cells.includes(cell))
   if (stray !== undefined) throw invalid(`operators names the cell ${stray}, which has no founder`)
-  const { version = 1, epochMs = DEFAULT_EPOCH_MS } = options
-  const idleEpochMs = options.idleEpochMs ?? (version < 3 ? undefined : Math.max(DEFAULT_IDLE_EPOCH_MS, 10 * epochMs))
+  const { epochMs = DEFAULT_EPOCH_MS } = options
   const genesis = parseGenesis({
-    version,
+    version: 4,
     name: options.name,
     created: options.created ?? Date.now(),
-    open: options.open ?? false,
+    reference: options.reference ?? 'auto',
     omega: options.omega ?? DEFAULT_OMEGA,
     collapseThreshold: options.collapseThreshold ?? DEFAULT_COLLAPSE_THRESHOLD,
     epochMs,
-    ...(idleEpochMs !== undefined && { idleEpochMs }),
+    idleEpochMs: options.idleEpochMs ?? defaultIdleEpochMs(epochMs),
     operators: cells.map((cell) => ({
       name: options.operators?.[cell]?.name ?? cell,
       cell,
@@ -107,12 +105,13 @@ export function meshIdOf(genesis: Genesis): string {
   return id
 }
 
-/**
- * Whether the validators give the mesh the policy `reference=auto` by themselves. The genesis says so in the flag `open`,
- * which earlier releases accept and ignore. A new field would have kept them out of every new mesh.
- */
-export function startsWithAuto({ open, version }: Genesis): boolean {
-  return open && version >= 2
+/** The reference that the founders chose. An early genesis cannot tell their choice from the default of its time. */
+export function foundingReference({ reference, open, version }: Genesis): NonNullable<Genesis['reference']> {
+  return reference ?? (open === true && version >= 2 ? 'auto' : 'oscillator')
+}
+
+export function defaultIdleEpochMs(epochMs: number): number {
+  return Math.max(DEFAULT_IDLE_EPOCH_MS, 10 * epochMs)
 }
 
 /** @returns the founder with this peer id as a member: full ones have both rights */
@@ -142,7 +141,10 @@ export function toleratedFaults({ operators }: { operators: readonly { weight: n
 
 function checkGenesis(genesis: Genesis): void {
   const { operators, version, epochMs, idleEpochMs } = genesis
-  if (idleEpochMs !== undefined && version < 3) throw invalid('only a genesis with summaries can set the idle epoch')
+  if (idleEpochMs !== undefined && version < 3) throw invalid(`version ${version} has no field idleEpochMs`)
+  const [needed, other] = version < 4 ? (['open', 'reference'] as const) : (['reference', 'open'] as const)
+  if (!(needed in genesis) || other in genesis)
+    throw invalid(`version ${version} needs the field ${needed}, and has no field ${other}`)
   if (idleEpochMs !== undefined && idleEpochMs < epochMs)
     throw invalid(`the idle epoch of ${idleEpochMs} ms is shorter than the epoch of ${epochMs} ms`)
   const founders = operators.flatMap((operator) => operator.founders)

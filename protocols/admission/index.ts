@@ -4,11 +4,12 @@ export * from './constants.ts'
 export { admissionEncrypter, type AdmissionEncrypterInit } from './encrypter.ts'
 export {
   createGenesis,
+  defaultIdleEpochMs,
+  foundingReference,
   founderOf,
   foundersOf,
   meshIdOf,
   parseGenesis,
-  startsWithAuto,
   toleratedFaults,
   type GenesisOptions,
 } from './genesis.ts'

@@ -36,14 +36,16 @@ export interface GenesisOperator {
 
 /** The document whose CID is the mesh id. */
 export interface Genesis {
-  /** With 2, the chain starts with the arithmetic `sites`, and with 3 also with summaries. */
-  version: 1 | 2 | 3
+  /** New meshes have version 4. An earlier version starts the chain without some of today's rules (`genesisState`). */
+  version: 1 | 2 | 3 | 4
   /** The mesh's name, for people. */
   name: string
   /** Unix milliseconds. */
   created: number
-  /** Leaves the reference open: the mesh takes the policy `reference=auto` (`startsWithAuto`). It admits no stranger. */
-  open: boolean
+  /** What the sites compare their signals with, from version 4. */
+  reference?: 'auto' | 'mesh' | 'oscillator'
+  /** Before version 4, whether the founders chose the reference `auto`. It admits no stranger. */
+  open?: boolean
   /** Angular frequency ω of the mesh's oscillator, rad/s, > 0. */
   omega: number
   /** I_c: phase-locked when |T|² reaches it, 0 < I_c < 1. */

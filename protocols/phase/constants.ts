@@ -1,5 +1,3 @@
-/** Topic of the reports; the mesh id is appended, so two meshes never share one. */
-export const PHASE_TOPIC_PREFIX = '/kairos/phase/1'
 /** Domain of the author's signature: worth nothing as a signature of anything else. */
 export const PHASE_DOMAIN = 'kairos/phase/1'
 /** Whole envelope. A full node's report takes about 260 bytes. */
@@ -12,10 +10,6 @@ export const MAX_CLOCK_DIFFERENCE_MS = 60_000
 /** Bounds on the period that an author announces. A report stays fresh for a few periods, so the period is limited. */
 export const MIN_PERIOD_MS = 200
 export const MAX_PERIOD_MS = 60_000
-
-export function phaseTopic(meshId: string): string {
-  return `${PHASE_TOPIC_PREFIX}/${meshId}`
-}
 
 /** Rounds ω to twelve digits, so that one rhythm has one value whether it came from a period or from a frequency. */
 export function roundedOmega(omega: number): number {

@@ -3,7 +3,7 @@ import { askOne } from '../shared/ask.ts'
 import type { Codec } from '../shared/codec.ts'
 import { codeOf } from '../shared/errors.ts'
 import { writeFrame } from '../shared/frames.ts'
-import { isUnsupported, openStream } from '../shared/open-stream.ts'
+import { openStream } from '../shared/open-stream.ts'
 import { readRequest } from '../shared/read-request.ts'
 import { serve } from '../shared/serve.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
@@ -61,15 +61,14 @@ export class RecoveryWire {
     await this.#init.libp2p.unhandle(RECOVERY_PROTOCOL)
   }
 
-  /** Tells the peer this node's status and hears its own. @returns `outdated` if the peer does not know the protocol */
-  async exchange(peer: PeerId): Promise<'answered' | 'failed' | 'outdated'> {
+  /** Tells the peer this node's status and hears its own. A peer that does not answer is passed over. */
+  async exchange(peer: PeerId): Promise<void> {
     const request = requestCodec.encode({ type: 'standing', standing: this.#init.standing() })
     try {
       const { standing } = await this.#ask(peer, request, statusAnswerCodec, STATUS_TIMEOUT_MS)
       this.#init.onStatus(peer, standing)
-      return 'answered'
-    } catch (error) {
-      return isUnsupported((error as Error).cause) ? 'outdated' : 'failed'
+    } catch {
+      // The next round asks again.
     }
   }
 

@@ -1,6 +1,6 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import { ask } from '../shared/ask.ts'
-import { CodedError, codeOf } from '../shared/errors.ts'
+import { CodedError } from '../shared/errors.ts'
 import { openStream } from '../shared/open-stream.ts'
 import { answerCodec, requestCodec } from './codec.ts'
 import { MAX_ANSWER_BYTES, PATH_PROTOCOL, PROOF_PROTOCOL, REQUEST_TIMEOUT_MS } from './constants.ts'
@@ -14,37 +14,24 @@ import { MAX_ANSWER_BYTES, PATH_PROTOCOL, PROOF_PROTOCOL, REQUEST_TIMEOUT_MS } f
  *   the peer's refusal: E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE, E_SYNC_BUSY, E_SYNC_STRANGER
  */
 export function askProof(libp2p: Libp2p, peer: PeerId, from: number, signal: AbortSignal): Promise<Uint8Array> {
-  return askFile(libp2p, peer, [PROOF_PROTOCOL], from, signal)
+  return askFile(libp2p, peer, PROOF_PROTOCOL, from, signal)
 }
 
 /**
  * As {@link askProof}, but the answer has only as much of the way as the peer keeps.
- *
- * @param source - the peer and the height that it has announced
  */
-export async function askPath(
-  libp2p: Libp2p,
-  { peer, height }: { peer: PeerId; height: number },
-  from: number,
-  signal: AbortSignal,
-): Promise<Uint8Array> {
-  try {
-    return await askFile(libp2p, peer, [PATH_PROTOCOL, PROOF_PROTOCOL], from, signal)
-  } catch (error) {
-    // An earlier release answers only if it keeps the whole way.
-    if (codeOf(error) !== 'E_LIGHT_NOT_KEPT') throw error
-    return askProof(libp2p, peer, height, signal)
-  }
+export function askPath(libp2p: Libp2p, peer: PeerId, from: number, signal: AbortSignal): Promise<Uint8Array> {
+  return askFile(libp2p, peer, PATH_PROTOCOL, from, signal)
 }
 
 async function askFile(
   libp2p: Libp2p,
   peer: PeerId,
-  protocols: string[],
+  protocol: string,
   from: number,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  const open = (until: AbortSignal) => openStream(libp2p, peer, protocols, { signal: until })
+  const open = (until: AbortSignal) => openStream(libp2p, peer, protocol, { signal: until })
   const options = {
     signal,
     maxFrameBytes: MAX_ANSWER_BYTES,

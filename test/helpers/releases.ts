@@ -76,6 +76,6 @@ function readFixture(release: string, name: string): unknown {
 }
 
 /** The archive of what nodes of a release had on their disks. */
-export function storeOf(release: string): string {
-  return fileURLToPath(new URL(`${release}/store.tgz`, FIXTURES))
+export function storeOf(release: string, archive = 'store.tgz'): string {
+  return fileURLToPath(new URL(`${release}/${archive}`, FIXTURES))
 }

@@ -89,7 +89,6 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
       knowsPeers: network.knowsPeers,
       directory: resolve(runtime.paths.data, '../mesh'),
       cell: cell?.state,
-      headsOf: (peerId) => (peerId === membership.self.peerId ? cell?.heads() : network.status(peerId)?.heads),
       judge: services.judge,
       log: runtime.log,
       scheduler: runtime.scheduler,

@@ -23,7 +23,7 @@ export function announcedHeads(table: CommandTable): Record<string, string> {
 }
 
 /** Returns what a node's status says of the versions of its cell's other members, by their raft ids. */
-export function passedOnVersions(heads: Readonly<Record<string, string>> | undefined): Map<number, number> {
+function passedOnVersions(heads: Readonly<Record<string, string>> | undefined): Map<number, number> {
   const entries = heads?.[MEMBERS_HEAD]?.split(',').map((entry) => entry.split(':')) ?? []
   return new Map(entries.map(([id, version]) => [Number(id), versionOf(version)]))
 }

@@ -1,5 +1,4 @@
 // What other features may import from this one.
-export { passedOnVersions } from './command-versions.ts'
 export { beginTrial, endTrial, finishSwap, isAdmittedOnTrial, setAside } from './recovery/directory-swap.ts'
 export { openStoredState } from './log/log-behind.ts'
 export { corruptLog } from './log/log-records.ts'

@@ -12,7 +12,7 @@ import {
   type OpenReport,
 } from '../../../consensus/chain/index.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
-import { countsSites, hasSummaries } from '../../../consensus/chain/sites.ts'
+import { countsSites } from '../../../consensus/chain/sites.ts'
 import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import {
@@ -41,7 +41,7 @@ import { listReleased, type Newcomers } from './newcomers.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
 export const RETRY_AFTER_EPOCHS = 4
-/** The minimum time between attestations that change only T, because each costs a log entry and signatures. */
+/** The minimum time between attestations that change no member, because each costs a log entry and signatures. */
 const T_PACE_MS = 900
 /** The same for a cell with many writes, where each attestation also makes every member fold them into its tree. */
 const BUSY_PACE_MS = 5000
@@ -141,8 +141,7 @@ export class AttestationProposer {
     // The difference can be negative, because a recovery may have moved the chain's time back.
     const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < paceMs
     // A summary carries the cell's T, and every light node receives attestations, so a mere change of T needs none.
-    const hasT = hasSummaries(state.policy) ? Boolean(operator.attested?.t) === Boolean(t) : hasAttestedT(operator, t)
-    const isSaid = shared === 0 && hasT
+    const isSaid = shared === 0 && Boolean(operator.attested?.t) === Boolean(t)
     if (!isSilent && hasAttestedFacts(operator, facts) && (isEarly || isSaid)) return undefined
     const content = hex(encode({ t, shared, ...facts }))
     const isInFlight = this.#proposed?.content === content && state.height < this.#proposed.epoch + RETRY_AFTER_EPOCHS
@@ -167,10 +166,6 @@ export class AttestationProposer {
     if (said?.epoch === epoch) return said.t
     return this.#mean?.epoch === epoch ? this.#mean.t : undefined
   }
-}
-
-function hasAttestedT({ attested }: Operator, t: ComplexQ30 | null): boolean {
-  return attested !== undefined && attested.t?.[0] === t?.[0] && attested.t?.[1] === t?.[1]
 }
 
 function hasAttestedFacts({ members, validators, sites = [], attested }: Operator, now: CellFacts): boolean {

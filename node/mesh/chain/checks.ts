@@ -182,11 +182,7 @@ export function checkSigners({
   if (names.length === 0) return []
   const message = `these members have not caught up with the chain, and do not sign for the cell yet: ${someOf(names)}`
   return [
-    warning(
-      'chain members',
-      message,
-      suggest`if this lasts, upgrade them and run ${command('doctor', [], { on: 'nodes' })} there`,
-    ),
+    warning('chain members', message, suggest`if this lasts, run ${command('doctor', [], { on: 'nodes' })} there`),
   ]
 }
 

@@ -4,7 +4,6 @@ import { holdsFrom } from '../../../consensus/chain/governance.ts'
 import { evidenceCodec } from '../../../consensus/chain/evidence-codec.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
 import { nextReference } from '../../../consensus/chain/reference.ts'
-import { countsSites } from '../../../consensus/chain/sites.ts'
 import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { summariesIn } from '../../../consensus/chain/summaries/summary.ts'
 import type { Change, ComplexQ30, EpochHeader, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
@@ -162,11 +161,7 @@ function reportRows(
   }))
 }
 
-export function validatorsDocument(
-  state: MeshState,
-  { named, isSelf, isConnected }: Naming,
-  startsWithAuto = false,
-): ValidatorsDocument {
+export function validatorsDocument(state: MeshState, { named, isSelf, isConnected }: Naming): ValidatorsDocument {
   const powers = new Map(state.validators.map(({ key, power }) => [text(key), power]))
   return {
     height: state.height,
@@ -177,7 +172,7 @@ export function validatorsDocument(
       members: members.map((key) => ({
         ...named(key),
         isValidator: validators.some((one) => text(one) === text(key)),
-        ...(countsSites(state.policy) && { isSite: sites.some((one) => text(one) === text(key)) }),
+        isSite: sites.some((one) => text(one) === text(key)),
         power: powers.get(text(key)) ?? 0,
         isSelf: isSelf(key),
         isConnected: isConnected(key),
@@ -193,7 +188,7 @@ export function validatorsDocument(
     })),
     policy: state.policy,
     reference: {
-      policy: state.policy.reference ?? (startsWithAuto ? 'auto' : 'oscillator'),
+      policy: state.policy.reference ?? 'oscillator',
       inForce: nextReference(state),
     },
     ...(state.resolutions && { resolutions: [...state.resolutions] }),

@@ -10,6 +10,7 @@ import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
 import type * as routes from './routes.ts'
 import { checkSites, registerSite, removeSite } from './reports/sites.ts'
+import { checkSwitch, startSwitch } from './switch.ts'
 
 /** Serves the chain's routes, metrics, events and checks. The chain itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
@@ -18,10 +19,12 @@ export function create(node: NodeContext): RunningFeature {
   observeChain(node.metrics, node.chain)
   publishChainEvents(node.chain, node.events)
   const stopRegistering = registerSite(node)
+  const stopSwitching = startSwitch(node)
   const stopKeeping = keepTrust(node)
   return {
     async stop() {
       stopRegistering()
+      stopSwitching()
       await stopKeeping()
     },
     answers: { epochs: answerEpochs(mesh) },
@@ -55,6 +58,7 @@ export function create(node: NodeContext): RunningFeature {
       ...(await checkChain(node, node.clock.earliest(), node.network.isLarge)),
       ...checkSigners(node),
       ...checkSites(node),
+      ...checkSwitch(node),
       ...checkRecovery(await recovery.status()),
     ],
   }

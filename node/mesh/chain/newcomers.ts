@@ -4,8 +4,7 @@ import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { currentMembers, type CellState } from '../cell/index.ts'
 
 /**
- * A member that is `leaving` until this height has not caught up with the chain. Every release leaves such a member out
- * of attestations, so a half-upgraded cell still signs the same bytes.
+ * A member that is `leaving` until this height has not caught up with the chain. Attestations leave such a member out.
  */
 const UNTIL_CAUGHT_UP = 2 ** 48 + 1
 /** A member has caught up when it lacks at most this many epochs, and can still replay them. */
@@ -89,7 +88,7 @@ export class Newcomers {
     return (await Promise.all(added.map((peerId) => this.#hasCaughtUp(peerId)))).every(Boolean)
   }
 
-  /** Call it when the members change. Every member watches, because the leader may run an earlier release. */
+  /** Call it when the members change. Every member watches, because the leader may change. */
   watch(): void {
     if (this.#isStopped || this.#timer !== undefined || heldBack(this.#init.cell.tree).length === 0) return
     this.#timer = setTimeout(() => void this.#admit(), LOOK_MS)

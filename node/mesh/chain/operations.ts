@@ -1,4 +1,3 @@
-import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -31,8 +30,7 @@ export function createChainOperations(parts: ChainParts): RecordOperations {
 
 /** Without a node, the file proves this node's own report if it can, because proofs of the journal rest on that. */
 async function withReportOf(file: Uint8Array, node: string | undefined, parts: ChainParts): Promise<Uint8Array> {
-  const { chain, membership, proofs } = parts
-  if (node === undefined && !hasSummaries(chain.state.policy)) return file
+  const { membership, proofs } = parts
   const proving = withReport(file, keyOfMember(node ?? membership.self.peerId, parts), proofs)
   const proved = node === undefined ? ((await proving.catch(() => undefined)) ?? file) : await proving
   if (proved !== undefined) return proved

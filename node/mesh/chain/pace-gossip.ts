@@ -1,4 +1,3 @@
-import { hasWakeUps } from '../../../consensus/chain/pace.ts'
 import { paceCodec, paceTopic, type PaceMessage } from '../../../protocols/pace/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject } from '../../../protocols/shared/verdict.ts'
@@ -9,20 +8,12 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 /** An author sends at most one heartbeat a second, and one wake-up for each epoch. */
 const BUDGET = { ratePerSecond: 50, burst: 100 }
 
-/** Connects the chain's pace to its gossip topic, as soon as the chain has wake-ups. */
+/** Connects the chain's pace to its gossip topic. */
 export function create(node: EarlyContext): RunningFeature {
   const { chain, network, membership, log } = node
   const topic = paceTopic(membership.meshId)
-  let hasJoined = false
   let isStopped = false
   let isListening = false
-  let unsubscribe = (): void => undefined
-
-  function join(): void {
-    if (hasJoined || !hasWakeUps(chain.state)) return
-    hasJoined = true
-    chain.pace.connect(send, listen)
-  }
 
   function send(message: PaceMessage): void {
     if (network.libp2p.getPeers().length === 0) return
@@ -41,12 +32,10 @@ export function create(node: EarlyContext): RunningFeature {
   return {
     gossip: [topicOf(topic, chain)],
     async start() {
-      unsubscribe = chain.onFinal(join)
-      join()
+      chain.pace.connect(send, listen)
     },
     async stop() {
       isStopped = true
-      unsubscribe()
     },
   }
 }

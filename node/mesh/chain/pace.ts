@@ -3,8 +3,7 @@ import { hex, isQuorum, powerOf, totalPower, type MeshState } from '../../../con
 import { isOverdue } from '../../../consensus/chain/age.ts'
 import { isPending, limitedMotions } from '../../../consensus/chain/governance.ts'
 import { MAX_MOTIONS_OF_CELL } from '../../../consensus/chain/limits.ts'
-import { hasWakeUps, isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
-import { hasSummaries } from '../../../consensus/chain/sites.ts'
+import { isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
 import { MAX_WAKE_EPOCHS, type PaceMessage } from '../../../protocols/pace/index.ts'
 
 /** A wake-up that asks for nothing new is sent or forwarded at most this often. */
@@ -34,13 +33,11 @@ export class ChainPace {
   readonly #needs = new Set<() => boolean>()
   /** When each validator last sent a heartbeat for the present height, by key in hex. */
   readonly #beats = new Map<string, number>()
-  /** Undefined while this node does not take part in the topic. */
+  /** Undefined until this node has joined the topic. */
   #send: ((message: PaceMessage) => void) | undefined
   #listen: ((isWanted: boolean) => void) | undefined
   #lastWake = { height: 0, at: -Infinity }
   #aliveAt: number
-  /** The keys of the last validator set from which a quorum of heartbeats came. */
-  #beatingSet = ''
   /** The height at which the last epoch first seemed overdue, for as long as that lasts. */
   #overdueAt: number | undefined
   /** The time of day minus the timers' clock, at the last pulse. It leaps when the machine was suspended. */
@@ -60,8 +57,7 @@ export class ChainPace {
 
   /** The longest time between two signs of life of a healthy chain. */
   get signEveryMs(): number {
-    const { policy } = this.#init.state()
-    return this.#expectsHeartbeats ? pulseMs(policy) : policy.idleEpochMs
+    return pulseMs(this.#init.state().policy)
   }
 
   /** Whether this validator and a quorum have lately said that the chain rests at this node's height, and no epoch is awaited. */
@@ -95,11 +91,10 @@ export class ChainPace {
     this.#cancel()
   }
 
-  /** Asks for so many further epochs now. It does nothing in a chain without wake-ups. */
+  /** Asks for so many further epochs now. */
   wake(epochs = 1): void {
-    const state = this.#init.state()
-    const message = { type: 'wake', height: state.height + epochs } as const
-    if (hasWakeUps(state) && this.#takeWake(message.height)) this.#send?.(message)
+    const message = { type: 'wake', height: this.#init.state().height + epochs } as const
+    if (this.#takeWake(message.height)) this.#send?.(message)
   }
 
   /**
@@ -147,7 +142,6 @@ export class ChainPace {
     const { at } = beats.sort((a, b) => b.at - a.at).find((beat) => isQuorum((power += beat.power), total))!
     if (at === -Infinity) return
     this.#aliveAt = Math.max(this.#aliveAt, at)
-    this.#beatingSet = this.#setName
     this.#adjustListening()
   }
 
@@ -160,18 +154,6 @@ export class ChainPace {
 
   #adjustListening(): void {
     this.#listen?.(this.#init.pollMs === undefined || this.silenceMs > 0)
-  }
-
-  get #setName(): string {
-    return this.#init
-      .state()
-      .validators.map(({ key }) => hex(key))
-      .join()
-  }
-
-  /** Validators of earlier releases send no heartbeats, and a chain with summaries has none of those. */
-  get #expectsHeartbeats(): boolean {
-    return this.#send !== undefined && (hasSummaries(this.#init.state().policy) || this.#beatingSet === this.#setName)
   }
 
   #pulseLater(): void {
@@ -192,7 +174,7 @@ export class ChainPace {
     }
     // A node in low power may have begun to listen up to a pulse late.
     const pulses = this.#init.pollMs === undefined ? 1.5 : 2.25
-    const isSuspect = this.#expectsHeartbeats && this.silenceMs > pulses * pulseMs(state.policy)
+    const isSuspect = this.silenceMs > pulses * pulseMs(state.policy)
     if (isSuspect || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
       this.wake()
     if (isValidator) this.#wakeIfOverdue(state)

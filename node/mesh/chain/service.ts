@@ -5,7 +5,6 @@ import { isStalled } from '../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../consensus/chain/participation/participant.ts'
 import { asReport } from '../../../consensus/chain/summaries/summary.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
-import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { CodedError } from '../../../protocols/shared/errors.ts'
 import { requireReleased } from './member-exit.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
@@ -16,7 +15,7 @@ import { createAttester, type Attester } from './attester.ts'
 import { CatchUp } from './catch-up/service.ts'
 import { DirectSummaries } from './reports/direct-summaries.ts'
 import { lastOf, missingQuorum, summaryOf, type Naming } from './documents.ts'
-import { countedReport, createEpochPorts } from './epochs/epoch-ports.ts'
+import { createEpochPorts } from './epochs/epoch-ports.ts'
 import { EpochReader } from './epochs/epoch-reader.ts'
 import { LocalChain } from './epochs/local-chain.ts'
 import type { Gaps } from './gaps.ts'
@@ -31,7 +30,6 @@ import { readMemory } from './recovery/memory-file.ts'
 import { RecoveryOperations } from './recovery/operations.ts'
 import { ChainRecovery } from './recovery/service.ts'
 import { ReportFetch } from './reports/report-fetch.ts'
-import { requireReadable } from './reports/sites.ts'
 import { WholeEpochs } from './epochs/thin-epochs.ts'
 import { createServing, createMeshWire } from './wire.ts'
 import { ChainCounters } from './counters.ts'
@@ -289,16 +287,6 @@ export class NodeChain implements ChainService {
 
   readonly onFinal: ChainService['onFinal'] = (listener) => this.#localChain.onFinal(listener)
 
-  /** Accepts a signed report that gossip has verified, or one of this node's own. */
-  readonly onReport = (envelope: Uint8Array, report: PhaseReport): void => {
-    const counted = countedReport(report)
-    if (counted === undefined || report.epoch === 0) return
-    const code = this.#localChain.application.reports.put(envelope, counted)
-    // Count these, because each one uses up part of its author's budget.
-    if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)
-    this.#validating?.look()
-  }
-
   readonly onSummary: ChainService['onSummary'] = (envelope, summary) => {
     if (this.#validating === undefined) return
     this.#localChain.application.reports.put(envelope, asReport(summary))
@@ -358,8 +346,7 @@ export class NodeChain implements ChainService {
   readonly validators: MeshOperations['validators'] = async () => this.#reader.validators()
   readonly motions: MeshOperations['motions'] = async () => this.#motions.list()
   readonly move: MeshOperations['move'] = async (change, options) => {
-    requireReadable(change, { ...this.#init, state: this.state, naming: this.#naming })
-    await this.recovery.checkMotion(change)
+    this.recovery.checkMotion(change)
     return this.#motions.move(change, options)
   }
   readonly vote: MeshOperations['vote'] = (motion, yes) => this.#motions.vote(motion, yes)

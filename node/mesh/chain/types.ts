@@ -5,7 +5,6 @@ import type { Gaps } from './gaps.ts'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { SignedSummary } from '../../../consensus/chain/summaries/summary.ts'
 import type { Change, EpochHeader, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
-import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Checkpoint } from '../../../consensus/light/text.ts'
@@ -34,8 +33,6 @@ export interface ChainService extends Service, MeshOperations {
   readonly isCurrent: boolean
   /** Whether this node has lost the chain's other members, and how long they have given no sign of life. */
   readonly contact: { readonly isCutOff: boolean; readonly silenceMs: number }
-  /** Offers a valid signed phase report for the coming epochs. */
-  onReport(envelope: Uint8Array, report: PhaseReport): void
   /** Offers a cell's summary with valid signatures for the coming epochs. */
   onSummary(envelope: Uint8Array, summary: SignedSummary): void
   readonly directSummaries: Pick<DirectSummaries, 'send' | 'listen'>
@@ -154,8 +151,6 @@ export interface ChainServiceInit extends Scheduled {
   directory: string
   /** Only a full node has a cell. */
   cell: StateView | undefined
-  /** Returns the `heads` from the status of a connected peer, or what this node's own status says of its cell. */
-  headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
   judge: (peer: PeerId, verdict: Verdict) => void
   log: NodeLog
   /** Disk, engine or state failed: the node stops. */

@@ -147,6 +147,6 @@ function requireNoRecovery({ chain, recoveries }: LocalChain, height: number): v
   const next = chain.gaps.atOrAfter(height)
   const { record } = recoveries.find(({ certificate }) => certificate.height === next)?.statement ?? {}
   if (record === undefined || height <= record.after) return
-  const message = `the chain was recovered after epoch ${record.after}; a node of an earlier release needs an upgrade to follow it`
+  const message = `the chain was recovered after epoch ${record.after}, so that recovery must be followed first`
   throw new CodedError('E_SYNC_RECOVERED', message)
 }

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { TypedEventEmitter, type Ed25519PrivateKey, type PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
-import { versionToFollow, type ChainFeatures } from '../../../consensus/chain/sites.ts'
 import {
   ADMISSION_VERSION,
   ANY_ROOT,
@@ -139,8 +138,6 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   #loading: PromiseWithResolvers<true> | undefined
   #awaitsNetwork: boolean
   readonly #admitted = new AdmittedPeers()
-  /** The peers that knew an older version of the chain when they were last admitted, with that version, oldest first. */
-  readonly #outdated = new Map<string, number>()
   readonly #unsupported = new Map<string, Member>()
   /** The version of the chain that its current policy needs. */
   #neededVersion = 1
@@ -188,11 +185,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#authority = new Authority(own, this.verifier, init.cell !== undefined)
     this.host = {
       hello: () => this.#hello(),
-      admit: async (remote, hello) => {
-        const admission = await this.#admit(remote, hello)
-        this.#noteVersion(remote.toString(), hello)
-        return admission
-      },
+      admit: (remote, hello) => this.#admit(remote, hello),
       accepted: (remote, { member, expires }) => {
         this.#known.add(member, expires)
         this.safeDispatchEvent('admitted', { detail: { peerId: remote.toString(), member } })
@@ -254,8 +247,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
-  noteRecord(record: ChainView & ChainFeatures): void {
-    this.#neededVersion = versionToFollow(record)
+  noteRecord(record: ChainView & { readonly version?: number }): void {
+    this.#neededVersion = record.version ?? 1
     this.verifier.noteRecord(record)
     if (this.revocations !== undefined) this.noteRevoked(this.revocations.take(record))
     this.#loading?.resolve(true)
@@ -348,12 +341,6 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return this.#authority.allows(this.#chain, grant)
   }
 
-  /** Whether the peer ran a release without this version of the chain when this process last admitted it. */
-  isOutdated(peerId: string, chainVersion: number): boolean {
-    const known = peerId === this.self.peerId ? ownChainVersion() : this.#outdated.get(peerId)
-    return (known ?? CHAIN_VERSION) < chainVersion
-  }
-
   /** The members that were refused for their release, and have not been admitted since. */
   listUnsupported(): Member[] {
     return [...this.#unsupported.values()].filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
@@ -364,12 +351,6 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (this.#unsupported.size < MAX_OUTDATED) this.#unsupported.set(member.peerId, member)
     checkChainVersion(hello, member.name, this.#neededVersion)
     this.#unsupported.delete(member.peerId)
-  }
-
-  #noteVersion(peerId: string, { chainVersion = 1 }: Hello): void {
-    this.#outdated.delete(peerId)
-    if (chainVersion < CHAIN_VERSION) this.#outdated.set(peerId, chainVersion)
-    if (this.#outdated.size > MAX_OUTDATED) this.#outdated.delete(this.#outdated.keys().next().value!)
   }
 
   #hello(): Hello {

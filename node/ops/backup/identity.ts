@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { createGenesis, meshIdOf } from '../../../protocols/admission/index.ts'
+import { createGenesis, foundingReference, meshIdOf } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Paths } from '../../base/config/paths.ts'
@@ -103,8 +103,8 @@ async function givenKey({ header, files }: Verified, keyFile?: string): Promise<
 async function newMesh({ header: { name, cell }, genesis: old }: Verified): Promise<Identity> {
   const key = await generateKeyPair('Ed25519')
   const peerId = key.publicKey.toString()
-  const { open, omega, collapseThreshold, epochMs } = old
-  const settings = { version: 3, name: old.name, open, omega, collapseThreshold, epochMs } as const
+  const { omega, collapseThreshold, epochMs } = old
+  const settings = { name: old.name, reference: foundingReference(old), omega, collapseThreshold, epochMs }
   const genesis = createGenesis([{ peerId, name, role: 'full', cell }], settings)
   const files = { key: formatNodeKey(key), genesis: genesisText(genesis) }
   return { kind: 'new', peerId, meshId: meshIdOf(genesis), isOwnDirectory: false, files }

@@ -1,5 +1,4 @@
 import { access, constants } from 'node:fs/promises'
-import { countsSites } from '../../../consensus/chain/sites.ts'
 import {
   command,
   connectTo,
@@ -138,22 +137,18 @@ function signal({ coherence }: Parts): Finding {
 }
 
 /** Only a signal that feeds the chain makes a node report, so operators that do not have it are not missed. */
-export function reporting({ pool, membership, chain, coherence, network }: Parts): Finding {
-  const { operators, policy } = chain.state
+export function reporting({ pool, membership, chain, coherence }: Parts): Finding {
+  const { operators } = chain.state
   const { weightReporting } = pool.global()
   const message = `${Math.round(weightReporting * 100)} % of the weight reports`
   if (membership.genesis.operators.length < 2 || weightReporting >= 2 / 3) return good('reports', message)
   const heard = new Set(pool.rows().flatMap(({ role, cell }) => (role === 'full' ? [cell] : [])))
-  if (pool.isSummarised) for (const { cell } of pool.summaries.cells()) heard.add(cell)
+  for (const { cell } of pool.summaries.cells()) heard.add(cell)
   if (coherence.signal.state !== 'none' && membership.self.role === 'full') heard.add(membership.self.cell)
   const measuring = operators.filter(({ cell, sites = [] }) => sites.length > 0 || heard.has(cell))
   if (measuring.length === 0) return good('reports', 'no operator feeds the chain with a signal, so none reports')
   const weightOf = (some: typeof operators): number => some.reduce((sum, { weight }) => sum + weight, 0)
-  // If the chain names no sites, an operator that is away may have a signal. One that is connected would have reported.
-  const members = [membership.self, ...network.libp2p.getPeers().map((peer) => membership.member(peer))]
-  const isAway = (cell: string): boolean => !members.some((one) => one?.role === 'full' && one.cell === cell)
-  const expected = operators.filter((one) => measuring.includes(one) || (!countsSites(policy) && isAway(one.cell)))
-  if (3 * weightOf(expected) < 2 * weightOf(operators)) {
+  if (3 * weightOf(measuring) < 2 * weightOf(operators)) {
     const others = operators.filter((operator) => !measuring.includes(operator)).map(({ cell }) => cell)
     return warning(
       'reports',

@@ -1,5 +1,4 @@
 import { hundredthsOf, isTiedClock, judgeClock, SILENT_CLOCK, UNKNOWN_CLOCK } from '../../../consensus/chain/clocks.ts'
-import { CLOCKS_VERSION } from '../../../consensus/chain/sites.ts'
 import type { ClockReport } from '../../../protocols/clocks/index.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
@@ -19,18 +18,14 @@ const without = (state: Verdict['state'], reason: Verdict['reason']): Verdict =>
 
 /** Lists this node, the members of the chain, and the other machines that this node hears. */
 export function listRows(node: Node, board: ClockBoard): ClockRow[] {
-  const { chain, membership, network } = node
+  const { chain, membership } = node
   const { self } = membership
   const members = new Map(
     chain.state.operators.flatMap((operator) =>
       [...board.readCell(operator)].map(([peerId, value]) => [peerId, { cell: operator.cell, value }] as const),
     ),
   )
-  const outdated = network.libp2p
-    .getPeers()
-    .map(String)
-    .filter((peerId) => membership.isOutdated(peerId, CLOCKS_VERSION))
-  return [...new Set([self.peerId, ...members.keys(), ...board.listPeers(), ...outdated])].flatMap((peerId) => {
+  return [...new Set([self.peerId, ...members.keys(), ...board.listPeers()])].flatMap((peerId) => {
     const [isSelf, counted] = [peerId === self.peerId, members.get(peerId)]
     const { name = peerId, cell = counted?.cell, role = 'full' } = isSelf ? self : (membership.recall(peerId) ?? {})
     if (cell === undefined || (!isSelf && !ROLES[role].emissary)) return []
@@ -73,7 +68,7 @@ function judgeMember(
   const { chain, membership, network } = node
   const report = board.latest(peerId)
   if (value !== undefined) return judge(node, value, report)
-  if (network.status(peerId) !== undefined) return judgeUnheard(node, peerId)
+  if (network.status(peerId) !== undefined) return without('unknown', 'unheard')
   const isFellow = membership.self.role === 'full' && membership.self.cell === cell
   if (isFellow && board.isStarting) return without('unknown', 'unheard')
   const signed = chain.last?.block.header.clocks
@@ -89,10 +84,6 @@ function judgeMember(
 
 function judgeWeightless(node: Node, board: ClockBoard, peerId: string): Verdict {
   const report = board.latest(peerId)
-  if (report === undefined) return judgeUnheard(node, peerId)
+  if (report === undefined) return without('unknown', 'unheard')
   return board.isGone(peerId) ? without('none', 'away') : judge(node, report.value, report)
-}
-
-function judgeUnheard({ membership }: Node, peerId: string): Verdict {
-  return without('unknown', membership.isOutdated(peerId, CLOCKS_VERSION) ? 'outdated' : 'unheard')
 }

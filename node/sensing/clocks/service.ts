@@ -1,5 +1,4 @@
 import { peerIdFromString } from '@libp2p/peer-id'
-import { CLOCKS_VERSION } from '../../../consensus/chain/sites.ts'
 import {
   CLOCKS_HEAD,
   clockReportCodec,
@@ -14,7 +13,6 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { TopicSpec } from '../../base/host/network-hooks.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ClockBoard } from './board.ts'
-import { FirstMotion } from './first-motion.ts'
 import { ClockReporter, isNews } from './reporter.ts'
 import { judgeSelf, listRows } from './rows.ts'
 import { createTeller, registerMetrics } from './telling.ts'
@@ -43,7 +41,6 @@ class ClocksService implements Clocks {
   readonly #board: ClockBoard
   readonly #reporter: ClockReporter
   readonly #voucher: ClockVoucher
-  readonly #motion: FirstMotion
   readonly #tell: () => void
   #isRunning = false
   #isSubscribed = false
@@ -58,7 +55,6 @@ class ClocksService implements Clocks {
     })
     this.#reporter = new ClockReporter(node, this.#board)
     this.#voucher = new ClockVoucher(node, this.#board)
-    this.#motion = new FirstMotion(node)
     this.#tell = createTeller(node, this.#board)
     registerMetrics(node, this.#board)
     this.topic = {
@@ -85,25 +81,12 @@ class ClocksService implements Clocks {
     return judgeSelf(this.#node, this.#board).tSync
   }
 
-  isMotionAwaited(): boolean {
-    return this.#motion.isAwaited
-  }
-
-  listOutdated(): string[] {
-    const { network, membership } = this.#node
-    const connected = network.libp2p.getPeers().map(String)
-    const outdated = connected.filter((peerId) => membership.isOutdated(peerId, CLOCKS_VERSION))
-    return [...new Set([...this.#motion.outdated.known, ...outdated])]
-  }
-
   async start(): Promise<void> {
-    const { chain, network, membership, meshRounds } = this.#node
+    const { chain, network, meshRounds } = this.#node
     const onRound = (): void => this.#update(this.#reporter.takeRound(meshRounds.offset()))
-    await this.#motion.start()
     this.#isRunning = true
     chain.vouchForClocks(this.#voucher.vote)
     chain.onFinal(() => void (chain.isCurrent && this.#update()))
-    membership.addEventListener('admitted', ({ detail }) => void (this.#isRunning && this.#motion.meet(detail.peerId)))
     network.events.on('status', ({ peerId }) => this.#readStatus(peerId))
     network.events.on('disconnected', ({ peerId }) => this.#board.lose(peerId))
     meshRounds.listen(onRound)
@@ -140,7 +123,6 @@ class ClocksService implements Clocks {
     if (hasTurned ?? this.#reporter.update()) this.#node.meshRounds.hurry()
     this.#adjustListening()
     this.#voucher.look()
-    this.#motion.look(this.#board.size > 0)
     this.#tell()
   }
 

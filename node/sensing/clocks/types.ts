@@ -12,7 +12,7 @@ export interface ClockRow {
   counts: boolean
   tSync: number | null
   state: ClockState | 'none'
-  reason: 'clock' | 'tie' | 'no-mesh-time' | 'outdated' | 'unheard' | 'absent' | 'alone' | 'role' | 'away' | null
+  reason: 'clock' | 'tie' | 'no-mesh-time' | 'unheard' | 'absent' | 'alone' | 'role' | 'away' | null
   offsetMs: number | null
 }
 
@@ -22,8 +22,4 @@ export interface Clocks {
   rows(): ClockRow[]
   /** The T_sync of this machine's clock, or null if it is not known. */
   ownSync(): number | null
-  /** Whether this node will move the policy `clocks=on` by itself. */
-  isMotionAwaited(): boolean
-  /** The peer ids of the nodes of earlier releases that hold that policy back. */
-  listOutdated(): string[]
 }

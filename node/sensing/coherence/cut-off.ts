@@ -21,13 +21,10 @@ export class CutOff {
     this.#now = now
   }
 
-  /**
-   * @param speaksForOthers - whether one report has taken the weight of the sites that this node does not hear
-   * @returns the value, marked as unknown unless this node has evidence for it
-   */
-  judge(value: GlobalCoherence, speaksForOthers = false): GlobalCoherence {
+  /** @returns the value, marked as unknown unless this node has evidence for it */
+  judge(value: GlobalCoherence): GlobalCoherence {
     const isLive = value.asOf === undefined
-    if (isLive && !speaksForOthers && (value.collapsed || value.weightReporting >= 2 / 3)) {
+    if (isLive && (value.collapsed || value.weightReporting >= 2 / 3)) {
       this.#heardAt = this.#now()
       return value
     }

@@ -1,4 +1,3 @@
-import { phaseTopic } from '../../../protocols/phase/constants.ts'
 import { summaryTopics } from '../../../protocols/summary/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { EVERYBODY, NOBODY, served, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
@@ -22,7 +21,6 @@ export const coherence = defineFeature({
     signal: { action: 'coherence.read' },
   },
   queries: QUERIES,
-  gossip: (meshId) => [phaseTopic(meshId)],
   manualGossip: (meshId, cell) => Object.values(summaryTopics(meshId, cell)),
   early: () => import('./reports/reporting.ts'),
   service: () => import('./handlers.ts'),
@@ -30,8 +28,7 @@ export const coherence = defineFeature({
     actions: { 'coherence.read': { isAlsoLocal: true } },
     streams: { '/kairos/phases/1.0.0': served(SIGNAL_WRITERS) },
     gossip: {
-      // Every member finds the reports and summaries in the chain anyway.
-      '/kairos/phase/1/': { hear: EVERYBODY, publish: SIGNAL_WRITERS },
+      // Every member finds the summaries in the chain anyway.
       '/kairos/summary/1/': { hear: EVERYBODY, publish: NOBODY },
       '/kairos/cell-reports/1/': { hear: NOBODY, publish: SIGNAL_WRITERS },
       '/kairos/cell-signing/1/': { hear: NOBODY, publish: NOBODY },

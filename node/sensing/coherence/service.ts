@@ -245,7 +245,7 @@ function depsOf(init: CoherenceInit): Pick<IngestDeps, 'kernels' | 'stdin' | 'me
 
 function headerOf({ config, root, log }: CoherenceInit): IngestDeps['header'] {
   if (config.signal.source !== 'stdin' || root === undefined) return undefined
-  return pipeHeader(root, signalConfig(config), (error) =>
+  return pipeHeader(root, (error) =>
     log.warn('the header of the signal was not saved for a restart', { reason: messageOf(error) }),
   )
 }

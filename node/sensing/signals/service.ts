@@ -199,8 +199,8 @@ function serviceOf(
 }
 
 function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefined {
-  const { isAwaited, rhythmSites } = node.referenceFacts()
-  const willSwitch = rhythmSites >= 2 && (isAwaited || node.chain.state.policy.reference === 'auto')
+  const { rhythmSites } = node.referenceFacts()
+  const willSwitch = rhythmSites >= 2 && node.chain.state.policy.reference === 'auto'
   return node.reference() === 'mesh' || willSwitch
     ? ((WARM_UP_SLOTS + 2) * shapeOf(settings).slotUs) / 1e6
     : node.coherence.warmUpS

@@ -15,7 +15,7 @@ import { verifyAside } from '../../../protocols/shared/signature.ts'
 import { createSyncClient, SYNC_PROTOCOL } from '../../../protocols/sync/index.ts'
 import { observeChain } from '../../helpers/chain/participant.ts'
 import { startLibp2p } from '../../helpers/network/libp2p-pair.ts'
-import { genesisOf, type TestChain } from '../../unit/consensus/light/record.ts'
+import { type TestChain } from '../../unit/consensus/light/record.ts'
 import type { Figure } from '../figure.ts'
 import type { Kept } from './mesh-sync-server.ts'
 
@@ -27,7 +27,7 @@ export async function freshSync(record: TestChain): Promise<Figure> {
   const fresh = await startLibp2p()
   await fresh.dial(addresses.map((address) => multiaddr(address)))
   const epochs = record.state.height
-  const genesis = genesisOf(record)
+  const genesis = record.founding
   const kept = await LocalChain.open({
     directory,
     genesis,

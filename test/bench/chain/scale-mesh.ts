@@ -123,7 +123,7 @@ export class FedMesh {
       founders.push(
         JSON.parse(await stage.did(name, ['init', '--founder', '--name', name, '--cell', CELL, ...PROFILE])),
       )
-    this.#genesis = createGenesis(founders, { version: 3, name: 'crowd', epochMs: 1000, idleEpochMs: 1000 })
+    this.#genesis = createGenesis(founders, { name: 'crowd', epochMs: 1000, idleEpochMs: 1000 })
     await writeFile(stage.path('genesis'), genesisText(this.#genesis))
     for (const name of MEMBERS) await stage.did(name, ['init', '--genesis', stage.path('genesis'), ...PROFILE])
   }

@@ -169,7 +169,6 @@ const running = async () => ({
   waiting: [],
   recoveries: [],
   offered: [],
-  needUpgrade: [],
   generation: null,
 })
 

@@ -19,7 +19,6 @@ import { createLog } from '../../../node/base/telemetry/log.ts'
 import { frameCodec, type BftFrame } from '../../../protocols/bft/codec.ts'
 import { MAX_FRAME_BYTES } from '../../../protocols/bft/constants.ts'
 import { BFT_PROTOCOL } from '../../../protocols/bft/index.ts'
-import { phaseTopic } from '../../../protocols/phase/index.ts'
 import { summaryTopics } from '../../../protocols/summary/index.ts'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
@@ -39,6 +38,7 @@ export interface MeshMemberInit {
   bootstrap: readonly string[]
 }
 
+type Topics = ReturnType<typeof summaryTopics>
 type Heard = (from: string, frame: BftFrame) => void
 
 /**
@@ -49,17 +49,17 @@ export class MeshMember {
   readonly pen: Pen
   readonly network: Network
   readonly localChain: LocalChain
-  readonly #topic: string
+  readonly #topics: Topics
   readonly #follow: ChainSync
   readonly #lanes = new Map<string, Promise<Stream>>()
   #heard: Heard = () => undefined
 
-  private constructor(pen: Pen, network: Network, localChain: LocalChain, follow: ChainSync, topic: string) {
+  private constructor(pen: Pen, network: Network, localChain: LocalChain, follow: ChainSync, topics: Topics) {
     this.pen = pen
     this.network = network
     this.localChain = localChain
     this.#follow = follow
-    this.#topic = topic
+    this.#topics = topics
   }
 
   static async open({ directory, listen, bootstrap }: MeshMemberInit): Promise<MeshMember> {
@@ -89,7 +89,7 @@ export class MeshMember {
       onFatal: fail,
       log: log.forComponent('kairos:test'),
     })
-    const topic = phaseTopic(meshId)
+    const topics = summaryTopics(meshId, membership.self.cell)
     const network = await createNetwork({
       privateKey,
       membership,
@@ -97,7 +97,7 @@ export class MeshMember {
       store: new MemorySublevel(),
       role: membership.self.role,
       config: { ...networkConfig(config), listen: [listen], bootstrap: [...bootstrap] },
-      topics: [topic, summaryTopics(meshId, membership.self.cell).summaries].map((name) => ({
+      topics: [topics.reports, topics.summaries].map((name) => ({
         topic: name,
         budget: ANY,
         validate: () => ACCEPT,
@@ -118,7 +118,7 @@ export class MeshMember {
       onDiverged: () => undefined,
       tally: new ChainCounters(),
     })
-    const member = new MeshMember(await Pen.of(privateKey, mesh), network, localChain, follow, topic)
+    const member = new MeshMember(await Pen.of(privateKey, mesh), network, localChain, follow, topics)
     await member.#start()
     return member
   }
@@ -151,8 +151,9 @@ export class MeshMember {
     await eventually(`the member is connected to ${count}`, () => this.connected.length >= count)
   }
 
-  gossip(envelope: Uint8Array): Promise<void> {
-    return this.network.publish(this.#topic, envelope)
+  /** A summary goes to the whole mesh, and a report to the member's cell. */
+  gossip(topic: 'summaries' | 'reports', envelope: Uint8Array): Promise<void> {
+    return this.network.publish(this.#topics[topic], envelope)
   }
 
   /** To all that it is connected to, or to one; what cannot be sent is lost. */

@@ -86,7 +86,7 @@ describe('a running mesh to which members send garbage', () => {
     await isRefusedBy('alpha', 'E_BFT_FAR', () => liar.say(partOf(far, randomBytes(36), 0, 16), to))
     await isRefusedBy('alpha', 'E_BFT_UNASKED', () => liar.say({ type: 'reports', envelopes: [report] }, to))
     for (const epoch of [far, 1])
-      await isRefusedBy('alpha', 'E_REPORT_EPOCH', async () => liar.gossip(await liar.pen.report(epoch, [0, 1])))
+      await isRefusedBy('alpha', 'E_REPORT_EPOCH', async () => liar.gossip('summaries', liar.summary(epoch, [0, 1])))
     await goesOn()
     expect(liar.connected).to.include(id('alpha'))
   })

@@ -60,6 +60,10 @@ const SPOILINGS: Record<string, Spoil> = {
   t: ({ header }) => ({ header: { t: [header.t[0] - 1, header.t[1]] } }),
   median: ({ header }) => ({ header: { median: [header.median[0], header.median[1] + 1] } }),
   decision: ({ header }) => ({ header: { decision: { ...header.decision, collapsed: !header.decision.collapsed } } }),
+  clocks: ({ header: { clocks } }) => clocks && { header: { clocks: { ...clocks, locked: !clocks.locked } } },
+  reference: ({ header: { reference } }) => ({
+    header: { reference: { ...reference!, next: reference!.next === 'mesh' ? 'oscillator' : 'mesh' } },
+  }),
   state: ({ header }) => ({ header: { state: header.previous } }),
   previous: ({ header }) => ({ header: { previous: header.state } }),
   round: ({ header }) => ({ header: { round: header.round + 1 } }),

@@ -10,24 +10,30 @@ import {
   signedAttestationCodec,
   voteBody,
   type Attestation,
-  type ComplexQ30,
   type EpochPorts,
   type GovernanceCommand,
   type MeshState,
   type OpenedReport,
 } from '../../../consensus/chain/index.ts'
 import { proposalBody } from '../../../consensus/chain/signed-bytes.ts'
+import { rosterOf } from '../../../consensus/chain/site-reports.ts'
+import {
+  asReport,
+  openSummary,
+  sealSummary,
+  summarise,
+  summaryCodec,
+} from '../../../consensus/chain/summaries/summary.ts'
+import type { Operator, SiteValue } from '../../../consensus/chain/types.ts'
 import { concatBytes, equalBytes } from '../../../consensus/light/bytes.ts'
-import { agree, countedReport, createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
-import { decodeReport, encodeReport, envelopeCodec } from '../../../protocols/phase/codec.ts'
+import { agree, createEpochPorts } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
 import { loadBft, type Bft } from '../../../wasm/bft/load.ts'
 import type { Proposal, SignedExtension, Vote } from '../../../wasm/bft/types.ts'
-import { reportBy, withT } from '../../unit/protocols/phase/reports.ts'
 import { encodeMessage } from '../../helpers/chain/bft-messages.ts'
 
 export const CREATED = 1_700_000_000_000
 const PEER_ID_PREFIX = Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20)
-const PHASE_DOMAIN = 'kairos/phase/1'
+const OMEGA = 100 * Math.PI
 
 export interface Identity {
   readonly number: number
@@ -85,7 +91,10 @@ export class Keys {
       weight: 1,
       founders: [{ peerId: base58btc.baseEncode(concatBytes(PEER_ID_PREFIX, key)), role: 'full' }],
     }))
-    const state = genesisState({ created: CREATED, collapseThreshold: 0.5, epochMs: 1000, operators }, this.mesh)
+    const state = genesisState(
+      { version: 4, reference: 'auto', created: CREATED, collapseThreshold: 0.5, epochMs: 1000, operators },
+      this.mesh,
+    )
     return { ...state, policy: { ...state.policy, ...policy } }
   }
 
@@ -123,11 +132,16 @@ export class Keys {
     return signedAttestationCodec.encode({ a, s: [[by.key, this.sign(by, DOMAIN.attestation, a)]] })
   }
 
-  /** The same for the same arguments, whenever it is made. */
-  report(by: Identity, epoch: number, t: ComplexQ30): Uint8Array {
-    const says = { mesh: this.mesh, epoch, seq: epoch, time: CREATED + 1000 * epoch, alignment: null, ...withT(t) }
-    const body = encodeReport(reportBy({ publicKey: { raw: by.key } }, says))
-    return envelopeCodec.encode({ b: body, s: this.sign(by, PHASE_DOMAIN, body) })
+  /** The summary of a cell with one site, which all its members sign. It is the same whenever it is made. */
+  summary({ cell, members }: Pick<Operator, 'cell' | 'members'>, epoch: number, value: SiteValue): Uint8Array {
+    const author = members[0]!
+    const timing = { epoch, time: CREATED + 1000 * epoch, nEffMilli: 20_000, periodMs: 1000 }
+    const report = { ...value, ...timing, bytes: author, author, omega: OMEGA, isCollapsed: false, isLight: false }
+    const body = summaryCodec.encode(summarise({ mesh: this.mesh, cell, roster: rosterOf([author]) }, [report]))
+    return sealSummary(
+      body,
+      members.map((key) => [key, this.sign(this.ofKey(key)!, DOMAIN.summary, body)]),
+    )
   }
 
   /** It follows from the bytes alone, so what one node found out holds for all. */
@@ -137,14 +151,8 @@ export class Keys {
   }
 
   #openToken(envelope: Uint8Array): OpenedReport | undefined {
-    try {
-      const { b, s } = envelopeCodec.decode(envelope)
-      const report = decodeReport(b)
-      const isSaid = this.bft.verify(report.author, withDomain(PHASE_DOMAIN, b), s)
-      return isSaid && equalBytes(report.mesh, this.mesh) ? countedReport(report) : undefined
-    } catch {
-      return undefined
-    }
+    const summary = openSummary(this.mesh, envelope, this.ports.verify)
+    return summary && asReport(summary)
   }
 }
 

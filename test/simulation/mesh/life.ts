@@ -57,9 +57,10 @@ export function begin(world: World, node: MeshNode): Life {
   })
   life.application = applicationOf(world, node, life)
   life.reporting = new Reporting(world, node, life)
+  life.application.hearClocks = life.reporting.hearClocks
   life.fail = (cause) => life.isAlive && world.observer.fatal(node, life.failedAt !== undefined, cause)
   for (const named of node.disk.image.reports.values())
-    for (const bytes of named.values()) life.application.reports.put(bytes)
+    for (const bytes of named.values()) life.application.reports.restore(bytes)
   if (world.cells !== undefined) life.recovering = new Recovering(world, node, life)
   life.participant = connectMachine(world, node, life)
   life.sync = new SyncWire(world, node, life)

@@ -45,6 +45,7 @@ export const MESH_MUTANTS: readonly MeshMutant[] = [
   accepting('report-left-out', 'a report that a third holds may be left out', 'E_EPOCH_REPORT_MISSING'),
   accepting('time-not-recomputed', 'any time of a proposer is taken', 'E_EPOCH_TIME'),
   accepting('t-not-recomputed', 'any T of a proposer is taken', 'E_EPOCH_T'),
+  accepting('decision-not-recomputed', 'any lock, reference or clocks of a proposer are taken', 'E_EPOCH_DECISION'),
   accepting('state-not-compared', 'a block need not say the state that it follows on', 'E_EPOCH_STATE'),
   accepting('precommits-not-counted', 'a block may carry less than a quorum', 'E_CERTIFICATE_POWER'),
   {

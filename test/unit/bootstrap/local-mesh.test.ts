@@ -188,11 +188,6 @@ describe('local mesh, without processes', () => {
     expect(rowOf({}, 'T_global')).to.match(/^T_global 0\.75 locked.* 3 of 4 operators in step/)
   })
 
-  it('says when the sites are compared with the fixed oscillator', () => {
-    expect(table(mesh({ reference: 'oscillator' }))).to.include('fixed oscillator')
-    expect(table(mesh({}))).not.to.include('oscillator')
-  })
-
   it('fits the table, the ways in and all five sights on a terminal of 80 by 24', () => {
     const sight = { text: 'Epoch 1234 names the dissenter delta-1.', command: 'pin status weather.csv' }
     const memory = { text: 'A memory snapshot keeps that moment.', command: `memory ${'b'.repeat(59)}` }

@@ -45,7 +45,7 @@ export class CatchUp {
       client,
       now,
       mayCross: (peer, state, basis) => recovery.maySkipTo(peer, state, basis === 'checkpoint'),
-      askPath: (source, from, signal) => askPath(libp2p, source, from, signal),
+      askPath: ({ peer }, from, signal) => askPath(libp2p, peer, from, signal),
       store: (skip) => this.#store(skip),
     })
   }

@@ -11,7 +11,7 @@ import {
 import { countsSites } from '../../../../consensus/chain/sites.ts'
 import { buildExport, type ExportChain } from '../../../../consensus/light/build-export.ts'
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
-import { startsWithAuto, type Genesis } from '../../../../protocols/admission/index.ts'
+import { type Genesis } from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { MAX_PROOF_BYTES } from '../../../../protocols/sync/index.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -163,7 +163,7 @@ export class EpochReader {
   }
 
   validators(): ValidatorsDocument {
-    return validatorsDocument(this.#init.localChain.state, this.#init.naming, startsWithAuto(this.#init.genesis))
+    return validatorsDocument(this.#init.localChain.state, this.#init.naming)
   }
 
   async #final(height: number | 'latest'): Promise<FinalEpoch> {

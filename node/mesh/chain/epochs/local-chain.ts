@@ -15,7 +15,6 @@ import {
   type MeshState,
   type Recovery,
 } from '../../../../consensus/chain/index.ts'
-import { hasSummaries } from '../../../../consensus/chain/sites.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import type { Validator } from '../../../../consensus/bft/index.ts'
 import type { Genesis } from '../../../../protocols/admission/index.ts'
@@ -160,9 +159,7 @@ export class LocalChain {
     return {
       persist: async (value, bytes) => {
         if (this.state.validators.length > 1) wal?.noteSeen(this.state.height + 1, value, this.#init.now())
-        // Earlier releases look for an undecided block only among the epochs, and they can run a chain without summaries.
-        const isCarried = hasSummaries(this.state.policy) && wal?.carry(this.state.head, { value, bytes }) === true
-        if (!isCarried) await chain.persist(value, bytes)
+        if (wal?.carry(this.state.head, { value, bytes }) !== true) await chain.persist(value, bytes)
       },
       proposal: (value) => this.proposal(value),
       seenAt: (value) => wal?.seenAt(value),

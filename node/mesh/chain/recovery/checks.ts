@@ -3,7 +3,7 @@ import { bad, diagnosed, good, lasting, warning, type Finding } from '../../../b
 import type { RecoveryDocument } from './routes.ts'
 
 /** Findings of `doctor` about recoveries. A chain that has never met one has none. */
-export function checkRecovery({ state, recoveries, offered, needUpgrade, generation }: RecoveryDocument): Finding[] {
+export function checkRecovery({ state, recoveries, offered, generation }: RecoveryDocument): Finding[] {
   const findings: Finding[] = []
   const last = recoveries.at(-1)
   if (last !== undefined)
@@ -18,11 +18,6 @@ export function checkRecovery({ state, recoveries, offered, needUpgrade, generat
         'Only the operator of that node can bring it back.',
       ),
     )
-  }
-  if (needUpgrade.length > 0) {
-    const names = needUpgrade.map(({ name }) => name).join(', ')
-    const message = `these nodes need an upgrade to follow a recovery or a new generation: ${names}`
-    findings.push(warning('chain upgrade', message, 'install this release on them and restart them'))
   }
   if (generation !== null) {
     const message = `the other operators have not accepted generation ${generation.number} of this cell, so its attestations do not count`

@@ -65,14 +65,13 @@ function exitCodeOf({ state, waiting }: RecoveryDocument): ExitCode {
 type Pair = [label: string, value: string]
 
 function recoveryText(document: RecoveryDocument, width?: number): string {
-  const { problem, waiting, recoveries, offered, needUpgrade, generation, state, checkpoint, participation } = document
+  const { problem, waiting, recoveries, offered, generation, state, checkpoint, participation } = document
   const pairs: Pair[] = [
     ['chain', headline(document)],
     ...(problem === null || state === 'recovering' ? [] : problemPairs(problem)),
     ...(participation === undefined ? [] : [['this node', describeParticipation(participation)] satisfies Pair]),
     ...(checkpoint === undefined ? [] : [['recent checkpoint', checkpoint] satisfies Pair]),
     ...waiting.map(({ text }): Pair => ['waiting', text]),
-    ...needUpgrade.map(({ name }): Pair => ['needs upgrade', `${name} runs a release that cannot follow a recovery`]),
     ...recoveries.flatMap(recoveryPairs),
     ...offered.map(({ by, cell, checkpoint }): Pair => [
       'not followed',

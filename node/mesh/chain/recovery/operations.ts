@@ -1,4 +1,3 @@
-import type { PeerId } from '@libp2p/interface'
 import { isQuorum, totalPower, type Change, type MeshState, type Recovery } from '../../../../consensus/chain/index.ts'
 import {
   awaitsRecovery,
@@ -15,7 +14,6 @@ import type { Facts } from '../../../../consensus/chain/participation/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { adviceOf, suggest, toAdvice } from '../../../../protocols/shared/advice.ts'
-import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { spanText, TOLERATED_AHEAD_MS } from '../../clock/index.ts'
@@ -99,7 +97,7 @@ export class RecoveryOperations {
     const { recoverer } = recovery
     const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
     const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
-    const outdated = matters || this.#othersHavePledged ? await recovery.survey() : []
+    if (matters || this.#othersHavePledged) await recovery.survey()
     if (recoverer.told.length > 0)
       await Promise.race([recovery.splits.check(), rest(SPLITS_WAIT_MS, this.#init.signal)])
     const checkpoint = await this.#init.catchUp.trust.checkpointToShow()
@@ -120,7 +118,6 @@ export class RecoveryOperations {
       offered: [...offered].map(([checkpoint, { height, after, by }]) => {
         return { height, after, checkpoint, by: naming.named(by.key), cell: by.cell }
       }),
-      needUpgrade: outdated.map((peer) => naming.named(strictKeyOf(peer))),
       generation: this.#generation,
     }
   }
@@ -131,17 +128,12 @@ export class RecoveryOperations {
     const { recoverer } = recovery
     const without = [...new Set(cells)].sort()
     const before = this.#state.recovery?.height
-    const outdated = await recovery.survey()
+    await recovery.survey()
     const removed = this.#state.recovery?.removed ?? []
     const isRemoved = (name: string) => removed.includes(name) && operatorOf(name, this.#state) === undefined
     // The command was repeated, or run on a second node of the cell.
     if (without.length > 0 && without.every(isRemoved)) return this.status()
     this.#requireRecoverable(without, accept)
-    if (this.#isAhead && !this.#isHalted && outdated.length > 0)
-      throw refusal(
-        `these nodes need an upgrade before the time of the chain can go back: ${this.#namesOf(outdated)}`,
-        'upgrade or stop them, and run the command again',
-      )
     const rewind = this.#isAhead && { futureTime: this.#state.time }
     await recoverer.request({ without, accept, isWithdrawn: false, ...rewind })
     recovery.wake()
@@ -229,13 +221,12 @@ export class RecoveryOperations {
   }
 
   /**
-   * Refuses a motion at once that would wait for ever, or that some nodes could not read.
+   * Refuses a motion at once that would wait for ever.
    *
-   * @throws {CodedError} E_NO_QUORUM, E_MOTION_REFUSED
+   * @throws {CodedError} E_NO_QUORUM
    */
-  async checkMotion(change: Change): Promise<void> {
+  checkMotion(change: Change): void {
     if (change.type !== 'operator-remove' && change.type !== 'cell-generation' && change.type !== 'cell-members') return
-    const { recovery } = this.#init
     if (this.#isHalted) {
       const command =
         change.type === 'operator-remove'
@@ -249,12 +240,6 @@ export class RecoveryOperations {
         },
       )
     }
-    const outdated = change.type === 'cell-generation' ? await recovery.survey() : []
-    if (outdated.length === 0) return
-    const names = this.#namesOf(outdated)
-    throw new CodedError('E_MOTION_REFUSED', `these nodes need an upgrade before they can read this motion: ${names}`, {
-      hint: 'upgrade or stop them, and run the command again',
-    })
   }
 
   /** Whether this cell's open request for a recovery lets the node speak for another cell. */
@@ -277,10 +262,6 @@ export class RecoveryOperations {
 
   get #isAhead(): boolean {
     return this.#aheadMs > TOLERATED_AHEAD_MS
-  }
-
-  #namesOf(peers: readonly PeerId[]): string {
-    return peers.map((peer) => this.#init.naming.named(strictKeyOf(peer)).name).join(', ')
   }
 
   get #lacksQuorum(): boolean {
@@ -324,10 +305,8 @@ export class RecoveryOperations {
           ? suggest`${stuck.message}; ${adviceOf(stuck, '')}`
           : problems.obstacleText(obstacle, this.#cell, without, naming),
       )
-      // Released clients know a fixed list of kinds.
-      const kind = obstacle.kind === 'floor' ? 'invalid' : obstacle.kind
       return {
-        kind,
+        kind: obstacle.kind,
         cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
         text,
         ...(actions.length > 0 && { actions }),

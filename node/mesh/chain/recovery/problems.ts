@@ -33,7 +33,7 @@ export function recovering(without: readonly string[], waiting: readonly string[
   const terms = without.length === 0 ? '' : ` without ${without.join(', ')}`
   const reasons = waiting.length === 0 ? '' : `: ${waiting.slice(0, 3).join('; ')}`
   return new CodedError('E_CHAIN_RECOVERING', `a recovery${terms} is under way${reasons}`, {
-    hint: '`kairos chain status` shows what it is waiting for, and which nodes need an upgrade',
+    hint: '`kairos chain status` shows what it is waiting for',
   })
 }
 
@@ -91,7 +91,7 @@ export function obstacleText(
     }
     case 'absent':
       return phrase(
-        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos member rm\``,
+        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, or remove it with \`kairos member rm\``,
         command('member rm', [peerIdOf(obstacle.key)], {
           if: 'lost',
           ...(cell !== own && { on: 'cells', names: [cell] }),

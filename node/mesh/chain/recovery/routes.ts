@@ -28,7 +28,7 @@ const recoveryDocument = z
     hasSigned: z.boolean().describe('Whether this node has signed the recovery under way'),
     waiting: z.array(
       z.object({
-        kind: z.enum(['operator', 'absent', 'elsewhere', 'unsigned', 'unaccepted', 'invalid', 'catching-up']),
+        kind: z.enum(['operator', 'absent', 'elsewhere', 'unsigned', 'unaccepted', 'invalid', 'floor', 'catching-up']),
         cell: z.string(),
         text: z.string(),
         actions,
@@ -46,7 +46,6 @@ const recoveryDocument = z
     offered: z
       .array(aBreak.extend({ by: node, cell: z.string() }))
       .describe('Recoveries that other nodes say they follow, and this one does not'),
-    needUpgrade: z.array(node).describe('Connected nodes whose release cannot follow a recovery or a new generation'),
     generation: z
       .object({ number: count, motion: z.string().describe('The command that accepts it') })
       .nullable()

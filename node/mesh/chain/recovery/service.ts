@@ -175,12 +175,11 @@ export class ChainRecovery {
     })
   }
 
-  /** Exchanges statuses with all connected members. @returns those whose release knows no recoveries */
-  async survey(): Promise<PeerId[]> {
+  /** Exchanges statuses with all connected members. */
+  async survey(): Promise<void> {
     const { libp2p, membership } = this.#init
     const peers = libp2p.getPeers().filter((peer) => membership.member(peer) !== undefined)
-    const results = await Promise.all(peers.map((peer) => this.#wire.exchange(peer)))
-    return peers.filter((_, at) => results[at] === 'outdated')
+    await Promise.all(peers.map((peer) => this.#wire.exchange(peer)))
   }
 
   /** Starts the rounds if there is something to do. */

@@ -144,6 +144,6 @@ export function createFollowing(init: FollowingInit): ChainSync {
 }
 
 export function syncClient(libp2p: Libp2p, mayBeThin = false): SyncClient {
-  const protocols = mayBeThin ? [THIN_PROTOCOL, SYNC_PROTOCOL] : SYNC_PROTOCOL
+  const protocols = mayBeThin ? THIN_PROTOCOL : SYNC_PROTOCOL
   return createSyncClient((peer, signal) => openStream(libp2p, peer, protocols, { signal }))
 }

@@ -6,17 +6,10 @@ import { durationArgument, examples, longFlag, type Register } from '../../../ba
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { list } from '../../../base/cli/text.ts'
 import { readText } from '../../../base/storage/text-file.ts'
-import {
-  arithmeticOption,
-  genesisSettings,
-  idleEpochOption,
-  referenceOption,
-  summariesOption,
-  type ArithmeticFlags,
-} from './arithmetic-option.ts'
+import { genesisSettings, idleEpochOption, referenceOption, type FoundingFlags } from './founding-options.ts'
 import { omegaText } from '../../../base/cli/rhythm-text.ts'
 
-interface Flags extends ArithmeticFlags {
+interface Flags extends FoundingFlags {
   name: string
   weight?: Weights
   omega?: number
@@ -50,9 +43,7 @@ function registerCreate(genesis: Command, io: Io): void {
     .option('--threshold <i_c>', 'the value of |T|² at which a signal becomes phase-locked', positiveArgument)
     .option('--epoch <duration>', 'the time between epochs', durationArgument)
     .addOption(idleEpochOption())
-    .addOption(arithmeticOption())
     .addOption(referenceOption())
-    .addOption(summariesOption())
     .action(async (files: string[], flags: Flags) => {
       const { createGenesis, meshIdOf } = await import('../../../../protocols/admission/index.ts')
       const { genesisText } = await import('../files.ts')
@@ -75,12 +66,12 @@ function registerShow(genesis: Command, io: Io): void {
   const command = longFlag(genesis.command('show'), io)
     .description('show the genesis of this node’s mesh')
     .action(async () => {
-      const { meshIdOf } = await import('../../../../protocols/admission/index.ts')
+      const { foundingReference, meshIdOf } = await import('../../../../protocols/admission/index.ts')
       const { requireMembership } = await import('../files.ts')
       const { resolvePaths } = await import('../../../base/config/paths.ts')
       const { genesis } = await requireMembership(resolvePaths({ path: io.flags.path, env: io.env }))
       const meshId = meshIdOf(genesis)
-      await io.document({ meshId, genesis }, (width) => describe(meshId, genesis, width))
+      await io.document({ meshId, genesis }, (width) => describe(meshId, genesis, foundingReference(genesis), width))
     })
   examples(command, 'kairos genesis show', 'kairos genesis show --json')
 }
@@ -118,12 +109,12 @@ function positiveArgument(text: string): number {
   return value
 }
 
-function describe(meshId: string, genesis: Genesis, width: number | undefined): string {
+function describe(meshId: string, genesis: Genesis, reference: string, width: number | undefined): string {
   const facts = list([
     ['mesh', meshId],
     ['name', genesis.name],
     ['created', new Date(genesis.created).toISOString()],
-    ['open', genesis.open ? 'yes, to the policy reference=auto; the mesh admits members only' : 'no'],
+    ['reference', reference],
     ['omega', `${Number(genesis.omega.toPrecision(6))} rad/s, which is ${omegaText(genesis.omega)}`],
     ['threshold', String(genesis.collapseThreshold)],
     ['epoch', `${genesis.epochMs} ms`],

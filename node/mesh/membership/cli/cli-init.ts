@@ -11,14 +11,7 @@ import {
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import { addressAdvice, configuredScope } from '../address-advice.ts'
-import {
-  arithmeticOption,
-  genesisSettings,
-  idleEpochOption,
-  referenceOption,
-  summariesOption,
-  type ArithmeticFlags,
-} from './arithmetic-option.ts'
+import { genesisSettings, idleEpochOption, referenceOption, type FoundingFlags } from './founding-options.ts'
 import { writeMembership } from '../files.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
@@ -29,7 +22,7 @@ import { writeConfig } from '../../../base/config/node-config.ts'
 import { list } from '../../../base/cli/text.ts'
 import { readText } from '../../../base/storage/text-file.ts'
 
-export interface InitFlags extends ProfileFlags, ArithmeticFlags {
+export interface InitFlags extends ProfileFlags, FoundingFlags {
   name?: string
   role?: Role
   cell?: string
@@ -49,9 +42,7 @@ export const register: Register = (program, io) => {
     .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
     .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
     .addOption(idleEpochOption().conflicts(['founder', 'genesis']))
-    .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
     .addOption(referenceOption().conflicts(['founder', 'genesis']))
-    .addOption(summariesOption().conflicts(['founder', 'genesis']))
     .action((flags: InitFlags) => atWorkplace(io, (place) => init(io, place, flags)))
   examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')
 }

@@ -29,7 +29,7 @@ export interface Clock {
 export interface HeaderMemory {
   note(header: string): void
   /** @param rows - the first whole rows, among which there is no header */
-  recall(rows: readonly string[]): string | undefined
+  recall(): string | undefined
 }
 
 /** What an ingest needs from outside. */

@@ -256,7 +256,7 @@ export class TableReader {
       return findFormat(rows, this.#options, this.#numbers, isAll)
     } catch (error) {
       const whole = rows.slice(1).flatMap(({ text }) => text ?? [])
-      const text = whole.length > 0 ? this.#options.header?.recall(whole) : undefined
+      const text = whole.length > 0 ? this.#options.header?.recall() : undefined
       if (text === undefined) throw error
       rows[0] = { line: rows[0]!.line, text }
       return findFormat(rows, this.#options, this.#numbers, isAll)

@@ -82,12 +82,8 @@ function readSignedClocks({ chain }: EarlyContext): SignedSync | undefined {
 }
 
 function explainUnsigned(node: EarlyContext, rows: readonly ClockRow[]): UnsignedSync {
-  const [{ policy, motions }, service] = [node.chain.state, node.use(clocks)]
   if (rows.every(({ state }) => state === 'none')) return { reason: 'alone', nodes: [] }
-  const isMoved = motions.some(({ change }) => change.type === 'policy-set' && change.policy.clocks)
-  if (policy.clocks || isMoved) return { reason: 'pending', nodes: [] }
-  const nodes = nameSome(node, service.listOutdated())
-  return { reason: nodes.length > 0 ? 'outdated' : service.isMotionAwaited() ? 'pending' : 'off', nodes }
+  return { reason: node.chain.state.policy.clocks ? 'pending' : 'off', nodes: [] }
 }
 
 function describeSensors(init: OverviewInit): Part {

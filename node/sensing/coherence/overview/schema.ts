@@ -15,7 +15,6 @@ const REASONS = [
   'other-rhythm',
   // unknown
   'no-mesh-time',
-  'outdated',
   'unheard',
   'too-few',
   // silent
@@ -64,9 +63,9 @@ export type SignedSync = z.output<typeof signedSync>
 
 const unsignedSync = z.object({
   reason: z
-    .enum(['alone', 'off', 'outdated', 'pending', 'halted'])
-    .describe('`off`: the mesh lacks the policy clocks=on. `pending`: the next epochs sign a value'),
-  nodes: z.array(z.string()).describe('The names of the absent validators, or of the nodes that need an upgrade'),
+    .enum(['alone', 'off', 'pending', 'halted'])
+    .describe('`off`: the chain has not switched to today’s rules. `pending`: the next epochs sign a value'),
+  nodes: z.array(z.string()).describe('The names of the absent validators'),
 })
 export type UnsignedSync = z.output<typeof unsignedSync>
 

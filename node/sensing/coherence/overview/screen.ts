@@ -59,9 +59,7 @@ function adviseOn({ source, unsigned, hasSensors, feedsChain }: SyncOverview): s
   if (source === 'sensors') return []
   return [
     ...(unsigned?.reason === 'alone' ? ['To add a machine, run `kairos invite`.'] : []),
-    ...(unsigned?.reason === 'off'
-      ? ['To sign it, run `kairos validator move policy clocks=on`. Releases up to 0.7.0 can then no longer join.']
-      : []),
+    ...(unsigned?.reason === 'off' ? ['`kairos doctor` says what the switch waits for.'] : []),
     ...(feedsChain
       ? []
       : [`To compare a sensor instead, see ${hasSensors ? '--chain in ' : ''}\`kairos help signal add\`.`]),

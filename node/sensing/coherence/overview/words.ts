@@ -24,7 +24,6 @@ const SENTENCES = {
   angle: 'it follows the oscillator, but at another angle than the others',
   'other-rhythm': 'it is set to another rhythm than the mesh',
   'no-mesh-time': 'it does not know mesh time well enough',
-  outdated: 'it needs an upgrade to report its clock',
   unheard: 'no report of it has arrived here',
   'too-few': 'too few other sites are reporting to compare it with',
   absent: 'it is off, or out of reach',
@@ -50,8 +49,7 @@ const SENTENCES = {
   notLocked: 'not locked, with {0}',
   signedIn: '{0}; signed in epoch {1}',
   unsignedAlone: 'not signed, because there is no other machine to compare with',
-  unsignedOff: 'not signed, because the mesh has not passed the motion clocks=on',
-  unsignedOutdated: 'not signed until these nodes are upgraded: {0}',
+  unsignedOff: 'not signed until the chain has switched to the rules of this release',
   unsignedPending: 'not signed yet; the next epochs will have it',
   unsignedHalted: 'not signed, because this node hears of no new epoch',
   unsignedAbsent: 'not signed, because the chain waits for {0}',
@@ -89,7 +87,6 @@ const SELF = {
 const UNSIGNED = {
   alone: SENTENCES.unsignedAlone,
   off: SENTENCES.unsignedOff,
-  outdated: SENTENCES.unsignedOutdated,
   pending: SENTENCES.unsignedPending,
   halted: SENTENCES.unsignedHalted,
 }

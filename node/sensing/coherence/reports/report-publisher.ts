@@ -5,12 +5,12 @@ import { equals } from 'uint8arrays/equals'
 import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
 import type { NoiseMeter } from '../../../../consensus/chain/pace.ts'
 import { siteValueOf } from '../../../../consensus/chain/reference.ts'
+import { hasSummaries } from '../../../../consensus/chain/sites.ts'
 import type { Policy, Reference, SiteValue } from '../../../../consensus/chain/types.ts'
 import {
   isReport,
   MIN_PERIOD_MS,
   openReport,
-  phaseTopic,
   readReport,
   signReport,
   type ComplexQ30,
@@ -55,16 +55,14 @@ export interface ReportPublisherInit {
   /** Least time between two epochs, ms. */
   paceMs: () => number
   /** The chain's policy, which limits the age of reports. */
-  policy?: () => Policy | undefined
-  /** Follows the generation of reports that the chain uses. The default is version 1. */
-  generation?: { fields(): LaterFields; reference(): Reference; isReadable(report: PhaseReport): boolean }
+  policy: () => Policy
+  /** Follows the generation of reports that the chain uses. */
+  generation: { fields(): LaterFields; reference(): Reference; isReadable(report: PhaseReport): boolean }
   /** Whether this node's reports count in the chain. If so, it makes one per epoch. */
   byEpoch: boolean
-  /** Where reports go in a mesh with summaries. */
-  cell?: {
+  /** Reports go only to the node's own cell. */
+  cell: {
     topic: string
-    /** Whether the mesh has summaries now. */
-    isUsed: () => boolean
     /** Whether this node's reports may count. If not, they name the epoch 0. */
     isSite: boolean
     has: (peerId: string) => boolean
@@ -90,8 +88,6 @@ export class ReportPublisher implements Service {
   readonly name = 'phase'
   /** Tells the network how to validate and handle the topic's messages. */
   readonly topic: TopicSpec
-  /** The same for the topic of the cell, if `init` names one. */
-  readonly cellTopics: readonly TopicSpec[]
   readonly #init: ReportPublisherInit
   readonly #now: () => number
   readonly #self: string
@@ -121,38 +117,36 @@ export class ReportPublisher implements Service {
       byEpoch,
       isLightSite: () => this.#isByEpoch,
       now: this.#now,
-      policy: () => init.policy?.(),
-      reference: init.generation?.reference,
+      policy: init.policy,
+      reference: init.generation.reference,
       present: () => this.#present,
       make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
       sign: (report) => signReport(privateKey, report),
       open: (bytes) => ownReport(bytes, this.#mesh, privateKey.publicKey.raw),
     })
     this.topic = {
-      topic: phaseTopic(init.meshId),
+      topic: init.cell.topic,
       budget: reportBudget(paceMs),
-      validate: (message) => (init.cell?.isUsed() === true ? ignore('E_GOSSIP_TOPIC') : this.#validate(message)),
+      validate: (message) => this.#validateInCell(message),
       deliver: (message) => this.#deliver(message),
     }
-    const validate = (message: GossipMessage): Verdict => this.#validateInCell(message)
-    this.cellTopics = init.cell === undefined ? [] : [{ ...this.topic, topic: init.cell.topic, validate }]
   }
 
   /** Whether this node makes one report for each epoch, instead of one for each period. */
   get #isByEpoch(): boolean {
     const { byEpoch, cell } = this.#init
-    return byEpoch || (cell?.isSite === true && cell.isUsed())
+    return byEpoch || cell.isSite
   }
 
   get #present(): SiteValue {
     const { re, im } = this.#init.coherence.engine.own.t
-    return { t: q30([re, im]), ...this.#init.generation?.fields().besideT }
+    return { t: q30([re, im]), ...this.#init.generation.fields().besideT }
   }
 
   #validateInCell(message: GossipMessage): Verdict {
     const { cell, isMember } = this.#init
     const author = message.author.toString()
-    return cell?.has(author) === true || !isMember(author) ? this.#validate(message) : ignore('E_REPORT_STRANGER')
+    return cell.has(author) || !isMember(author) ? this.#validate(message) : ignore('E_REPORT_STRANGER')
   }
 
   async start(): Promise<void> {
@@ -192,11 +186,10 @@ export class ReportPublisher implements Service {
       return ignore('E_REPORT_STRANGER')
     }
     const isOpen = (epoch: number): boolean => this.#isOpen(epoch)
-    const policy = this.#init.policy?.()
-    const timing = { nowMs: this.#now(), isOpen, maxAgeMs: policy && maxAgeMs(policy) }
+    const timing = { nowMs: this.#now(), isOpen, maxAgeMs: maxAgeMs(this.#init.policy()) }
     const report = openReport(data, { mesh: this.#mesh, from: key.raw, ...timing })
     if (!isReport(report)) return report
-    if (this.#init.generation?.isReadable(report) === false) return ignore('E_REPORT_EPOCH')
+    if (!this.#init.generation.isReadable(report)) return ignore('E_REPORT_EPOCH')
     this.#opened = { data, report }
     return ACCEPT
   }
@@ -238,10 +231,10 @@ export class ReportPublisher implements Service {
   }
 
   async #say(isDue: boolean): Promise<void> {
-    const { coherence, pool, height, onReport, publish, meshId, cell } = this.#init
-    if (!coherence.isLive) return
-    const inCell = cell?.isUsed() === true ? cell : undefined
-    const { bytes, report, isNew } = await this.#own.of(inCell?.isSite === false ? 0 : height() + 1)
+    const { coherence, pool, height, onReport, publish, policy, cell } = this.#init
+    // A stored chain that has not switched to summaries gets no reports.
+    if (!coherence.isLive || !hasSummaries(policy())) return
+    const { bytes, report, isNew } = await this.#own.of(cell.isSite ? height() + 1 : 0)
     const isWithdrawn = this.#isByEpoch && report.epoch === 0
     if ((!isNew || isWithdrawn) && !isDue) return
     if (isWithdrawn) this.#init.onWithdrawn?.()
@@ -249,7 +242,7 @@ export class ReportPublisher implements Service {
     this.#hasSpoken = true
     pool.put(this.#self, report)
     onReport(bytes, report)
-    await publish(inCell?.topic ?? phaseTopic(meshId), bytes)
+    await publish(cell.topic, bytes)
   }
 }
 
@@ -278,10 +271,10 @@ function reportOf(
 ): PhaseReport {
   const { own } = coherence.engine
   const { emissary, master, sync } = coherence.engine.document()
-  const { omega, besideT } = generation?.fields() ?? {}
+  const { omega, besideT } = generation.fields()
   return {
     ...stamp,
-    ...(omega !== undefined && { omega }),
+    omega,
     ...besideT,
     author: privateKey.publicKey.raw,
     emissary: q30(emissary?.t ?? [0, 0]),

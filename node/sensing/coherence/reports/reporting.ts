@@ -1,5 +1,6 @@
 import { isQuiet, moveJudge, valueJudge } from '../../../../consensus/chain/pace.ts'
 import { nextReference } from '../../../../consensus/chain/reference.ts'
+import { isReadable } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries } from '../../../../consensus/chain/sites.ts'
 import type { Reference, Slip } from '../../../../consensus/chain/types.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -8,7 +9,6 @@ import { ROLES } from '../../../base/host/roles.ts'
 import { ReportProofs } from '../../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../../mesh/network/index.ts'
 import type { Contact } from '../cut-off.ts'
-import { FirstReference } from '../first-reference.ts'
 import { createHistory, type History } from '../history.ts'
 import type { MeshComparison } from '../mesh-reading.ts'
 import { outlookOf, type HeardSites } from '../outlook.ts'
@@ -25,7 +25,7 @@ import { SignedEvents } from '../signed-events.ts'
 import { SiteEvents } from '../site-events.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from '../summaries/exchange.ts'
 import { warningsOf } from '../warnings.ts'
-import { isReadable, laterFields } from './report-generations.ts'
+import { laterFields } from './report-generations.ts'
 
 /** The first epoch lets a site sign again, the votes for the second name the report, and the third counts it. */
 const EPOCHS_TO_COUNT = 3
@@ -51,7 +51,7 @@ export interface Reporting {
   /** The reference that the chain asks the sites to use now. */
   reference(): Reference
   /** What `doctor` needs to explain the reference. */
-  referenceFacts(): Pick<FirstReference, 'isAwaited' | 'obstacle'> & { rhythmSites: number; isComparable: boolean }
+  referenceFacts(): { rhythmSites: number; isComparable: boolean }
   /** The peer ids of the sites that this node knows to have a signal. */
   sitesOfSignal(name: string): string[]
   /** Proves that a report is in a cell's summary. */
@@ -64,7 +64,7 @@ export interface Reporting {
   announceHead(head: Head): void
 }
 
-/** Measures this node's signal, exchanges phase reports with the mesh, and passes them to the chain. */
+/** Measures this node's signal, exchanges phase reports with its cell, and passes them to the chain. */
 export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
   const { config, events, chain } = node
   const pool = createPool(node)
@@ -74,7 +74,6 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const proofs = new ReportProofs(node)
   const summaries = new SummaryExchange({ node, pool, proofs, authors })
   let sites: HeardSites | undefined
-  const first = new FirstReference(node)
   const lists = createLists(node, proofs, () => coherence.feed?.name ?? sites?.signal())
   const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
@@ -91,7 +90,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
           source,
         ),
       hearSites: (heard) => void (sites = heard),
-      ...provideReference(node, coherence, first),
+      ...provideReference(node, coherence),
       ...lists,
       sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
@@ -99,9 +98,9 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       uncountedEpochs: () => summaries.uncountedEpochs,
       announceHead: (head) => void heads.push(head),
     },
-    gossip: [publisher.topic, ...publisher.cellTopics, ...summaries.topics],
+    gossip: [publisher.topic, ...summaries.topics],
     tasks: [history.task],
-    warnings: () => warningsOf(node, coherence, pool),
+    warnings: () => warningsOf(coherence, pool),
     async start() {
       await coherence.start()
       await summaries.start()
@@ -112,11 +111,9 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
         history.noteMeshLock()
       })
       if (node.cellState !== undefined) wakeOnSilence(node, pool)
-      first.start()
       await authors.start()
     },
     async stop() {
-      first.stop()
       await Promise.all([lists.signedEvents.stop(), lists.siteEvents.stop()])
       await authors.stop()
       await publisher.stop()
@@ -145,9 +142,7 @@ function onNews(coherence: CoherenceService, history: History, listener: () => v
 function createPool(node: EarlyContext): ReportPool {
   const { config, membership, chain } = node
   const pool: ReportPool = new ReportPool({
-    operators: () => chain.state.operators,
     chain: () => chain.state,
-    collapseThreshold: membership.genesis.collapseThreshold,
     member: (peerId) => membership.member(peerId),
     stalePeriods: config.phase.stale_periods,
     contact: () => contactOf(node, pool),
@@ -159,17 +154,11 @@ function createPool(node: EarlyContext): ReportPool {
 function provideReference(
   { chain }: EarlyContext,
   { engine }: CoherenceService,
-  first: FirstReference,
 ): Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> {
   return {
-    compareWithMesh(comparison) {
-      engine.comparison = comparison
-      first.watch(() => comparison.rhythmSites())
-    },
+    compareWithMesh: (comparison) => void (engine.comparison = comparison),
     reference: () => nextReference(chain.state),
     referenceFacts: () => ({
-      isAwaited: first.isAwaited,
-      obstacle: first.obstacle,
       rhythmSites: engine.comparison?.rhythmSites() ?? 0,
       isComparable: engine.comparison?.reading() !== undefined,
     }),
@@ -221,14 +210,14 @@ function documentOf(
     outlook: outlookOf({ global, reports, threshold, reference, together: () => sites?.together() ?? null }),
     ...(signalName !== undefined && { signalName }),
     reports,
-    ...(pool.isSummarised && { cells: pool.summaries.cells() }),
+    cells: pool.summaries.cells(),
   }
 }
 
 function contactOf(node: EarlyContext, pool: ReportPool): Contact {
   const { contact } = node.chain
-  const lacksEpoch = pool.isSummarised && !hearsSummaries(node) && !pool.summaries.hasFinal
-  return { ...contact, isCutOff: contact.isCutOff || lacksEpoch }
+  const hearsSites = hasSummaries(node.chain.state.policy) && (hearsSummaries(node) || pool.summaries.hasFinal)
+  return { ...contact, isCutOff: contact.isCutOff || !hearsSites }
 }
 
 /** A site that falls silent has already signed for the next epoch, so it may be the third epoch from now that shows its absence. */
@@ -273,20 +262,18 @@ function createPublisher(
     generation: {
       fields: () => laterFields(chain.state, parts.coherence.engine, parts.coherence.feed?.omega ?? 0),
       reference: () => nextReference(chain.state),
-      isReadable: (report) => isReadable(chain.state, report),
+      isReadable: (report) => isReadable(report, chain.state),
     },
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),
     cell: {
       topic: parts.summaries.names.reports,
-      isUsed: () => hasSummaries(chain.state.policy),
       get isSite() {
         return mayBeSite(node)
       },
       has: parts.summaries.isOfCell,
     },
-    onReport: (envelope, report) =>
-      hasSummaries(chain.state.policy) ? parts.summaries.report(envelope, report) : chain.onReport(envelope, report),
+    onReport: (envelope, report) => parts.summaries.report(envelope, report),
     // A node signs one report for each epoch, so it needs the next epoch to report a change.
     onRepeat(reported, present, noise) {
       const [{ policy }, restedMs] = [chain.state, performance.now() - finalAt]

@@ -1,42 +1,21 @@
-import { equals } from 'uint8arrays/equals'
-import { countedAmong, nextReference } from '../../../../consensus/chain/reference.ts'
-import { agreementOf, countsSites, hasSummaries, sitesOf } from '../../../../consensus/chain/sites.ts'
-import type { MeshState } from '../../../../consensus/chain/types.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../../../protocols/phase/index.ts'
 import type { GlobalCoherence, ReportRow } from '../schemas.ts'
 import { CutOff, type Contact } from '../cut-off.ts'
-import { decide, type Decision } from '../global/decision.ts'
-import { dequantise, type QuantisedT } from '../global/quantise.ts'
-import { orderedReports, type WeightedReport } from '../global/reports.ts'
-import { weightedSum } from '../global/weighted-sum.ts'
-import { falseAlarm, globalFalseAlarm, syncFalseAlarm } from '../statistics.ts'
-import { SummaryView, type NamedSite } from '../summaries/view.ts'
+import { dequantise } from '../global/quantise.ts'
+import { falseAlarm, syncFalseAlarm } from '../statistics.ts'
+import { SummaryView, type NamedSite, type SummaryViewInit } from '../summaries/view.ts'
 
 /** The limit on authors. Beyond it, the least recently heard author is dropped. */
 export const MAX_AUTHORS = 4096
-/** An operator's weight is cut into this many parts before it is split over its nodes: 1/n exact up to n = 16. */
-const WEIGHT_PARTS = 720_720
 /** A node that fell silent is shown as stale for this long, then forgotten. */
 const FORGET_AFTER_MS = 10 * 60_000
 
-type Chain = Pick<MeshState, 'operators' | 'policy' | 'reference'>
-
-export interface ReportPoolInit {
-  /** The chain's state, which names the signal sites and the rhythm; undefined while it is not known. */
-  chain?: () => Chain | undefined
-  /** The operators' weights by cell, from the chain's current state or its genesis. */
-  operators: () => readonly { cell: string; weight: number }[]
-  /** I_c of the mesh. */
-  collapseThreshold: number
+export interface ReportPoolInit extends SummaryViewInit {
   /** What admission proved of a peer; undefined until we met it. */
   member: (peerId: string) => Member | undefined
-  /** A report older than this many of its author's periods is stale. */
-  stalePeriods: number
   /** By default, the node hears the whole mesh. */
   contact?: () => Contact
-  /** Monotonic clock, ms. */
-  now: () => number
 }
 
 interface Entry {
@@ -52,20 +31,9 @@ interface Heard extends Pick<NamedSite, 't' | 'isLight' | 'isCollapsed' | 'nEffM
   isFresh: boolean
 }
 
-interface Weighed {
-  reports: Map<string, WeightedReport>
-  /** The author's share of one unit of an operator's weight, in parts. */
-  parts: number
-  /** the weight of all operators, in parts */
-  whole: number
-  rhythm: number | undefined
-  /** The peer ids of the sites on another rhythm. */
-  apart: string[]
-}
-
-/** Holds the latest report of every author, and computes the mesh's value from them (docs/internals/coherence.md P7, P8, P11). */
+/** Holds the latest report of every site of this node's cell, and the summaries of all cells. */
 export class ReportPool {
-  /** In a mesh with summaries, the value comes from these, and the reports are only those of this node's cell. */
+  /** The mesh's value comes from these (docs/internals/coherence.md P7, P8, P11). */
   readonly summaries: SummaryView
   readonly #entries = new Map<string, Entry>()
   readonly #init: ReportPoolInit
@@ -74,11 +42,7 @@ export class ReportPool {
   constructor(init: ReportPoolInit) {
     this.#init = init
     this.#cutOff = new CutOff(init.contact ?? (() => ({ isCutOff: false, silenceMs: 0 })), init.now)
-    this.summaries = new SummaryView({ ...init, chain: () => init.chain?.() })
-  }
-
-  get isSummarised(): boolean {
-    return hasSummaries(this.#init.chain?.()?.policy ?? {})
+    this.summaries = new SummaryView(init)
   }
 
   get size(): number {
@@ -106,46 +70,19 @@ export class ReportPool {
 
   global(): GlobalCoherence {
     this.#forget()
-    if (this.isSummarised) return this.#cutOff.judge(this.summaries.global())
-    const all = this.#weighed()
-    return this.#cutOff.judge(this.#valueOf(all), this.#bySites === undefined && all.reports.size === 1)
-  }
-
-  #valueOf(all: Weighed): GlobalCoherence {
-    const { whole, rhythm, apart } = all
-    const nameOf = (peerId: string): string => this.#init.member(peerId)?.name ?? peerId
-    const reports = [...all.reports.values()]
-    const reporting = reports.reduce((sum, { weight }) => sum + weight, 0)
-    const { median, collapsed, agreeingWeight, dissenters } = this.#decision(all)
-    // The silent part of the weight counts as zero: nobody raises T_global by silencing others.
-    const t = weightedSum([...reports, { peer: '', weight: whole - reporting, t: { re: 0, im: 0 } }])
-    const pair = complex(t)
-    return {
-      t: pair,
-      magnitudeSquared: pair[0] ** 2 + pair[1] ** 2,
-      median: complex(median),
-      collapsed,
-      weightReporting: reporting / whole,
-      weightAgreeing: agreeingWeight / whole,
-      falseAlarm: globalFalseAlarm(
-        reports.map(({ peer, weight }) => ({ weight, nEff: (this.#entries.get(peer)?.report.nEffMilli ?? 0) / 1000 })),
-        this.#init.collapseThreshold,
-      ),
-      dissenters: dissenters.map(nameOf),
-      ...(rhythm !== undefined && { rhythm, otherRhythm: apart.map(nameOf).sort() }),
-    }
+    return this.#cutOff.judge(this.summaries.global())
   }
 
   rows(): ReportRow[] {
     this.#forget()
-    const shares = this.isSummarised ? this.summaries.sites : this.#shares()
+    const shares = this.summaries.sites
     const heard = new Map([...this.#entries].map(([peerId, entry]) => [peerId, this.#heardIn(entry)]))
     // The rows must add up to the mesh's value, so a summary takes precedence over a newer report.
     for (const [peerId, site] of this.summaries.named)
       if (this.summaries.isFresh(site) || heard.get(peerId)?.isFresh !== true) heard.set(peerId, this.#heardOf(site))
     return [...heard].map(([peerId, { t, isLight, isCollapsed, nEffMilli, omega, ageMs, isFresh, cell }]) => {
       const member = this.#init.member(peerId)
-      const pair = complex({ re: t[0], im: t[1] })
+      const pair: [number, number] = [dequantise(t[0]), dequantise(t[1])]
       const magnitudeSquared = pair[0] ** 2 + pair[1] ** 2
       return {
         peerId,
@@ -167,18 +104,8 @@ export class ReportPool {
 
   /** The weight of a site of this node's cell, if the cell's summary is too large to name its sites. */
   #unnamedWeight(peerId: string, omega: number | undefined): number {
-    const cell = this.isSummarised && this.isSiteReporting(peerId) ? this.#init.member(peerId)?.cell : undefined
+    const cell = this.isSiteReporting(peerId) ? this.#init.member(peerId)?.cell : undefined
     return cell === undefined ? 0 : this.summaries.unnamedWeight(cell, omega)
-  }
-
-  #shares(): SummaryView['sites'] {
-    const all = this.#weighed()
-    const dissenters = new Set(this.#decision(all).dissenters)
-    const shareOf = ({ peer, weight }: WeightedReport) => ({
-      weight: weight / all.parts,
-      dissents: dissenters.has(peer),
-    })
-    return new Map([...all.reports].map(([peerId, report]) => [peerId, shareOf(report)]))
   }
 
   #heardIn(entry: Entry): Heard {
@@ -208,65 +135,10 @@ export class ReportPool {
 
   /** The peer ids of a cell's full nodes whose reports are fresh and can be weighed. */
   reporting(cell: string): string[] {
-    return this.#byCell().get(cell) ?? []
-  }
-
-  #byCell(): Map<string, string[]> {
-    const cells = new Map<string, string[]>()
-    for (const [peerId, entry] of this.#entries) {
+    return [...this.#entries.keys()].filter((peerId) => {
       const member = this.#init.member(peerId)
-      if (member?.role !== 'full' || !this.#isFresh(entry) || !isMeanOfHalves(entry.report)) continue
-      cells.set(member.cell, [...(cells.get(member.cell) ?? []), peerId])
-    }
-    return cells
-  }
-
-  /** The chain's state, if the chain uses the arithmetic `sites`. */
-  get #bySites(): Chain | undefined {
-    const chain = this.#init.chain?.()
-    return chain !== undefined && countsSites(chain.policy) ? chain : undefined
-  }
-
-  /** Only full nodes of an operator with weight are weighed, in equal parts of the operator's weight. */
-  #weighed(): Weighed {
-    const [operators, chain, cells] = [this.#init.operators(), this.#bySites, this.#byCell()]
-    const totalWeight = operators.reduce((sum, { weight }) => sum + weight, 0)
-    const parts = Math.min(WEIGHT_PARTS, Math.floor((2 ** 33 - 1) / totalWeight))
-    const sitesByCell = new Map(chain?.operators.map((operator) => [operator.cell, sitesOf(operator)]))
-    const all = operators.flatMap(({ cell, weight }) => {
-      const [peers, sites] = [cells.get(cell) ?? [], sitesByCell.get(cell)]
-      return peers.flatMap((peer) => {
-        const { report } = this.#entries.get(peer)!
-        if (sites?.some((site) => equals(site, report.author)) === false) return []
-        const share = Math.floor((weight * parts) / (sites ?? peers).length)
-        return {
-          peer,
-          weight: share,
-          t: quantised(report),
-          omega: report.omega,
-          ...(report.reference && { reference: report.reference }),
-        }
-      })
+      return member?.role === 'full' && member.cell === cell && this.isSiteReporting(peerId)
     })
-    const { counted, rhythm } =
-      chain === undefined ? { counted: all, rhythm: undefined } : countedAmong(all, chain.policy, nextReference(chain))
-    const reports = new Map(counted.map((report) => [report.peer, report]))
-    const apart = all.filter(({ peer, omega }) => !reports.has(peer) && omega !== rhythm).map(({ peer }) => peer)
-    return { reports, parts, whole: totalWeight * parts, rhythm, apart }
-  }
-
-  #decision({ reports, whole }: Weighed): Decision {
-    const all = [...reports.values()]
-    const policy = this.#bySites?.policy
-    const threshold = policy === undefined ? this.#init.collapseThreshold : dequantise(policy.collapseThreshold)
-    const aroundMedian = decide(all, { threshold, totalWeight: whole })
-    if (policy === undefined) return aroundMedian
-    const points = orderedReports(all).map(({ peer, weight, t }) => ({ peer, weight, ...t }))
-    const { agreeing, agreeingWeight, collapsed } = agreementOf(points, policy.collapseThreshold, whole)
-    const outside = points
-      .filter((point) => !agreeing.includes(point) && !this.#entries.get(point.peer)?.report.isWarming)
-      .map(({ peer }) => peer)
-    return { ...aroundMedian, agreeingWeight, collapsed, dissenters: collapsed ? outside : aroundMedian.dissenters }
   }
 
   #forget(): void {
@@ -281,12 +153,4 @@ export class ReportPool {
   #isFresh(entry: Entry): boolean {
     return this.#ageMs(entry) <= this.#init.stalePeriods * entry.report.periodMs
   }
-}
-
-function quantised(report: PhaseReport): QuantisedT {
-  return { re: report.sync[0], im: report.sync[1] }
-}
-
-function complex(t: QuantisedT): [re: number, im: number] {
-  return [dequantise(t.re), dequantise(t.im)]
 }

@@ -23,7 +23,7 @@ export function checkCellReports(node: Parts): Finding[] {
   if (epochs < EXAMINED_EPOCHS || !node.chain.state.operators.some((operator) => operator.cell === cell)) return []
   const message = `sites of the cell ${cell} report, but the last ${epochs} epochs counted none of them`
   const remedy =
-    'a majority of the cell’s full nodes must run and have the newest epoch: compare them with `kairos query epochs --all`, and start, upgrade or remove those that lag'
+    'a majority of the cell’s full nodes must run and have the newest epoch: compare them with `kairos query epochs --all`, and start or remove those that lag'
   return [bad('cell reports', message, remedy)]
 }
 
@@ -34,8 +34,8 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   const isLight = membership.self.role === 'light'
   if (!coherence.isLive)
     return isLight ? [good(CHECK, 'this node is no signal site, because no signal of it feeds the chain')] : []
-  if (!hasSummaries(policy))
-    return isLight ? [good(CHECK, 'this node is no signal site, because the mesh has no summaries')] : []
+  // The finding about the chain's rules explains why nothing is counted before the switch.
+  if (!hasSummaries(policy)) return []
   if (!holds(membership.self.allow, SIGNAL_WRITERS))
     return [good(CHECK, 'this node is no signal site, because it lacks the right signal.write')]
   if (!mayBeSite(node))

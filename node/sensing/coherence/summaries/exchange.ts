@@ -1,7 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { maxAgeMs } from '../../../../consensus/chain/freshness.ts'
 import { isReadable, reportersAfter } from '../../../../consensus/chain/reports.ts'
-import { hasSummaries, knowsSummaries } from '../../../../consensus/chain/sites.ts'
+import { hasSummaries } from '../../../../consensus/chain/sites.ts'
 import { countSites } from '../../../../consensus/chain/summaries/summary-count.ts'
 import { cellMessageCodec } from '../../../../consensus/chain/summaries/summary-messages.ts'
 import {
@@ -62,7 +62,7 @@ export function hearsSummaries({ config, membership }: Pick<EarlyContext, 'confi
   return membership.self.role !== 'light' && config.power !== 'low'
 }
 
-/** Connects this node to the topics of a mesh with summaries (protocols/summary/spec.md). It is idle in other meshes. */
+/** Connects this node to the topics of reports and summaries (protocols/summary/spec.md). */
 export class SummaryExchange {
   readonly topics: readonly TopicSpec[]
   readonly names: ReturnType<typeof summaryTopics>
@@ -76,7 +76,6 @@ export class SummaryExchange {
   #isStopped = false
   #signer: CellSigner | undefined
   #countPublished = (): void => undefined
-  #joining: Promise<void> | undefined
   #unsubscribe = (): void => undefined
   /** Does what the last `validate` prepared. Gossip delivers a message in the same turn or not at all. */
   #delivery: { data: Uint8Array; run: () => void } | undefined
@@ -129,13 +128,12 @@ export class SummaryExchange {
     if (membership.self.role === 'light')
       chain.pace.wakeWhile(() => chain.state.height < (this.firstReportedEpoch ?? next))
     this.#noteSize(chain.state)
-    if (knowsSummaries(chain.state)) await (this.#joining = this.#join())
+    await this.#join()
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#unsubscribe()
-    await this.#joining
     this.#signer?.stop()
     this.#sender.stop()
     await this.#init.proofs.stop()
@@ -173,7 +171,6 @@ export class SummaryExchange {
     for (let at = 0; at < missing; at++) this.#init.authors.ask(away[(first + at) % away.length]!.toString())
   }
 
-  /** It runs as soon as a motion names summaries, so that the first epoch with them is not empty. */
   async #join(): Promise<void> {
     const node = this.#node
     const { network, cellState: cell, metrics } = node
@@ -199,12 +196,10 @@ export class SummaryExchange {
     const { pool, proofs } = this.#init
     const { membership, chain } = this.#node
     this.#noteSize(state)
-    if (!knowsSummaries(state)) return
     const isThin = block.reports.length === 0 && block.header.decision.reportingWeight > 0
     if (isThin) this.#countThin(state.height).catch(this.#node.fatal)
     else this.#size.wholeEpoch()
     if (block.reports.length > 0) pool.summaries.sampledRhythm = undefined
-    this.#joining ??= this.#join().catch(this.#node.fatal)
     if (!hasSummaries(state.policy) || !chain.isCurrent) return
     if (this.#signer === undefined && hearsSummaries(this.#node)) return
     const summaries = summariesIn(state.mesh, block.reports)
@@ -233,9 +228,9 @@ export class SummaryExchange {
     if ((await this.#size.thinEpoch(height, chain.isCurrent)) && !this.#isStopped) this.#noteSize(chain.state)
   }
 
-  #noteSize({ operators, policy }: MeshState): void {
+  #noteSize({ operators }: MeshState): void {
     const { network, membership } = this.#node
-    if (!hasSummaries(policy) || !this.#size.isLarge()) return network.setLarge(undefined)
+    if (!this.#size.isLarge()) return network.setLarge(undefined)
     const { members = [], validators = [] } = operators.find(({ cell }) => cell === membership.self.cell) ?? {}
     network.setLarge({ members: members.map(peerIdOf), validators: validators.map(peerIdOf) })
   }

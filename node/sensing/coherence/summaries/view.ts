@@ -13,10 +13,10 @@ import { globalFalseAlarm } from '../statistics.ts'
 const MAX_NAMED = 4096
 
 export interface SummaryViewInit {
-  chain: () => Pick<MeshState, 'operators' | 'policy' | 'reference'> | undefined
+  chain: () => Pick<MeshState, 'operators' | 'policy' | 'reference'>
   /** What the peer's certificate says; undefined until this node has verified it. */
   member: (peerId: string) => { name: string; cell: string } | undefined
-  /** A summary older than this many of its periods is stale. */
+  /** A report or a summary older than this many of its periods is stale. */
   stalePeriods: number
   /** Monotonic clock, ms. */
   now: () => number
@@ -93,7 +93,7 @@ export class SummaryView {
     if (this.#claims !== undefined) return this.#claims
     const claims = new Map<string, Set<string>>()
     const claim = (peerId: string, cell: string) => claims.set(peerId, (claims.get(peerId) ?? new Set()).add(cell))
-    for (const { cell, members } of this.#init.chain()?.operators ?? [])
+    for (const { cell, members } of this.#init.chain().operators ?? [])
       for (const key of members) claim(peerIdOf(key), cell)
     for (const site of this.#named.values()) if (this.isFresh(site)) claim(site.peerId, site.summary.cell)
     return (this.#claims = claims)
@@ -124,7 +124,7 @@ export class SummaryView {
    */
   putFinal(header: EpochHeader, summaries: readonly SignedSummary[], pollMs = 0): void {
     const { chain, stalePeriods, now } = this.#init
-    const { epochMs = 0, idleEpochMs = 0 } = chain()?.policy ?? {}
+    const { epochMs, idleEpochMs } = chain().policy
     const freshMs = pollMs + idleEpochMs + stalePeriods * Math.max(epochMs, 1000)
     this.#cells.clear()
     for (const summary of summaries) this.put(summary, freshMs)
@@ -178,7 +178,7 @@ export class SummaryView {
   }
 
   #weigh(): Weighed {
-    const chain = this.#init.chain()!
+    const chain = this.#init.chain()
     const summaries = this.fresh().sort((a, b) => (a.cell < b.cell ? -1 : 1))
     const reference =
       this.#final === undefined ? nextReference(chain) : (this.#final.header.reference?.used ?? 'oscillator')

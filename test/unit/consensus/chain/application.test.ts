@@ -3,6 +3,7 @@ import {
   blockCodec,
   certificateCodec,
   EpochApplication,
+  extensionCodec,
   hex,
   openBlock,
   stateCodec,
@@ -37,8 +38,10 @@ const SIGNAL = new AbortController().signal
 describe('epoch: application', () => {
   let mesh: TestMesh
   let nodes: { node: TestNode; store: MemoryStore; application: EpochApplication; finals: FinalEpoch[] }[]
-  beforeEach(() => {
-    mesh = new TestMesh({ a: 1, b: 1, c: 1, d: 1 })
+  beforeEach(() => found(4))
+
+  function found(version: 2 | 4): void {
+    mesh = new TestMesh({ a: 1, b: 1, c: 1, d: 1 }, {}, version)
     nodes = mesh.validators.map((node) => {
       const [store, finals]: [MemoryStore, FinalEpoch[]] = [new MemoryStore(), []]
       const application = new EpochApplication({
@@ -58,7 +61,7 @@ describe('epoch: application', () => {
       })
       return { node, store, application, finals }
     })
-  })
+  }
 
   /** One height: all check, persist and commit what the first proposes, as the driver has them do. */
   async function decide(): Promise<ProposedBlock> {
@@ -85,7 +88,7 @@ describe('epoch: application', () => {
 
   it('takes epoch after epoch, the same everywhere, each durable with its certificate and state', async () => {
     for (let height = 1; height <= 3; height++) {
-      const reports = mesh.nodes.map((node) => mesh.report(node, [height, 0], height))
+      const reports = mesh.nodes.map((node) => mesh.loneSummary(node, [height, 0], height))
       for (const { application } of nodes) for (const bytes of reports) application.reports.put(bytes)
       await decide()
     }
@@ -99,29 +102,44 @@ describe('epoch: application', () => {
   })
 
   it('fetches what a block must carry and it does not hold', async () => {
-    const report = mesh.report(mesh.nodes[2]!, [9, 9], 1)
+    const report = mesh.loneSummary(mesh.nodes[2]!, [9, 9])
     for (const { application } of nodes.slice(1)) application.reports.put(report)
     await decide()
     const { bytes } = await decide()
     expect(openBlock(bytes)).to.have.deep.property('reports', [report])
   })
 
-  it('is not kept from building by an author who says three things to three validators', async () => {
-    const three = [1, 2, 3].map((seq) => mesh.report(mesh.nodes[2]!, [seq, 0], 1, seq))
-    for (const [at, { application }] of nodes.entries()) {
-      for (const [of, bytes] of three.entries()) if (of !== at % 3) application.reports.put(bytes)
-    }
+  it('is not kept from building by a cell that says different things to the validators', async () => {
+    const [better, worse] = [2, 1].map((size) => {
+      const sites = mesh.nodes.slice(0, 2)
+      return mesh.summary(
+        'c',
+        sites,
+        sites.slice(0, size).map((site) => mesh.report(site, [9, 9], 1, 1, 5)),
+      )
+    })
+    for (const [at, { application }] of nodes.entries()) application.reports.put(at === 0 ? better! : worse!)
     await decide()
-    const { bytes } = await decide()
-    const block = openBlock(bytes)
-    if (typeof block === 'string') throw new Error(block)
-    expect(block.reports).to.have.length(2)
-    expect(block.header.decision.reportingWeight).to.equal(0)
+    expect(openBlock((await decide()).bytes)).to.have.deep.property('reports', [worse])
     await decide()
   })
 
+  it('names no single report before the switch, and carries one that validators of 0.8.0 have named', async () => {
+    found(2)
+    const report = mesh.report(mesh.nodes[2]!, [9, 9], 1, 1, 5)
+    const [{ application }, holder] = nodes
+    holder!.application.reports.restore(report)
+    expect(extensionCodec.decode(holder!.application.extension()).reports).to.deep.equal([])
+    const first = await application.propose(0, SIGNAL)
+    const certificate = mesh.certify(first.value, { holds: (node) => (node === nodes[0]!.node ? [] : [report]) })
+    for (const each of nodes) await each.application.commit(first, certificate)
+    const second = await application.propose(0, SIGNAL)
+    expect(openBlock(second.bytes)).to.have.deep.property('reports', [report])
+    for (const each of nodes) expect(await each.application.check(second)).to.equal(undefined)
+  })
+
   it('builds no block without them, nor when its round is over', async () => {
-    const report = mesh.report(mesh.nodes[2]!, [9, 9], 1)
+    const report = mesh.loneSummary(mesh.nodes[2]!, [9, 9])
     for (const { application } of nodes.slice(1)) application.reports.put(report)
     await decide()
     for (const { application } of nodes.slice(1)) application.reports.enter({ ...application.state, height: 9 })
@@ -208,7 +226,7 @@ describe('epoch: application', () => {
     const bytes = application.extension()
     expect(application.isExtension(mesh.nodes[0]!.key, bytes)).to.equal(true)
     expect(application.isExtension(mesh.nodes[0]!.key, bytes.subarray(1))).to.equal(false)
-    const report = mesh.report(mesh.nodes[0]!, [1, 1], 1)
+    const report = mesh.loneSummary(mesh.nodes[0]!, [1, 1])
     application.reports.put(report)
     const named = application.extension()
     expect(application.isExtension(mesh.nodes[0]!.key, named)).to.equal(true)
@@ -221,7 +239,7 @@ describe('epoch: application', () => {
   it('is busy while anything waits or moves', () => {
     const { application } = nodes[0]!
     expect(application.isBusy).to.equal(false)
-    application.reports.put(mesh.report(mesh.nodes[0]!, [3, 4], 1))
+    application.reports.put(mesh.loneSummary(mesh.nodes[0]!, [3, 4]))
     expect(application.isBusy).to.equal(true)
   })
 })

@@ -1,6 +1,5 @@
 import { expect } from 'chai'
 import { applyAttestation } from '../../../../consensus/chain/attestations.ts'
-import { versionToFollow } from '../../../../consensus/chain/sites.ts'
 import { stateCodec } from '../../../../consensus/chain/state-codec.ts'
 import { Draft } from '../../../../consensus/chain/draft.ts'
 import type { Attestation } from '../../../../consensus/chain/index.ts'
@@ -44,11 +43,11 @@ describe('epoch: attestations', () => {
     const survivor = nodes.slice(0, 1)
     const alone = () => mesh.attestation('a', { members: keysOf(survivor), validators: keysOf(survivor) })
     expect(code(alone(), survivor)).to.equal('E_ATTESTATION_MAJORITY')
-    expect(versionToFollow(mesh.state)).to.be.below(4)
+    expect(mesh.state.version).to.equal(undefined)
     mesh.carry({ type: 'cell-members', cell: 'a', members: keysOf(survivor) })
     expect(code(alone(), survivor)).to.equal(undefined)
     expect(code(mesh.attestation('a'), nodes.slice(1))).to.equal('E_ATTESTATION_STRANGER')
-    expect(versionToFollow(stateCodec.decode(stateCodec.encode(mesh.state)))).to.equal(4)
+    expect(stateCodec.decode(stateCodec.encode(mesh.state)).version).to.equal(4)
   })
 
   it('are refused when forged, short of a majority, or signed by a stranger', () => {

@@ -9,7 +9,7 @@ const T = [2 ** 30, 0] as const
 const MONTH_MS = 30 * 86_400_000
 const nameOf = (bytes: Uint8Array): string => hex(sha256(bytes))
 
-function validator(version: 2 | 3) {
+function validator(version: 2 | 4 = 4) {
   const mesh = new TestMesh({ a: 2 }, {}, version)
   mesh.advance()
   const clock = { now: CREATED + 1000 }
@@ -22,27 +22,27 @@ function validator(version: 2 | 3) {
 }
 
 describe('the age of what an epoch counts', () => {
+  it('names a summary only while it is repeated', () => {
+    const { clock, pool, named, one } = validator()
+    pool.put(one)
+    expect(named()).to.deep.equal([nameOf(one)])
+    clock.now += 10_000
+    expect(named()).to.deep.equal([])
+    pool.put(one)
+    expect(named()).to.deep.equal([nameOf(one)])
+  })
+
   for (const [version, what] of [
     [2, 'report'],
-    [3, 'summary'],
+    [4, 'summary'],
   ] as const) {
-    it(`names a ${what} only while it is repeated`, () => {
-      const { clock, pool, named, one } = validator(version)
-      pool.put(one)
-      expect(named()).to.deep.equal([nameOf(one)])
-      clock.now += 10_000
-      expect(named()).to.deep.equal([])
-      pool.put(one)
-      expect(named()).to.deep.equal([nameOf(one)])
-    })
-
     it(`keeps a ${what} from before a restart for the block, and does not name it again`, () => {
       const { pool, named, one } = validator(version)
       pool.restore(one)
       expect([pool.read(2, [sha256(one)]), named()]).to.deep.equal([[one], []])
     })
 
-    it(`still accepts a block with an old ${what} that validators of an earlier release have named`, () => {
+    it(`still accepts a block with an old ${what} that the validators have named`, () => {
       const { mesh, one } = validator(version)
       mesh.advance({ holds: () => [one], clock: () => CREATED + MONTH_MS })
       expect(mesh.advance().reports).to.deep.equal([one])
@@ -50,7 +50,7 @@ describe('the age of what an epoch counts', () => {
   }
 
   it('replaces a summary that is no longer repeated with a smaller one, and takes it back when it returns', () => {
-    const { clock, pool, named, summary } = validator(3)
+    const { clock, pool, named, summary } = validator()
     const [small, large] = [summary(1), summary(2)]
     const namedAfter = (ms: number, bytes: Uint8Array) => {
       clock.now += ms
@@ -61,8 +61,8 @@ describe('the age of what an epoch counts', () => {
     expect(names).to.deep.equal([large, large, small, large].map(nameOf))
   })
 
-  it('names no summary after a long halt, even if a cell of an earlier release repeats it', () => {
-    const { clock, pool, named, one } = validator(3)
+  it('names no summary after a long halt, even if its cell repeats it', () => {
+    const { clock, pool, named, one } = validator()
     clock.now += MONTH_MS
     pool.put(one)
     expect(named()).to.deep.equal([])

@@ -38,7 +38,7 @@ import {
   type Pending,
 } from '../../../../consensus/chain/index.ts'
 import { isSigned } from '../../../../consensus/chain/evidence-codec.ts'
-import { namedBy } from '../../../../consensus/chain/reports.ts'
+import { namedBy, reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { compareBytes, concatBytes } from '../../../../consensus/light/bytes.ts'
 import type { CommitCertificate } from '../../../../consensus/bft/index.ts'
 import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
@@ -57,6 +57,12 @@ import { reportBy, withT } from '../../protocols/phase/reports.ts'
 
 const PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex')
 export const CREATED = 1_700_000_000_000
+
+/** The genesis that a release with this version would have made. */
+export function earlierGenesis(genesis: Genesis, version: Genesis['version']): Genesis {
+  const { reference: _, idleEpochMs, ...rest } = genesis
+  return version === 4 ? genesis : { ...rest, version, open: false, ...(version === 3 && { idleEpochMs }) }
+}
 
 /** A node with a real key, made from its name. */
 export class TestNode {
@@ -106,19 +112,19 @@ export class TestMesh {
   certificate: CommitCertificate | null = null
 
   /** @param sizes - nodes of each cell; @param weights - of each operator, 1 unless told */
-  constructor(sizes: Record<string, number>, weights: Record<string, number> = {}, version: 1 | 2 | 3 = 1) {
+  constructor(sizes: Record<string, number>, weights: Record<string, number> = {}, version: Genesis['version'] = 1) {
     const cellOf = ([cell, size]: [string, number]): [string, TestNode[]] => [cell, nodesOf(cell, size)]
     this.cells = new Map(Object.entries(sizes).map(cellOf))
     const entries = [...this.cells.values()].flat()
-    this.founding = createGenesis(
+    const genesis = createGenesis(
       entries.map(({ peerId, name, cell }) => ({ peerId, name, cell, role: 'full' as const })),
       {
-        version,
         name: 'test',
         created: CREATED,
         operators: Object.fromEntries(Object.entries(weights).map(([cell, weight]) => [cell, { weight }])),
       },
     )
+    this.founding = earlierGenesis(genesis, version)
     this.mesh = CID.parse(meshIdOf(this.founding)).bytes
     this.ports = createEpochPorts(this.mesh)
     this.state = genesisState(this.founding, this.mesh)
@@ -169,6 +175,11 @@ export class TestMesh {
     )
   }
 
+  /** The summary of a cell whose only site is this node. */
+  loneSummary(site: TestNode, t: ComplexQ30, epoch?: number): Uint8Array {
+    return this.summary(site.cell, [site], [this.report(site, t, epoch, 1, 5)])
+  }
+
   /** Lets the validators hold a report or a summary, and a block carry it. */
   know(bytes: Uint8Array): Uint8Array {
     this.#known.set(hex(sha256(bytes)), { ...this.ports.openReport(bytes, '')!, bytes })
@@ -210,9 +221,11 @@ export class TestMesh {
 
   extension(node: TestNode, { holds, clock, extension }: Step): Uint8Array {
     const pool = new ReportPool(this.state, this.ports.openReport)
-    for (const bytes of holds?.(node) ?? []) pool.put(bytes, this.#known.get(hex(sha256(bytes))))
-    const honest = pool.extension(clock?.(node) ?? CREATED + 1000 * (this.state.height + 1))
-    return extension === undefined ? honest : extensionCodec.encode(extension(node, extensionCodec.decode(honest)))
+    const held = (holds?.(node) ?? []).map((bytes) => this.#known.get(hex(sha256(bytes)))!)
+    for (const one of held) pool.put(one.bytes, one)
+    const today = extensionCodec.decode(pool.extension(clock?.(node) ?? CREATED + 1000 * (this.state.height + 1)))
+    const honest = this.state.policy.summaries ? today : { ...today, reports: nameSingles(this.state, held) }
+    return extensionCodec.encode(extension?.(node, honest) ?? honest)
   }
 
   /** Builds an epoch, has it checked as each validator does, and makes it final. */
@@ -304,6 +317,19 @@ export function altered(
   const other = { ...block, ...lists }
   const changed = { ...block.header, ...linksOf(encodeLists(other)), ...header }
   return { ...other, header: changed, value: valueOf(headerCodec.encode(changed)) }
+}
+
+/** What a validator of 0.8.0 names in a chain without summaries: up to two reports of each member. */
+function nameSingles(state: MeshState, held: (OpenedReport & { bytes: Uint8Array })[]): Extension['reports'] {
+  const timely = [...new Set(held)].filter(({ epoch, summary }) => epoch === state.height + 1 && summary === undefined)
+  return reportersAfter(state).flatMap(({ key }, reporter) =>
+    timely
+      .filter(({ author }) => compareBytes(author, key) === 0)
+      .slice(0, 2)
+      .map(({ bytes }) => sha256(bytes))
+      .sort(compareBytes)
+      .map((digest) => [reporter, digest] as const),
+  )
 }
 
 export function keysOf(nodes: TestNode[]): Uint8Array[] {

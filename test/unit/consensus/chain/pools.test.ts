@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { maxNames } from '../../../../consensus/chain/certificate.ts'
 import {
   extensionCodec,
+  hex,
   PendingPool,
   reportersAfter,
   ReportPool,
@@ -20,55 +21,80 @@ describe('epoch: the pool of reports', () => {
   let pool: ReportPool
   let node: TestNode
   beforeEach(() => {
-    mesh = new TestMesh({ a: 2, b: 1 })
+    mesh = new TestMesh({ a: 2, b: 1 }, {}, 4)
     mesh.advanceTo(3)
     pool = new ReportPool(mesh.state, mesh.ports.openReport)
     node = mesh.nodes[0]!
   })
 
-  it('holds those of the last epoch but one to the next but one, and of members only', () => {
-    for (const epoch of [2, 3, 4, 5]) expect(pool.put(mesh.report(node, T, epoch))).to.equal(undefined)
-    for (const epoch of [1, 6]) expect(pool.put(mesh.report(node, T, epoch))).to.equal('E_REPORT_EPOCH')
-    expect(pool.put(mesh.report(new TestNode('x', 'x'), T))).to.equal('E_REPORT_UNCOUNTED')
+  it('holds the summaries of the last epoch but one to the next but one, and of operators only', () => {
+    for (const epoch of [2, 3, 4, 5]) expect(pool.put(mesh.loneSummary(node, T, epoch))).to.equal(undefined)
+    for (const epoch of [1, 6]) expect(pool.put(mesh.loneSummary(node, T, epoch))).to.equal('E_REPORT_EPOCH')
+    expect(pool.put(mesh.loneSummary(mesh.newCell('x', 1)[0]!, T))).to.equal('E_SUMMARY_SIGNERS')
     expect(pool.size).to.equal(4)
     mesh.advance()
     pool.enter(mesh.state)
     expect(pool.size).to.equal(3)
   })
 
-  it('holds no third of an author, none twice, and none that does not hold', () => {
-    const two = [1, 2].map((seq) => mesh.report(node, T, 4, seq))
-    for (const bytes of two) expect(pool.put(bytes)).to.equal(undefined)
-    expect(pool.put(two[0]!)).to.equal('E_REPORT_KNOWN')
-    expect(pool.put(mesh.report(node, T, 4, 3))).to.equal('E_REPORT_KNOWN')
-    const forged = mesh.report(mesh.nodes[1]!, T)
+  it('holds one summary of a cell and epoch, none twice, and none that does not hold', () => {
+    const summary = mesh.loneSummary(node, T)
+    expect([pool.put(summary), pool.put(summary)]).to.deep.equal([undefined, 'E_REPORT_KNOWN'])
+    const forged = mesh.loneSummary(mesh.cell('b')[0]!, T).slice()
     forged[forged.length - 1]! ^= 1
     expect(pool.put(forged)).to.equal('E_REPORT_MALFORMED')
     expect(pool.put(new Uint8Array(513))).to.equal('E_REPORT_MALFORMED')
-    expect(pool.read(4, [sha256(two[1]!), sha256(forged)])).to.deep.equal([two[1]])
+    expect(pool.read(4, [sha256(summary), sha256(forged)])).to.deep.equal([summary])
+    for (let re = 0; re < 5; re++) pool.put(mesh.loneSummary(node, [re, 0]))
+    expect(pool.size).to.equal(1)
   })
 
-  it('names what it holds of the epoch that is decided, and no more than there is room for', () => {
-    const reports = mesh.nodes.map((each) => mesh.report(each, T, 4))
-    const second = mesh.report(node, T, 4, 2)
-    for (const bytes of [...reports, second, mesh.report(node, T, 3)]) pool.put(bytes)
-    const extension = extensionCodec.decode(pool.extension(7.9))
-    const numbers = reportersAfter(mesh.state).map(({ key }) => key)
-    expect(extension.time).to.equal(7)
-    const digests = [...reports, second].map((bytes) => Buffer.from(sha256(bytes)).toString('hex'))
-    expect(extension.reports.map(([, digest]) => Buffer.from(digest).toString('hex'))).to.have.members(digests)
-    const doubled = numbers.findIndex((key) => Buffer.compare(key, node.key) === 0)
-    expect(extension.reports.filter(([reporter]) => reporter === doubled)).to.have.length(2)
+  it('holds a single report only if a block must carry it or an own vote named it, and not for long', () => {
+    const [wanted, restored] = mesh.nodes.map((each) => mesh.report(each, T, 3))
+    expect([pool.put(wanted!), pool.size]).to.deep.equal(['E_REPORT_UNCOUNTED', 0])
+    pool.want([{ reporter: mesh.state.reporters[0]!, digest: sha256(wanted!), holders: [] }])
+    expect(pool.put(wanted!)).to.equal(undefined)
+    pool.restore(restored!)
+    expect(pool.read(3, [sha256(wanted!), sha256(restored!)])).to.deep.equal([wanted, restored])
+    mesh.advanceTo(5)
+    pool.enter(mesh.state)
+    expect(pool.size).to.equal(0)
   })
 
-  it('gives each operator reporters where not all members of all have room', () => {
+  it('names one summary of each cell, for the epoch that is decided', () => {
+    const summaries = ['a', 'b'].map((cell) => mesh.loneSummary(mesh.cell(cell)[0]!, T, 4))
+    for (const bytes of [...summaries, mesh.loneSummary(node, T, 3)]) pool.put(bytes)
+    const { time, reports } = extensionCodec.decode(pool.extension(7.9))
+    expect(time).to.equal(7)
+    expect(reports.map(([at, digest]) => [reportersAfter(mesh.state)[at]!.cell, hex(digest)])).to.have.deep.members([
+      ['a', hex(sha256(summaries[0]!))],
+      ['b', hex(sha256(summaries[1]!))],
+    ])
+  })
+
+  it('expects a cell that reported lately, and gives up on it after two silent epochs', () => {
+    const isIncompleteNext = () => {
+      mesh.advance()
+      pool.enter(mesh.state)
+      return pool.isIncomplete
+    }
+    pool.put(mesh.loneSummary(node, T))
+    expect([pool.isIncomplete, isIncompleteNext()]).to.deep.equal([false, true])
+    pool.put(mesh.loneSummary(node, T))
+    expect(pool.isIncomplete).to.equal(false)
+    expect([isIncompleteNext(), isIncompleteNext(), isIncompleteNext()]).to.deep.equal([true, true, false])
+    pool.put(mesh.loneSummary(node, T, mesh.state.height))
+    expect(pool.isIncomplete, 'a summary that missed its epoch is a sign of life').to.equal(true)
+  })
+
+  it('gives each operator reporters where not all members have room for a single report', () => {
     const validators = Array.from({ length: 64 }, (_, at) => ({ key: new Uint8Array(32).fill(at), power: 1 }))
     const operators = Array.from({ length: 20 }, (_, cell) => ({
       ...mesh.state.operators[0]!,
       cell: `c${100 + cell}`,
       members: Array.from({ length: 50 }, (_, at) => new Uint8Array(32).fill(at).fill(cell, 0, 1)),
     }))
-    const wide: MeshState = { ...mesh.state, validators, operators }
+    const wide: MeshState = { ...new TestMesh({ a: 1 }).state, validators, operators }
     const reporters = reportersAfter(wide)
     expect(reporters).to.have.length(maxNames(64))
     for (const { cell } of operators) {
@@ -78,7 +104,7 @@ describe('epoch: the pool of reports', () => {
 
   it('knows whether anybody says something else than in the last block', () => {
     expect(pool.isMoving).to.equal(false)
-    const reports = mesh.nodes.map((each) => mesh.report(each, T, 4))
+    const reports = [mesh.loneSummary(node, T, 4)]
     for (const bytes of reports) pool.put(bytes)
     expect(pool.isMoving).to.equal(true)
     mesh.advance({ holds: () => reports })
@@ -86,9 +112,9 @@ describe('epoch: the pool of reports', () => {
     const block = mesh.advance()
     pool.enter(mesh.state, block.reports)
     expect(pool.isMoving).to.equal(false)
-    pool.put(mesh.report(node, T, 6))
+    pool.put(mesh.loneSummary(node, T, 6))
     expect(pool.isMoving).to.equal(false)
-    pool.put(mesh.report(mesh.nodes[1]!, [6, 6], 6))
+    pool.put(mesh.loneSummary(mesh.cell('b')[0]!, T, 6))
     expect(pool.isMoving).to.equal(true)
   })
 })

@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import { headerCodec, MAX_HEADER_BYTES, ReportPool, stateCodec } from '../../../../consensus/chain/index.ts'
 import { isDistinct, valueJudge } from '../../../../consensus/chain/pace.ts'
-import { versionToFollow } from '../../../../consensus/chain/sites.ts'
 import { isThin, thinned } from '../../../../consensus/chain/thin-block.ts'
 import { buildExport } from '../../../../consensus/light/build-export.ts'
 import { decodeExport, encodeExport } from '../../../../consensus/light/file.ts'
@@ -43,7 +42,7 @@ for (const version of [2, 3] as const)
 
     it('turns to the mesh when all sites that report can compare one rhythm', () => {
       const mesh = meshOf('auto')
-      expect(versionToFollow(stateCodec.decode(stateCodec.encode(mesh.state)))).to.equal(5)
+      expect(stateCodec.decode(stateCodec.encode(mesh.state)).version).to.equal(5)
       for (const last of [PLAIN, { ...READY, omega: 2 * MAINS }])
         expect(mesh.hearing(READY, READY, READY, last).reference!.next).to.equal('oscillator')
       expect(mesh.hearing(READY, READY).reference!.next).to.equal('oscillator')

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { ReportPool, stateCodec } from '../../../../consensus/chain/index.ts'
+import { stateCodec } from '../../../../consensus/chain/index.ts'
 import { applyAttestation } from '../../../../consensus/chain/attestations.ts'
 import { Draft } from '../../../../consensus/chain/draft.ts'
 import { checkGovernance } from '../../../helpers/chain/governance.ts'
@@ -72,26 +72,8 @@ describe('the arithmetic `sites`', () => {
     const rhythm = mesh.move(mesh.validators[0]!, { type: 'policy-set', policy: { rhythm: 2 } })
     expect(checkGovernance(mesh.state, rhythm, mesh.ports)).to.equal('E_GOVERNANCE_POLICY')
     expect(applyAttestation(new Draft(mesh.state), attestation(nodes), mesh.ports)).to.equal('E_ATTESTATION_SITES')
-    expect(new ReportPool(mesh.state, mesh.ports.openReport).put(report(0, 0, 2))).to.equal('E_REPORT_EPOCH')
     expect(verdict(report(0, 0))).to.deep.equal([true, 1])
     setPolicy({ arithmetic: 'sites' })
     expect(verdict(report(0, 0, 2))).to.deep.equal([false, 1 / 3])
-  })
-
-  it('expects a member that reported lately, and gives up on it after two silent epochs', () => {
-    found(2)
-    const pool = new ReportPool(mesh.state, mesh.ports.openReport)
-    const isIncompleteNext = () => {
-      mesh.advance()
-      pool.enter(mesh.state)
-      return pool.isIncomplete
-    }
-    pool.put(report(1, 0, 2))
-    expect([pool.isIncomplete, isIncompleteNext()]).to.deep.equal([false, true])
-    pool.put(report(1, 0, 2))
-    expect(pool.isIncomplete).to.equal(false)
-    expect([isIncompleteNext(), isIncompleteNext(), isIncompleteNext()]).to.deep.equal([true, true, false])
-    pool.put(mesh.report(nodes[1]!, at(0), mesh.state.height, 1, 2))
-    expect(pool.isIncomplete, 'a report that missed its epoch is a sign of life').to.equal(true)
   })
 })

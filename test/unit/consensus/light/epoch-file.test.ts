@@ -14,7 +14,7 @@ import { genesisText } from '../../../../node/mesh/membership/files.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { runVerb } from '../../../helpers/run-verb.ts'
 import { assertRefused } from '../../../helpers/refused.ts'
-import { genesisOf, TestChain } from './record.ts'
+import { TestChain } from './record.ts'
 
 const now = CREATED + 60_000
 
@@ -92,7 +92,7 @@ describe('an exported epoch of a real chain', () => {
       folder = await mkdtemp(join(tmpdir(), 'kairos-light-'))
       file = join(folder, 'epoch-5')
       await writeFile(file, await buildExport(record, 5))
-      await writeFile(join(folder, 'genesis.json'), genesisText(genesisOf(record)))
+      await writeFile(join(folder, 'genesis.json'), genesisText(record.founding))
     })
 
     after(() => rm(folder, { recursive: true }))

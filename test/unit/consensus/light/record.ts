@@ -4,8 +4,7 @@ import { stateCodec } from '../../../../consensus/chain/state-codec.ts'
 import type { OpenedBlock } from '../../../../consensus/chain/index.ts'
 import type { ExportChain } from '../../../../consensus/light/build-export.ts'
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
-import { createGenesis } from '../../../../protocols/admission/index.ts'
-import { CREATED, TestMesh, type Step } from '../chain/mesh.ts'
+import { TestMesh, type Step } from '../chain/mesh.ts'
 
 /** A mesh of four operators of two nodes each, whose epochs, sets and states are all kept. */
 export class TestChain extends TestMesh implements ExportChain {
@@ -13,7 +12,7 @@ export class TestChain extends TestMesh implements ExportChain {
   readonly #states: Uint8Array[] = []
   readonly #sets = new Map<string, Uint8Array>()
 
-  constructor(sizes: Record<string, number> = { alpha: 2, beta: 2, gamma: 2, delta: 2 }, version: 1 | 2 | 3 = 1) {
+  constructor(sizes: Record<string, number> = { alpha: 2, beta: 2, gamma: 2, delta: 2 }, version: 1 | 2 | 3 | 4 = 1) {
     super(sizes, {}, version)
     this.genesis = genesisCodec.encode(this.founding)
   }
@@ -41,9 +40,4 @@ export class TestChain extends TestMesh implements ExportChain {
   async stateBefore(height: number) {
     return this.#states[height - 1]
   }
-}
-
-export function genesisOf({ nodes }: TestMesh) {
-  const founders = nodes.map(({ peerId, name, cell }) => ({ peerId, name, cell, role: 'full' as const }))
-  return createGenesis(founders, { name: 'test', created: CREATED })
 }

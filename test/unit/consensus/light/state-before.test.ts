@@ -2,12 +2,12 @@ import { assert } from 'chai'
 import { genesisState } from '../../../../consensus/chain/genesis-state.ts'
 import { STATE_EVERY, type StoredEpoch } from '../../../../node/mesh/chain/chain.ts'
 import { stateBefore } from '../../../../node/mesh/chain/epochs/epoch-reader.ts'
-import { genesisOf, TestChain } from './record.ts'
+import { TestChain } from './record.ts'
 
 describe('the state before an exported epoch', () => {
   const record = new TestChain()
   while (record.state.height < 6) record.advance()
-  const genesis = genesisState(genesisOf(record), record.mesh)
+  const genesis = genesisState(record.founding, record.mesh)
   /** A store that keeps the states after these heights, and all epochs but one. */
   const storeOf = (states: readonly number[], lacks?: number) => ({
     stateAt: async (height: number) => (states.includes(height) ? record.stateBefore(height + 1) : undefined),

@@ -46,6 +46,7 @@ describe('mesh: what a cell says of itself', () => {
     const stranger = { ...says(a, [900, 900]), author: cell.state.operators[1]!.members[0]! }
     await cell.next([says(a, [5, -5]), says(b, [6, -6]), stranger, says(c, [100, 100], 7)])
     expect(a.attestations.at(-1)?.t).to.deep.equal([5, -6])
+    await cell.next()
     await cell.next([says(a, [5, 5]), says(b, [6, 6]), says(b, [7, 7]), says(c, [8, 8])])
     expect(a.attestations.at(-1)?.t, 'who says two things has said nothing').to.deep.equal([6, 6])
     await cell.next()
@@ -68,16 +69,19 @@ describe('mesh: what a cell says of itself', () => {
     expect(cell.operator.attested?.epoch).to.equal(1)
   })
 
-  inFull.it('is said only every five seconds for a new T while the leader has many writes to fold', async () => {
-    cell = await AttestingCell.of(1)
-    await cell.next()
-    const leader = cell.members[0]!
-    const pins = Array.from({ length: 1024 }, (_, at) => `pin/${at}`)
-    const busy = () => pins.reduce((tree, key) => set(tree, key, new Uint8Array()), layered(leader.replica.tree))
-    Object.defineProperty(leader, 'tree', { get: busy })
-    for (let at = 1; at <= 10; at++) await cell.next([says(leader, [at, at])])
-    expect(attests(cell).map(([body]) => 'epoch' in body && body.epoch)).to.deep.equal([1, 6, 11])
-  })
+  inFull.it(
+    'is said only every five seconds for a T that comes or goes while the leader has many writes to fold',
+    async () => {
+      cell = await AttestingCell.of(1)
+      await cell.next()
+      const leader = cell.members[0]!
+      const pins = Array.from({ length: 1024 }, (_, at) => `pin/${at}`)
+      const busy = () => pins.reduce((tree, key) => set(tree, key, new Uint8Array()), layered(leader.replica.tree))
+      Object.defineProperty(leader, 'tree', { get: busy })
+      for (let at = 1; at <= 10; at++) await cell.next(at <= 5 ? [says(leader, [at, at])] : [])
+      expect(attests(cell).map(([body]) => 'epoch' in body && body.epoch)).to.deep.equal([1, 6, 11])
+    },
+  )
 
   inFull.it('is said when there is something new, and else after sixty epochs', async () => {
     cell = await AttestingCell.of(3)
@@ -85,6 +89,8 @@ describe('mesh: what a cell says of itself', () => {
     expect(attests(cell)).to.have.length(1)
     await cell.next([says(cell.members[0]!, [1, 1])])
     expect(attests(cell)).to.have.length(2)
+    await cell.next([says(cell.members[0]!, [2, 2])])
+    expect(attests(cell), 'the summary carries another T').to.have.length(2)
     await cell.next()
     expect(attests(cell), 'T_cell is none again').to.have.length(3)
     await cell.next([], { height: cell.state.height + 1 })
@@ -95,15 +101,19 @@ describe('mesh: what a cell says of itself', () => {
     expect(attests(cell)).to.have.length(4)
   })
 
-  inFull.it('another T alone is not said more than about once in a second, however fast the epochs are', async () => {
-    cell = await AttestingCell.of(3)
-    await cell.next()
-    const began = cell.state.time
-    const before = attests(cell).length
-    for (let at = 1; at <= 30; at++) await cell.next([says(cell.members[0]!, [at, at])], { time: began + at * 100 })
-    expect(attests(cell).length - before).to.be.within(2, 4)
-    expect(cell.operator.attested?.t?.[0]).to.be.greaterThan(15)
-  })
+  inFull.it(
+    'a T that comes and goes is not said more than about once in a second, however fast the epochs are',
+    async () => {
+      cell = await AttestingCell.of(3)
+      await cell.next()
+      const began = cell.state.time
+      const before = attests(cell).length
+      for (let at = 1; at <= 30; at++)
+        await cell.next(at % 2 === 1 ? [says(cell.members[0]!, [at, at])] : [], { time: began + at * 100 })
+      expect(attests(cell).length - before).to.be.within(2, 4)
+      expect(cell.operator.attested?.epoch).to.be.greaterThan(15)
+    },
+  )
 
   it('is said again while it is not in the chain, but not with every epoch', async () => {
     cell = await AttestingCell.of(3)
@@ -210,9 +220,9 @@ describe('mesh: what a cell says of itself', () => {
     cell.leader = c
     await cell.next([says(a, [4, 4])])
     expect(cell.operator.attested).to.deep.include({ epoch: 2, t: [4, 4] })
-    await cell.next([says(a, [5, 5])])
-    await cell.next([says(a, [5, 5])])
-    expect(cell.operator.attested?.t).to.deep.equal([5, 5])
+    await cell.next()
+    await cell.next()
+    expect(cell.operator.attested?.t).to.equal(null)
   })
 
   it('a leader that has just begun says the T_cell that the one before it said of the epoch', async () => {

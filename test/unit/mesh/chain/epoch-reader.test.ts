@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { EpochReader, type EpochReaderInit } from '../../../../node/mesh/chain/epochs/epoch-reader.ts'
 import { verifyExport } from '../../../../consensus/light/index.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
-import { genesisOf, TestChain } from '../../consensus/light/record.ts'
+import { TestChain } from '../../consensus/light/record.ts'
 
 describe('an export of the chain', () => {
   it('whose way is to begin after the epoch itself is refused, and not blamed on what is kept', async () => {
@@ -30,7 +30,7 @@ describe('the way to the newest epoch', () => {
         stateAt: async () => undefined,
       },
     }
-    const reader = new EpochReader({ localChain, genesis: genesisOf(mesh) } as unknown as EpochReaderInit)
+    const reader = new EpochReader({ localChain, genesis: mesh.founding } as unknown as EpochReaderInit)
     while (mesh.state.height < 3) mesh.advance()
     localChain.state = mesh.state
     const trust = { mesh: mesh.mesh, now: mesh.state.time, verify: verifyBytes }

@@ -1,46 +1,9 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { Motions, type MotionsInit } from '../../../../node/mesh/chain/governance.ts'
-import { requireReadable } from '../../../../node/mesh/chain/reports/sites.ts'
 import { MESH_STATE, motionOf, peerIdOf } from '../../../helpers/chain/fake-mesh.ts'
-import { TestNode } from '../../consensus/chain/mesh.ts'
 
 describe('motions', () => {
-  it('replace a member of an earlier release only when it is absent, because the chain may need its vote', () => {
-    const [kept, old] = [new TestNode('a', 'kept').key, new TestNode('a', 'old').key]
-    const validators = [kept, old].map((key) => ({ key, power: 1 }))
-    const operators = [{ cell: 'a', members: [kept, old] }]
-    const move = (isOldConnected: boolean) => () =>
-      requireReadable({ type: 'cell-members', cell: 'a', members: [kept] }, {
-        state: { ...MESH_STATE, operators, validators, nextValidators: validators },
-        naming: { isConnected: (key) => key === kept || isOldConnected },
-        libp2p: { getPeers: () => [] },
-        membership: { isOutdated: (peerId) => peerId === peerIdOf(old), member: () => ({ name: 'old' }) },
-      } as any)
-    expect(move(true)).to.throw('need an upgrade before they can read this motion: old')
-    expect(move(false)).not.to.throw()
-  })
-
-  it('name a reference only when a member of each cell has seen its sleeping member upgraded', () => {
-    const [first, second] = [new TestNode('a', 'first').key, new TestNode('a', 'second').key]
-    const state = {
-      ...MESH_STATE,
-      policy: { arithmetic: 'sites' },
-      operators: [{ cell: 'a', members: [first, second] }],
-    }
-    const move = (ofFirst: string, ofSecond: string) => () =>
-      requireReadable({ type: 'policy-set', policy: { reference: 'auto' } }, {
-        state,
-        naming: { isConnected: () => true },
-        libp2p: { getPeers: () => [] },
-        membership: { isOutdated: () => false, self: { cell: 'b' } },
-        headsOf: (peerId) => ({ 'member-commands': peerId === peerIdOf(first) ? ofFirst : ofSecond }),
-      } as any)
-    expect(move('2:8,3:7', '1:8,3:7')).to.throw('cannot read this motion: a member of the cell a')
-    expect(move('2:8,3:7', '1:8')).to.throw('cannot read this motion: a member of the cell a')
-    expect(move('2:8,3:7', '1:8,3:8')).not.to.throw()
-  })
-
   const listed = (height: number) => {
     const motions = [motionOf(1), motionOf(2, { carried: 9 }), motionOf(3, { expires: 10 })]
     const localChain = { state: { ...MESH_STATE, height, motions } }

@@ -130,12 +130,5 @@ describe('the chain of a validator', () => {
       expect(await afterCrash()).to.deep.equal([undefined, undefined])
       await localChain.close()
     })
-
-    it('writes a block at once where earlier releases look for it, if the chain has no summaries', async () => {
-      const localChain = await open(new TestMesh({ a: 1 }))
-      await localChain.application.persist(first!)
-      expect(text(await localChain.chain.proposal(first!.value))).to.equal(text(first!.bytes))
-      await localChain.close()
-    })
   })
 })

@@ -16,13 +16,8 @@ const withPolicy = (state: MeshState, policy: object): MeshState => ({
 })
 
 describe('the pace of a quiet chain', () => {
-  function scene({
-    version = 3 as 2 | 3,
-    policy = QUIET,
-    isIdle = true,
-    pollMs = undefined as number | undefined,
-  } = {}) {
-    const state = withPolicy(new TestMesh({ a: 1, b: 1, c: 1, d: 1 }, {}, version).state, policy)
+  function scene({ policy = QUIET, isIdle = true, pollMs = undefined as number | undefined } = {}) {
+    const state = withPolicy(new TestMesh({ a: 1, b: 1, c: 1, d: 1 }, {}, 4).state, policy)
     const [self, ...others] = state.validators.map(({ key }) => key)
     const [clock, sent, behind] = [new VirtualClock(), [] as PaceMessage[], [] as number[]]
     const pace = new ChainPace({
@@ -64,13 +59,13 @@ describe('the pace of a quiet chain', () => {
     pace.wake()
     expect(pace.restsWith(others[0])).to.equal(false)
 
-    const withheld = scene({ version: 2 })
+    const withheld = scene()
     await withheld.pulses(2, withheld.others.slice(0, 1))
-    expect([withheld.wakes(), withheld.pace.restsWith(withheld.others[0])]).to.deep.equal([[], false])
+    expect(withheld.pace.restsWith(withheld.others[0])).to.equal(false)
   })
 
   it('asks for two epochs after each leap of the date, even if the last ones have not caught up with it', async () => {
-    const state = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const state = withPolicy(new TestMesh({ a: 1 }, {}, 4).state, QUIET)
     const clock = new VirtualClock()
     let [days, height] = [0, 0]
     new ChainPace({
@@ -108,14 +103,6 @@ describe('the pace of a quiet chain', () => {
     expect(sent).to.deep.equal([])
   })
 
-  it('expects no heartbeats from validators that may run an earlier release, until they have sent some', async () => {
-    const { pace, others, pulses, wakes } = scene({ version: 2 })
-    await pulses(5, [])
-    expect([pace.signEveryMs, wakes()]).to.deep.equal([QUIET.idleEpochMs, []])
-    await pulses(1, others)
-    expect(pace.signEveryMs).to.equal(PULSE_MS)
-  })
-
   it('asks for an epoch at each pulse while something waits', async () => {
     const { pace, others, pulses, wakes } = scene()
     const end = pace.wakeWhile(() => true)
@@ -139,15 +126,15 @@ describe('the pace of a quiet chain', () => {
     expect(behind).to.deep.equal([7])
   })
 
-  it('sends nothing in a chain whose idle epochs come at every pulse', async () => {
+  it('sends only wake-ups in a chain whose idle epochs come at every pulse', async () => {
     const { pace, sent, pulses } = scene({ policy: { epochMs: 1000, idleEpochMs: PULSE_MS } })
     pace.wake()
     await pulses(3, [])
-    expect(sent).to.deep.equal([])
+    expect(sent).to.deep.equal([{ type: 'wake', height: 1 }])
   })
 
   it('takes a move of T for a change from 0.01 on, or when it crosses the lock threshold', () => {
-    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 4).state, QUIET)
     expect(hasMoved(real(0.5), real(0.509), policy)).to.equal(false)
     expect(hasMoved(real(0.5), real(0.511), policy)).to.equal(true)
     expect(hasMoved(real(0.974), real(0.975), policy)).to.equal(true)
@@ -155,7 +142,7 @@ describe('the pace of a quiet chain', () => {
   })
 
   it('lets a common turn wait for a minute, but neither a change of size nor a site that slips', () => {
-    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 4).state, QUIET)
     const at = (angle: number, size = 0.99) => [Math.cos(angle), Math.sin(angle)].map((part) => part * size * 2 ** 30)
     const isNews = (restedMs: number, second: number[]): boolean => {
       const judge = moveJudge(policy, restedMs)
@@ -166,7 +153,7 @@ describe('the pace of a quiet chain', () => {
   })
 
   it('lets the changes of a noisy site wait, but neither a leap nor the changes of a trend', () => {
-    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 4).state, QUIET)
     const [noisy, rising] = [new NoiseMeter(), new NoiseMeter()]
     for (let epoch = 0; epoch < 30; epoch++) {
       noisy.note({ t: real(0.1 + 0.1 * (epoch % 2)) }, policy, 1000 * epoch)
@@ -181,7 +168,7 @@ describe('the pace of a quiet chain', () => {
   })
 
   it('does not let the island of a noisy site wait, unless the site keeps losing its lock', () => {
-    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 4).state, QUIET)
     const site = (size: number) => ({ t: real(size), reference: 'mesh' })
     const meter = new NoiseMeter()
     let now = 0
@@ -201,7 +188,7 @@ describe('the pace of a quiet chain', () => {
 
   it('begins an epoch for a summary only if a site has moved since the last counted one', () => {
     const isMovingAt = (size: number): boolean => {
-      const mesh = new TestMesh({ a: 1 }, {}, 3)
+      const mesh = new TestMesh({ a: 1 }, {}, 4)
       const summary = (t: ComplexQ30) =>
         mesh.summary('a', mesh.nodes, [mesh.report(mesh.nodes[0]!, t, undefined, 1, 5)])
       const pool = new ReportPool(mesh.state, mesh.ports.openReport)

@@ -11,7 +11,7 @@ const nothing: EpochStore = {
 
 describe('reports that a vote names', () => {
   it('go into the log with the vote: also those of a round before, which the disk has not had yet', async () => {
-    const mesh = new TestMesh({ a: 2 })
+    const mesh = new TestMesh({ a: 1, b: 1 }, {}, 4)
     const { state, certificate, ports } = mesh
     const fetchReports = async () => []
     const all = new EpochApplication({ state, certificate, ports, store: nothing, fetchReports, now: () => 1 })
@@ -25,12 +25,12 @@ describe('reports that a vote names', () => {
     }
     const { application, wal: log } = withNamedReports(all, wal)
     const [one, other] = mesh.nodes
-    all.reports.put(mesh.report(one!, [1, 1]))
+    all.reports.put(mesh.loneSummary(one!, [1, 1]))
     application.extension(0, state.head)
     // As if the pool had given up what the first vote named.
     all.reports.enter({ ...state, operators: [], height: 5 })
     all.reports.enter(state)
-    all.reports.put(mesh.report(other!, [2, 2]))
+    all.reports.put(mesh.loneSummary(other!, [2, 2]))
     application.extension(1, state.head)
     await log.append(1, [Buffer.from('two votes')])
     await log.append(1, [Buffer.from('no vote')])

@@ -14,12 +14,12 @@ describe('a release on trial', () => {
     const founded = await mesh()
     const node = membership(founded, founded.alpha)
     const newest = ownFormats()['chain']!
-    const told = () => [node.host.hello().chainVersion, node.isOutdated(founded.alpha.id, newest)]
+    const told = () => node.host.hello().chainVersion
     beginTrial({ chain: newest - 1 })
     const onTrial = told()
     await endTrial()
-    expect(onTrial).to.deep.equal([newest - 1, true])
-    expect(told()).to.deep.equal([newest, false])
+    expect(onTrial).to.equal(newest - 1)
+    expect(told()).to.equal(newest)
   })
 
   it('cannot raise the version of a database above what the replaced program reads, until it is confirmed', async () => {

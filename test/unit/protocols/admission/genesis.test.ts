@@ -1,6 +1,10 @@
 import { expect } from 'chai'
+import { genesisState, stateCodec } from '../../../../consensus/chain/index.ts'
+import { nextReference } from '../../../../consensus/chain/reference.ts'
 import {
+  CHAIN_VERSION,
   createGenesis,
+  foundingReference,
   founderOf,
   meshIdOf,
   parseGenesis,
@@ -39,15 +43,29 @@ describe('admission: genesis', () => {
     expect(meshIdOf(one)).to.match(/^bafyrei[a-z2-7]{52}$/)
   })
 
-  it('makes a mesh with summaries quiet, and refuses an idle epoch that the chain or an earlier release cannot have', async () => {
+  it('makes a mesh quiet, and refuses an idle epoch that is shorter than the epoch', async () => {
     const create = (options: object) => four([1, 1, 1, 1], options)
-    const given = [{ version: 2 }, { version: 3 }, { version: 3, epochMs: 60_000 }, { version: 3, idleEpochMs: 1000 }]
-    expect(given.map((options) => create(options).idleEpochMs)).to.deep.equal([undefined, 300_000, 600_000, 1000])
-    for (const options of [
-      { version: 2, idleEpochMs: 5000 },
-      { version: 3, idleEpochMs: 999 },
-    ])
-      expect(await codeThrownBy(() => create(options))).to.equal('E_GENESIS_INVALID')
+    const given = [{}, { epochMs: 60_000 }, { idleEpochMs: 1000 }]
+    expect(given.map((options) => create(options).idleEpochMs)).to.deep.equal([300_000, 600_000, 1000])
+    expect(await codeThrownBy(() => create({ idleEpochMs: 999 }))).to.equal('E_GENESIS_INVALID')
+  })
+
+  it('starts a new chain with all of today’s rules, and with the reference that the founders chose', () => {
+    const stateOf = (reference?: string) => genesisState(four([1, 1, 1, 1], { reference }), new Uint8Array(36))
+    const rules = { arithmetic: 'sites', summaries: true, events: true, clocks: true }
+    expect(stateOf().policy).to.include({ ...rules, reference: 'auto' })
+    expect(stateOf().version).to.equal(CHAIN_VERSION)
+    const states = ['auto', 'mesh', 'oscillator'].map(stateOf)
+    expect(states.map(nextReference)).to.deep.equal(['oscillator', 'mesh', 'oscillator'])
+    for (const state of states) expect(stateCodec.decode(stateCodec.encode(state))).to.deep.equal(state)
+  })
+
+  it('reads the earlier versions, and the reference that their founders chose', () => {
+    const { reference: _, idleEpochMs: __, ...shared } = four([1, 1, 1, 1])
+    const referenceOf = (version: number, open: boolean) =>
+      foundingReference(parseGenesis({ ...shared, version, open }))
+    const found = [referenceOf(1, true), referenceOf(2, true), referenceOf(3, true), referenceOf(3, false)]
+    expect(found).to.deep.equal(['oscillator', 'auto', 'auto', 'oscillator'])
   })
 
   it('refuses new founders whose names differ only in their Unicode form, and opens a mesh that has such', async () => {
@@ -68,7 +86,7 @@ describe('admission: genesis', () => {
       four([3, 3, 3, 3]),
       four([3, 3, 3, 2]),
       four([3, 3, 3, 3], { omega: 2 }),
-      four([3, 3, 3, 3], { open: true }),
+      four([3, 3, 3, 3], { reference: 'mesh' }),
     ]
     expect(new Set(ids.map(meshIdOf)).size).to.equal(ids.length)
   })
@@ -110,7 +128,11 @@ describe('admission: genesis', () => {
   const wrong: [string, (genesis: Genesis) => unknown, string?][] = [
     ['no operator', (g) => ({ ...g, operators: [] })],
     ['an unknown key', (g) => ({ ...g, extra: 1 })],
-    ['another version', (g) => ({ ...g, version: 4 })],
+    ['another version', (g) => ({ ...g, version: 5 })],
+    ['version 4 without a reference', (g) => withoutReference(g)],
+    ['version 4 with the field open', (g) => ({ ...g, open: true })],
+    ['version 3 with a reference', (g) => ({ ...g, version: 3, open: true })],
+    ['version 2 with an idle epoch', (g) => ({ ...withoutReference(g), version: 2, open: true })],
     ['a weight of zero', (g) => withOperator(g, { weight: 0 })],
     ['a weight that is no integer', (g) => withOperator(g, { weight: 1.5 })],
     ['weights of 2^33', (g) => withOperator(g, { weight: 2 ** 33 - 1 })],
@@ -151,6 +173,8 @@ describe('admission: genesis', () => {
 
 /** The peer id of the ed25519 identity point (order 1). */
 const SMALL_ORDER_ID = '12D3KooW9tGaPdJo5jmCpadQ971nfiq4kLcQjeBPYTfutBTtckPH'
+
+const withoutReference = (genesis: Genesis): object => JSON.parse(JSON.stringify({ ...genesis, reference: undefined }))
 
 const withOperator = (genesis: Genesis, change: object): unknown => ({
   ...genesis,

@@ -13,7 +13,7 @@ describe('the value of the mesh on a node that may be cut off', () => {
       () => 0,
     )
     expect(cutOff.judge(ALL)).to.equal(ALL)
-    for (const value of [cutOff.judge(FEW), cutOff.judge({ ...ALL, asOf: { epoch: 3 } }), cutOff.judge(ALL, true)])
+    for (const value of [cutOff.judge(FEW), cutOff.judge({ ...ALL, asOf: { epoch: 3 } })])
       expect(value).to.include({ isUnknown: true, collapsed: false })
   })
 

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { createIngest, type SignalConfig } from '../../../../node/sensing/coherence/index.ts'
 import { pipeHeader } from '../../../../node/sensing/coherence/pipe-header.ts'
 import { bytesOf } from './feeds.ts'
@@ -13,15 +12,12 @@ const NOW_S = 1_800_000_000
 describe('a node that restarts inside the pipe from its sensor', () => {
   let root: string
   beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'kairos-header-'))))
-  afterEach(async () => {
-    await endTrial()
-    rmSync(root, { recursive: true, force: true })
-  })
+  afterEach(() => rmSync(root, { recursive: true, force: true }))
 
   const rows = (row: (time: number) => string) => Array.from({ length: 20 }, (_, k) => `${row(NOW_S + k)}\n`).join('')
   /** @returns the phases that were read, or the code of the failure */
   async function read(text: string): Promise<string> {
-    const { note, recall } = pipeHeader(root, CONFIG, expect.fail as () => void)
+    const { note, recall } = pipeHeader(root, expect.fail as () => void)
     const writes: unknown[] = []
     const header = { recall, note: (line: string) => void writes.push(note(line)) }
     const phases: string[] = []
@@ -49,12 +45,5 @@ describe('a node that restarts inside the pipe from its sensor', () => {
   it('does not use the header of another pipe', async () => {
     writeFileSync(join(root, 'stdin-header'), '0:0\ntime,angle')
     expect(await read(rows((time) => `${time},0.5`))).to.equal('E_INPUT_COLUMN')
-  })
-
-  it('reads on after a release that kept no header only if the columns are evident', async () => {
-    beginTrial({})
-    expect(await read(rows((time) => `${time},0.5,0.7`))).to.equal('E_INPUT_COLUMN')
-    expect(await read(rows((time) => `${time - NOW_S},0.5`))).to.equal('E_INPUT_COLUMN')
-    expect(await read(rows((time) => `0.5,${time}`))).to.equal('19 of 0.5')
   })
 })

@@ -3,8 +3,9 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
+import { genesisState, type Policy } from '../../../../consensus/chain/index.ts'
 import { createGenesis, meshIdOf } from '../../../../protocols/admission/index.ts'
-import { phaseTopic, signReport, type PhaseReport } from '../../../../protocols/phase/index.ts'
+import { signReport, type PhaseReport } from '../../../../protocols/phase/index.ts'
 import {
   ReportPublisher,
   type ReportPublisherInit,
@@ -16,6 +17,8 @@ import { reportBy } from '../../protocols/phase/reports.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { FULL, opened, VALUE } from './transducers.ts'
 
+const TOPIC = 'reports of the cell'
+
 describe('pulse', () => {
   let key: Ed25519PrivateKey
   let mesh: Uint8Array
@@ -26,6 +29,7 @@ describe('pulse', () => {
   let strangers: string[]
   let members: Set<string>
   let init: ReportPublisherInit
+  let policy: Policy
   let height: number
   let recorded: [envelope: Uint8Array, report: PhaseReport][]
 
@@ -36,6 +40,7 @@ describe('pulse', () => {
     const meshId = meshIdOf(genesis)
     mesh = CID.parse(meshId).bytes
     ;[stored, told, sent, kept, strangers, members] = [new Map(), [], [], [], [], new Set()]
+    policy = genesisState(genesis, mesh).policy
     height = 0
     recorded = []
     init = {
@@ -44,7 +49,10 @@ describe('pulse', () => {
       heads: () => [],
       height: () => height,
       paceMs: () => 1000,
+      policy: () => policy,
+      generation: { fields: () => ({ omega: 2 }), reference: () => 'oscillator', isReadable: () => true },
       byEpoch: false,
+      cell: { topic: TOPIC, isSite: true, has: () => true },
       onReport: (...row) => recorded.push(row),
       config: configSchema.parse({ phase: { rate_s: 0.2 } }),
       coherence: {
@@ -60,7 +68,7 @@ describe('pulse', () => {
         },
       },
       publish: async (topic, bytes) => {
-        expect(topic).to.equal(phaseTopic(meshId))
+        expect(topic).to.equal(TOPIC)
         told.push('sent')
         sent.push(bytes)
       },
@@ -87,7 +95,7 @@ describe('pulse', () => {
   }
 
   inFull.it('says what the transducers say, once a period, and keeps it too', async () => {
-    await beat(() => sent.length === 2)
+    await beat(() => sent.length === 2, { cell: { ...init.cell, isSite: false } })
     const reports = reportsOf(sent)
     const half = [2 ** 29, -(2 ** 28)]
     expect(reports[0]).to.deep.include({ emissary: half, master: half, sync: half, nEffMilli: 20_000, periodMs: 200 })
@@ -133,6 +141,12 @@ describe('pulse', () => {
 
   inFull.it('is silent while no sample comes', async () => {
     await beatInSilence()
+    expect([sent, told]).to.deep.equal([[], []])
+  })
+
+  inFull.it('is silent until a stored chain has switched to summaries', async () => {
+    let asked = 0
+    await beat(() => asked >= 3, { policy: () => (asked++, { ...policy, summaries: undefined }) })
     expect([sent, told]).to.deep.equal([[], []])
   })
 
@@ -244,7 +258,7 @@ describe('pulse', () => {
       peer = peerIdFromPrivateKey(author)
     })
     const message = (data: Uint8Array, from = peer) => ({
-      topic: phaseTopic(init.meshId),
+      topic: TOPIC,
       data,
       author: from,
       carrier: peer,

@@ -10,24 +10,19 @@ import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
 import { peerIdFromKey, type Member } from '../../../../../protocols/admission/index.ts'
 import { FOLDER_HEADS } from '../../../../../protocols/status/index.ts'
 import { epochSources } from '../../../../mesh/chain/epoch-sources.ts'
-import { SILENT } from '../../../../sensing/coherence/engine.ts'
-import { ReportPublisher } from '../../../../sensing/coherence/reports/report-publisher.ts'
-import { ReportPool } from '../../../../sensing/coherence/reports/reports.ts'
+import { SummaryView } from '../../../../sensing/coherence/summaries/view.ts'
 import { createMembership, type Membership } from '../../../../mesh/membership/membership.ts'
 import { MeshRevocations } from '../../../../mesh/membership/roster/revocations.ts'
-import { createAuthorLookup } from '../../../../mesh/network/gossip/author-lookup.ts'
 import { createNetwork } from '../../../../mesh/network/network.ts'
 import type { Network, NetworkConfig } from '../../../../mesh/network/types.ts'
 import { AGAIN, Epochs, EVERY_MS } from './epochs.ts'
 import { fetchFile } from './fetch.ts'
-import { RECOVERY_PROTOCOL } from '../../../../../protocols/recovery/constants.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
 import { readEpoch, values, writeEpoch, type Place } from './store.ts'
 import { dialWebRtc } from './webrtc-dialer.ts'
 
 /** The limit on connections. A browser needs only some members, and dials others on demand. */
 const MAX_CONNECTIONS = 64
-const REPORT_PERIOD_S = 1
 const STALE_PERIODS = 3
 /** The penalty for a lie. A peer is banned at 80 points. */
 const LIE_POINTS = 20
@@ -38,8 +33,7 @@ export class LightNode {
   readonly #place: Place
   readonly #key: Ed25519PrivateKey
   readonly #membership: Membership
-  readonly #pool: ReportPool
-  readonly #authors = createAuthorLookup((peerId, signal) => this.#network.connect(peerId, signal))
+  readonly #summaries: SummaryView
   readonly #log = defaultLogger()
   readonly #stopped = new AbortController()
   #network!: Network
@@ -56,10 +50,8 @@ export class LightNode {
     this.#place = place
     this.#key = privateKeyFromRaw(key) as Ed25519PrivateKey
     this.#membership = createMembership({ privateKey: this.#key, genesis, chain, name, store: values, revocations })
-    this.#pool = new ReportPool({
-      operators: () => this.#mesh?.operators ?? genesis.operators,
-      chain: () => this.#mesh,
-      collapseThreshold: genesis.collapseThreshold,
+    this.#summaries = new SummaryView({
+      chain: () => this.#mesh!,
       member: (peerId) => this.#member(peerId),
       stalePeriods: STALE_PERIODS,
       now: () => performance.now(),
@@ -89,8 +81,8 @@ export class LightNode {
       name: this.#membership.self.name,
       peerId: libp2p.peerId.toString(),
       connected: connected.sort(),
-      signals: this.#pool.freshReports,
-      magnitudeSquared: this.#pool.global().magnitudeSquared,
+      signals: this.#summaries.reports,
+      magnitudeSquared: this.#mesh === undefined ? 0 : this.#summaries.global().magnitudeSquared,
       epoch: this.#epochs.last ?? null,
       problem: this.#refusal ?? this.#epochs.problem ?? null,
     }
@@ -113,7 +105,6 @@ export class LightNode {
   async stop(): Promise<void> {
     this.#stopped.abort()
     this.#epochs.stop()
-    await this.#authors.stop()
     await this.#network.stop()
   }
 
@@ -129,34 +120,12 @@ export class LightNode {
       store: values,
       role: 'light',
       config: { ...CONFIG, bootstrap: this.#place.bootstrap },
-      topics: [this.#reports().topic],
+      topics: [],
       logger: this.#log,
       userAgent: `kairos/${version}`,
       version,
       // Without this, a node of 0.8.0 would take a phone for an outdated device.
       heads: () => FOLDER_HEADS,
-    })
-  }
-
-  /** Receives the reports of other nodes. A browser has no signal of its own, so it sends none. */
-  #reports(): ReportPublisher {
-    return new ReportPublisher({
-      privateKey: this.#key,
-      meshId: this.#membership.meshId,
-      config: { phase: { rate_s: REPORT_PERIOD_S } },
-      coherence: { engine: SILENT, isLive: false },
-      pool: this.#pool,
-      store: values,
-      height: () => this.#epochs.last?.height ?? 0,
-      paceMs: () => this.#mesh?.policy.epochMs ?? this.#place.genesis.epochMs,
-      policy: () => this.#mesh?.policy,
-      byEpoch: false,
-      heads: () => [],
-      onReport: () => undefined,
-      publish: (topic, bytes) => this.#network.publish(topic, bytes),
-      isMember: (peerId) => this.#member(peerId) !== undefined,
-      onStranger: (author) => this.#authors.ask(author.toString()),
-      log: { warn: this.#log.forComponent('kairos:phase') },
     })
   }
 
@@ -171,8 +140,6 @@ export class LightNode {
     membership.addEventListener('revoked', ({ detail: { peerId } }) => {
       void libp2p.hangUp(peerIdFromString(peerId)).catch(() => undefined)
     })
-    // A browser learns of recoveries from proofs. It answers to this protocol so that nodes of 0.8.0 do not take it for outdated.
-    void libp2p.handle(RECOVERY_PROTOCOL, (stream) => stream.close(), { runOnLimitedConnection: true })
     return new Epochs({
       libp2p,
       meshId: membership.meshId,
@@ -191,7 +158,7 @@ export class LightNode {
         membership.noteRecord(state)
         if (!state.summarised) return
         const { header, reports } = blockCodec.decode(block)
-        this.#pool.summaries.putFinal(header, summariesIn(state.mesh, reports), EVERY_MS)
+        this.#summaries.putFinal(header, summariesIn(state.mesh, reports), EVERY_MS)
       },
       onLie: (peer) => this.#network.penalise(peer.toString(), LIE_POINTS),
     })

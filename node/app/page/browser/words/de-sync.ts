@@ -25,7 +25,6 @@ export const deSync = {
     'er folgt dem Oszillator, aber in einem anderen Winkel als die übrigen',
   'it is set to another rhythm than the mesh': 'er ist auf einen anderen Rhythmus eingestellt als das Mesh',
   'it does not know mesh time well enough': 'er kennt die Mesh-Zeit nicht genau genug',
-  'it needs an upgrade to report its clock': 'er braucht ein Upgrade, um seine Uhr zu melden',
   'no report of it has arrived here': 'hier ist keine Meldung von ihm angekommen',
   'too few other sites are reporting to compare it with': 'für einen Vergleich melden zu wenige andere Standorte',
   'it is off, or out of reach': 'er ist aus oder nicht erreichbar',
@@ -52,9 +51,8 @@ export const deSync = {
   '{0}; signed in epoch {1}': '{0}; signiert in Epoche {1}',
   'not signed, because there is no other machine to compare with':
     'nicht signiert, weil es keinen anderen Rechner zum Vergleichen gibt',
-  'not signed, because the mesh has not passed the motion clocks=on':
-    'nicht signiert, weil das Mesh den Antrag clocks=on nicht beschlossen hat',
-  'not signed until these nodes are upgraded: {0}': 'nicht signiert, bis diese Knoten ein Upgrade haben: {0}',
+  'not signed until the chain has switched to the rules of this release':
+    'nicht signiert, bis die Kette auf die Regeln dieser Version umgestellt hat',
   'not signed yet; the next epochs will have it': 'noch nicht signiert; die nächsten Epochen enthalten den Wert',
   'not signed, because this node hears of no new epoch':
     'nicht signiert, weil dieser Knoten von keiner neuen Epoche hört',

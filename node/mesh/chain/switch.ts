@@ -1,0 +1,116 @@
+import { isDeepStrictEqual } from 'node:util'
+import { isOpen, isPending } from '../../../consensus/chain/governance.ts'
+import { IDLE_FACTOR } from '../../../consensus/chain/pace.ts'
+import { hasSummaries, SWITCH_VERSION } from '../../../consensus/chain/sites.ts'
+import type { MeshState, Motion, Policy } from '../../../consensus/chain/types.ts'
+import { includesKey, isQuorum, totalPower } from '../../../consensus/chain/validators.ts'
+import { defaultIdleEpochMs, foundingReference, type Genesis } from '../../../protocols/admission/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import { someOf } from '../../base/cli/text.ts'
+import { advice, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { ticker } from '../../base/host/task.ts'
+import { afterTrial } from '../../base/host/trial.ts'
+
+// A chain that an earlier release founded lacks some of today's rules. Its validators pass them as one ordinary motion, which
+// release 0.8.0 can follow. Installing this release is an operator's consent (docs/internals/chain.md, "The switch").
+
+/** The head of the status in which a node agrees. The handshake cannot say it, because a trial ends on open connections. */
+const HEAD = 'switch'
+const LOOK_MS = 1000
+/** Each validator lets those before it try for this long, so that one of them moves the switch. */
+const TURN_MS = 3000
+/** The validators vote at once, so the motion need not keep a quiet chain awake for long. */
+const EXPIRES_IN_EPOCHS = 64
+
+type Node = Pick<NodeContext, 'chain' | 'membership' | 'network' | 'privateKey' | 'scheduler' | 'log'>
+
+/** @returns the policy keys that the switch sets; undefined if the chain has all of today's rules */
+export function missingRules(policy: Policy, genesis: Genesis): Partial<Policy> | undefined {
+  const rules: Partial<Policy> = {
+    ...(policy.arithmetic === undefined && { arithmetic: 'sites' }),
+    ...(!policy.summaries && { summaries: true }),
+    ...(policy.reference === undefined && { reference: foundingReference(genesis) }),
+    ...(!policy.events && { events: true }),
+    ...(!policy.clocks && { clocks: true }),
+  }
+  if (Object.keys(rules).length === 0) return undefined
+  const hasOldDefault = genesis.idleEpochMs === undefined && policy.idleEpochMs === IDLE_FACTOR * genesis.epochMs
+  return hasOldDefault ? { ...rules, idleEpochMs: defaultIdleEpochMs(policy.epochMs) } : rules
+}
+
+/** What a validator that has agreed to the switch does next. @returns the motion to vote for, or whether one is needed */
+export function chooseStep(
+  { motions, height }: Pick<MeshState, 'motions' | 'height'>,
+  rules: Partial<Policy>,
+  self: Uint8Array,
+): Motion | 'move' | 'wait' {
+  const isSwitch = ({ change, effectiveAt }: Motion): boolean =>
+    change.type === 'policy-set' && effectiveAt === 0 && isDeepStrictEqual({ ...change.policy }, rules)
+  const pending = motions.filter((motion) => isSwitch(motion) && isPending(motion, height))
+  const unanswered = pending.find((one) => isOpen(one, height + 1) && !includesKey([...one.yes, ...one.no], self))
+  return unanswered ?? (pending.length === 0 ? 'move' : 'wait')
+}
+
+function hasAgreed({ membership, network }: Node, key: Uint8Array): boolean {
+  const peerId = peerIdOf(key)
+  const head = peerId === membership.self.peerId ? network.ownHeads.get(HEAD) : network.status(peerId)?.heads[HEAD]
+  return Number(head) >= SWITCH_VERSION
+}
+
+/** Moves the switch when it can pass, and votes for it. @returns a function that stops this */
+export function startSwitch(node: Node): () => void {
+  const { chain, membership, network } = node
+  const self = node.privateKey.publicKey.raw
+  const findRules = () => missingRules(chain.state.policy, membership.genesis)
+  if (membership.self.role !== 'full' || findRules() === undefined) return () => undefined
+  let dueSince: number | undefined
+  // A release on trial may be rolled back, so its operator has not agreed yet.
+  void afterTrial(async () => {
+    network.ownHeads.set(HEAD, String(SWITCH_VERSION))
+    network.refreshStatus()
+  })
+
+  async function look(): Promise<void> {
+    const [rules, { validators }] = [findRules(), chain.state]
+    const agreed = validators.filter(({ key }) => hasAgreed(node, key))
+    const turn = agreed.findIndex(({ key }) => peerIdOf(key) === membership.self.peerId)
+    const step = rules === undefined || turn < 0 || !chain.isCurrent ? 'wait' : chooseStep(chain.state, rules, self)
+    const isDue = step === 'move' && isQuorum(totalPower(agreed), totalPower(validators))
+    dueSince = isDue ? (dueSince ?? performance.now()) : undefined
+    const hasTurn = dueSince !== undefined && performance.now() - dueSince >= turn * TURN_MS
+    if (typeof step === 'object') await chain.vote(Buffer.from(step.id).toString('hex'), true)
+    else if (hasTurn) await chain.move({ type: 'policy-set', policy: rules! }, { expiresIn: EXPIRES_IN_EPOCHS })
+    else return
+    // A motion holds two epochs after it is carried, and a quiet chain makes those only on request.
+    chain.pace.wake(2)
+  }
+
+  // A refusal is ordinary, for example while the chain is halted, and the next look tries again.
+  const note = (error: unknown): void =>
+    node.log.forComponent('kairos:mesh').debug('the chain has not switched yet', { reason: messageOf(error) })
+  const isNeeded = (): boolean => findRules() !== undefined
+  const task = ticker(node, 'switch the chain', LOOK_MS, () => look().catch(note), isNeeded)
+  task.start()
+  const unsubscribe = chain.onFinal(() => void (isNeeded() && task.wake()))
+  return () => {
+    unsubscribe()
+    void task.stop()
+  }
+}
+
+/** Says what the switch waits for. A chain that has today's rules gives no finding. */
+export function checkSwitch(node: Node): Finding[] {
+  const { policy, validators } = node.chain.state
+  if (missingRules(policy, node.membership.genesis) === undefined) return []
+  const awaited = validators.flatMap(({ key }) => (hasAgreed(node, key) ? [] : peerIdOf(key)))
+  const names = someOf(awaited.map((peerId) => node.membership.recall(peerId)?.name ?? peerId))
+  const remedy =
+    awaited.length === 0
+      ? 'wait a few epochs, because the validators switch it by themselves'
+      : `it switches by itself once validators with over two thirds of the power have upgraded and ended their trial; this node has not heard that from ${names}`
+  const message = 'the chain still has the rules of an earlier release'
+  if (hasSummaries(policy)) return [advice('chain rules', message, remedy)]
+  return [warning('chain rules', `${message}, under which the signals of upgraded nodes do not count`, remedy)]
+}
