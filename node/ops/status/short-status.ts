@@ -3,12 +3,12 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { clipped, narrowTable } from '../../base/cli/narrow.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
-import type { DocumentOf } from '../../base/http/route.ts'
-import { listMembers } from '../../mesh/cell/index.ts'
-import { formatAddress, formatSeen, showPeerOverview } from '../../mesh/network/index.ts'
-import { formatT, showOverview, type SyncOverview } from '../../sensing/coherence/index.ts'
+import type { DocumentOf, GivenParams, Route } from '../../base/http/route.ts'
+import type { listMembers } from '../../mesh/cell/index.ts'
+import { formatAddress, formatSeen, type showPeerOverview } from '../../mesh/network/index.ts'
+import { formatT, type showOverview, type SyncOverview } from '../../sensing/coherence/index.ts'
 import { HEALTH_WORDS, type Health } from './health.ts'
-import { showHealth } from './routes.ts'
+import type { showHealth } from './routes.ts'
 import type { StatusDocument } from './schemas.ts'
 import { describeMeshSync } from './sync-text.ts'
 
@@ -26,16 +26,17 @@ export interface MeshView {
 }
 
 export async function loadMeshView(client: Client): Promise<MeshView> {
-  const ifKnown = <T>(answer: Promise<T>): Promise<T | undefined> =>
-    answer.catch((error: unknown) => {
+  // Scripts poll `kairos status`, and loading the schemas of these routes would double its time.
+  const ifKnown = <R extends Route>(path: string, params?: GivenParams<R>): Promise<DocumentOf<R> | undefined> =>
+    client.ask<R>({ method: 'GET', path: `/api/v1/${path}`, accepts: [] }, params).catch((error: unknown) => {
       if (!/^E_(FORBIDDEN|NOT_IN_ROLE|NO_QUORUM|CELL_\w+)$/.test(codeOf(error))) throw error
       return undefined
     })
   const [health, peers, sync, listed] = await Promise.all([
-    ifKnown(client.ask(showHealth)),
-    ifKnown(client.ask(showPeerOverview, { limit: MAX_PEERS })),
-    ifKnown(client.ask(showOverview)),
-    ifKnown(client.ask(listMembers, { stale: true })),
+    ifKnown<typeof showHealth>('health'),
+    ifKnown<typeof showPeerOverview>('peers/overview', { limit: MAX_PEERS }),
+    ifKnown<typeof showOverview>('coherence/overview'),
+    ifKnown<typeof listMembers>('members', { stale: true }),
   ])
   return { health, peers, sync, members: listed?.members }
 }
