@@ -16,7 +16,7 @@ describe('a running mesh that members flood', () => {
 
   before(async () => {
     mesh = await Operators.open()
-    await mesh.found([...HONEST, 'delta'], 300, [], '--no-summaries')
+    await mesh.found([...HONEST, 'delta'], 300)
     // Each has its own processor time: what floods one must not make the others late.
     await Promise.all(HONEST.map((name) => mesh.runApart(name)))
     liar = await mesh.member('delta')
@@ -52,7 +52,7 @@ describe('a running mesh that members flood', () => {
     const report = await light.pen.report(light.state.height + 1, [0, 1])
     const many = Array.from({ length: 150 }, () => report)
     for (let times = 0; times < 60 && light.connected.includes(alpha); times++)
-      await Promise.all(many.map((each) => light.gossip(each).catch(() => undefined)))
+      await Promise.all(many.map((each) => light.gossip('reports', each).catch(() => undefined)))
     await isRefusedAndGoesOn(light, 'E_GOSSIP_BUDGET', 'E_GOSSIP_FLOOD')
   })
 })

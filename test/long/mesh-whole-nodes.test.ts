@@ -6,7 +6,7 @@ describe('a mesh of 100 whole nodes in four cells', function () {
   let outcome: WholeOutcome
 
   before(async () => {
-    outcome = await runWholeMesh({ cells: 4, fullNodes: 3, lightNodes: 22, summaries: true })
+    outcome = await runWholeMesh({ cells: 4, fullNodes: 3, lightNodes: 22 })
   })
 
   it('joins, and agrees on an epoch that counts every node', () => {
@@ -41,7 +41,7 @@ describe('a large mesh of whole nodes with a witness', function () {
   this.timeout(3_600_000)
 
   it('has the journal of every site signed', async () => {
-    const outcome = await runWholeMesh({ cells: 2, fullNodes: 1, lightNodes: 16, summaries: true, hasWitness: true })
+    const outcome = await runWholeMesh({ cells: 2, fullNodes: 1, lightNodes: 16, hasWitness: true })
     expect(outcome.witnessedSites).to.equal(32)
   })
 })

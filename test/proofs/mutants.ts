@@ -61,7 +61,7 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
     NAMES_WHAT_IS_NOT_REPEATED: [
       inFile('consensus/chain/summaries/summary-pool.ts')(' && isRepeated(held, held.summary.periodMs, now)', ''),
     ],
-    NAMES_AFTER_A_HALT: [reportPool('time - openedAt > maxAgeMs(policy)', 'false')],
+    NAMES_AFTER_A_HALT: [reportPool('time - openedAt <= maxAgeMs(policy)', 'true')],
     NAMES_ITS_LOG_AGAIN: [reportPool('undefined, -Infinity)', 'undefined, this.#now())')],
   },
   quiet: {

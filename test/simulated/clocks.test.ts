@@ -97,18 +97,3 @@ describe('the clocks of a household', function () {
     )
   })
 })
-
-describe('a mesh that was founded to admit earlier releases', () => {
-  it('compares its clocks, and signs them only after the motion', async () => {
-    const mesh = await ClockMesh.found('desk', '--reference', 'oscillator')
-    try {
-      await mesh.join('nas', 'desk')
-      await delay(40_000)
-      await mesh.shows('nas', /^T_sync +1\.00/m, /^T_global +- +not signed, because the mesh has not passed/m)
-      await mesh.did('desk', 'validator', 'move', 'policy', 'clocks=on')
-      await mesh.shows('nas', /^T_global +1\.00/m)
-    } finally {
-      await mesh.stage.close()
-    }
-  })
-})

@@ -25,30 +25,28 @@ const REMARKS = [
   'A site checks the signatures of the validators, so its cost grows with their number, which is at most 64.',
   'The figures of whole nodes count everything that the program sends and receives. All nodes run in one process, with ' +
     'a signal each, under a virtual clock and on simulated links with a delay of about ' +
-    '3 ms. A mesh with summaries makes one epoch a second, and one without only as many as its signals ask for. ' +
+    '3 ms. The mesh makes one epoch a second. ' +
     'A message is one write to a socket, and a connection counts if it was open at any time in 16 seconds.',
 ]
 
 const WHOLE_MESHES: Shape[] = [
-  { cells: 2, fullNodes: 3, lightNodes: 2, summaries: false },
-  { cells: 2, fullNodes: 3, lightNodes: 2, summaries: true },
-  { cells: 2, fullNodes: 3, lightNodes: 17, summaries: false },
-  { cells: 2, fullNodes: 3, lightNodes: 17, summaries: true },
-  { cells: 4, fullNodes: 3, lightNodes: 22, summaries: true },
+  { cells: 2, fullNodes: 3, lightNodes: 2 },
+  { cells: 2, fullNodes: 3, lightNodes: 17 },
+  { cells: 4, fullNodes: 3, lightNodes: 22 },
 ]
 
 async function wholeFigures(shape: Shape): Promise<Figure[]> {
   const { nodes, counts, selected } = await runWholeMesh(shape)
   if (selected.rows !== 5) throw new Error(`a condition that 5 nodes meet returned ${selected.rows} rows`)
   const traffic = Object.entries(counts).map(([role, { messages, bytes, checks, syncs, connections }]) => ({
-    name: `whole nodes: a ${role} among ${nodes} in ${shape.cells} cells, ${shape.summaries ? 'with' : 'without'} summaries`,
+    name: `whole nodes: a ${role} among ${nodes} in ${shape.cells} cells, with summaries`,
     value: bytes / 1000,
     unit: 'kB/s',
-    ...(role === 'site' && shape.summaries && nodes > 32 && { target: '≤ 10' }),
+    ...(role === 'site' && nodes > 32 && { target: '≤ 10' }),
     beside: { 'messages/s': messages, 'signature checks/s': checks, 'syncs/s': syncs, connections },
   }))
   const query: Figure = {
-    name: `whole nodes: a condition that 5 of ${nodes} meet, ${shape.summaries ? 'with' : 'without'} summaries`,
+    name: `whole nodes: a condition that 5 of ${nodes} meet, with summaries`,
     value: selected.ms / 1000,
     unit: 's',
     target: '≤ 2',

@@ -1,5 +1,5 @@
-import { reportIn } from '../../../protocols/phase/index.ts'
-import { compareBytes } from '../../../consensus/light/bytes.ts'
+import { sitesIn, summariesIn } from '../../../consensus/chain/summaries/summary.ts'
+import { equalBytes } from '../../../consensus/light/bytes.ts'
 import type { MeshMember } from './mesh-member.ts'
 
 /** A complex number. */
@@ -27,10 +27,10 @@ export const extremes = {
   'across the others': (honest: readonly Point[]): Point => turned(honest, Math.PI / 2),
 }
 
-/** T of the reports in a block that are not the member's own. */
+/** T of the sites in a block that are not the member itself. */
 export function honestIn(reports: readonly Uint8Array[], { pen }: MeshMember): Point[] {
-  const opened = reports.map(reportIn).filter(({ author }) => compareBytes(author, pen.key) !== 0)
-  return opened.map(({ sync }) => [sync[0] / ONE, sync[1] / ONE])
+  const sites = summariesIn(pen.mesh, reports).flatMap(sitesIn)
+  return sites.flatMap(({ author, t }) => (equalBytes(author!, pen.key) ? [] : [[t[0] / ONE, t[1] / ONE] as const]))
 }
 
 function turned(points: readonly Point[], by: number): Point {

@@ -9,8 +9,11 @@ import {
   type ComplexQ30,
   type GovernanceCommand,
 } from '../../../consensus/chain/index.ts'
+import { rosterOf } from '../../../consensus/chain/site-reports.ts'
+import { sealSummary, summarise, summaryCodec } from '../../../consensus/chain/summaries/summary.ts'
 import { concatBytes } from '../../../consensus/light/bytes.ts'
-import { signReport } from '../../../protocols/phase/index.ts'
+import { siteReport } from '../../../node/mesh/chain/epochs/epoch-ports.ts'
+import { reportIn, signReport } from '../../../protocols/phase/index.ts'
 import { loadBft, type Bft } from '../../../wasm/bft/load.ts'
 import type { Proposal, SignedExtension, Vote } from '../../../wasm/bft/types.ts'
 import { encodeMessage } from './bft-messages.ts'
@@ -67,6 +70,14 @@ export class Pen {
   command(command: object): Uint8Array {
     const body = commandBody({ ...command, mesh: this.mesh, by: this.key } as GovernanceCommand)
     return sealCommand(body, this.sign(DOMAIN.governance, body))
+  }
+
+  /** The summary of a cell whose only member and site has this key. */
+  async summary(cell: string, epoch: number, t: readonly [number, number]): Promise<Uint8Array> {
+    const bytes = await this.report(epoch, t)
+    const of = { mesh: this.mesh, cell, roster: rosterOf([this.key]) }
+    const body = summaryCodec.encode(summarise(of, [siteReport(reportIn(bytes), bytes)!]))
+    return sealSummary(body, [[this.key, this.sign(DOMAIN.summary, body)]])
   }
 
   /** @param t - in the unit disc; each one is another report, be it of the same epoch */

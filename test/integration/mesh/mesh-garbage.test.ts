@@ -23,7 +23,7 @@ describe('a running mesh to which members send garbage', () => {
 
   before(async () => {
     mesh = await Operators.open()
-    await mesh.found(FOUR, 300, [], '--no-summaries')
+    await mesh.found(FOUR, 300)
     await Promise.all(HONEST.map((name) => mesh.run(name)))
     liar = await mesh.member('delta')
     await mesh.join('light', 'alpha', 'light')
@@ -85,8 +85,10 @@ describe('a running mesh to which members send garbage', () => {
     await isRefusedBy('alpha', 'E_BFT_DROPPED', () => liar.say({ type: 'message', height: far, bytes: vote }, to))
     await isRefusedBy('alpha', 'E_BFT_FAR', () => liar.say(partOf(far, randomBytes(36), 0, 16), to))
     await isRefusedBy('alpha', 'E_BFT_UNASKED', () => liar.say({ type: 'reports', envelopes: [report] }, to))
-    for (const epoch of [far, 1])
-      await isRefusedBy('alpha', 'E_REPORT_EPOCH', async () => liar.gossip('summaries', liar.summary(epoch, [0, 1])))
+    const old = await liar.pen.summary('delta', 1, [0, 1])
+    await isRefusedBy('alpha', 'E_REPORT_EPOCH', () => liar.gossip('summaries', old))
+    const foreign = await liar.pen.summary('beta', liar.state.height + 1, [0, 1])
+    await isRefusedBy('alpha', 'E_SUMMARY_SIGNERS', () => liar.gossip('summaries', foreign))
     await goesOn()
     expect(liar.connected).to.include(id('alpha'))
   })

@@ -14,13 +14,13 @@ const ROUNDING = 2 ** -28
 /** Epochs that are looked at, of each way to lie. */
 const EPOCHS = 5
 
-describe('a running mesh one of whose four operators lies in its reports', () => {
+describe('a running mesh one of whose four operators lies in its summaries', () => {
   let mesh: Operators
   let liar: MeshMember
 
   before(async () => {
     mesh = await Operators.open()
-    await mesh.found(FOUR, 400, [], '--no-summaries')
+    await mesh.found(FOUR, 400)
     // Different windows: honest nodes differ a little.
     const windows = { alpha: '5', beta: '2', gamma: '1' }
     await Promise.all(HONEST.map((name) => mesh.run(name, { KAIROS_MASTER_TAU_MAX: windows[name as 'alpha'] })))
@@ -34,7 +34,8 @@ describe('a running mesh one of whose four operators lies in its reports', () =>
   const lie = (about: (honest: readonly Point[]) => readonly Point[]): (() => void) => {
     let honest: readonly Point[] = []
     const say = async (epoch: number): Promise<void> => {
-      for (const point of about(honest)) await liar.gossip(await liar.pen.report(epoch, point)).catch(() => undefined)
+      for (const point of about(honest))
+        await liar.gossip('summaries', await liar.pen.summary('delta', epoch, point)).catch(() => undefined)
     }
     return liar.localChain.onFinal(({ block }, state) => {
       honest = honestIn(block.reports, liar)
@@ -74,27 +75,18 @@ describe('a running mesh one of whose four operators lies in its reports', () =>
       }
     })
 
-  it('an author of two reports of one epoch counts for nothing, at all nodes alike', async () => {
+  it('a cell that signs two summaries of one epoch counts once at most, at all nodes alike', async () => {
     const end = lie((honest) => [extremes['against the others'](honest), [0, 1]])
-    const epochs = await epochsWith(
-      'carry two of its reports',
-      (epoch) => areAllThere(epoch) && ofLiar(epoch).length === 2,
-    )
+    const epochs = await epochsWith('count it', (epoch) => areAllThere(epoch) && ofLiar(epoch).length > 0)
     end()
     for (const { height, reportRows, decision, t } of epochs) {
-      expect(reportRows.map(({ cell, counted }) => [cell, counted])).to.have.deep.members([
-        ['alpha', true],
-        ['beta', true],
-        ['gamma', true],
-        ['delta', false],
-        ['delta', false],
-      ])
-      expect(decision.reporting, `epoch ${height}`).to.be.closeTo(1 - BETA, 1e-6)
-      const honest = reportRows.filter(({ counted }) => counted).map((row) => row.t)
-      // What is silent counts as zero.
+      expect(reportRows.map(({ cell, counted }) => [cell, counted])).to.have.deep.members(
+        FOUR.map((cell) => [cell, true]),
+      )
+      expect(decision.reporting, `epoch ${height}`).to.equal(1)
       for (const part of [0, 1] as const)
         expect(t[part]).to.be.closeTo(
-          honest.reduce((sum, one) => sum + one[part] / 4, 0),
+          reportRows.reduce((sum, row) => sum + row.t[part] / 4, 0),
           1e-8,
         )
     }

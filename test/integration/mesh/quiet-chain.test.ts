@@ -23,10 +23,9 @@ describe('a quiet chain, whose idle epochs are an hour apart', () => {
   before(async function () {
     this.timeout(3 * LONGEST_START_MS)
     mesh = await Operators.open()
-    await mesh.found(FOUNDERS, 100, [], '--arithmetic', 'sites')
+    await mesh.found(FOUNDERS, 100, [], '--idle-epoch', '1h')
     await Promise.all(FOUNDERS.map((name) => mesh.run(name, SILENT)))
     await mesh.reach(1, FOUNDERS)
-    await mesh.setPolicy(FOUNDERS, { summaries: true, idleEpochMs: 3_600_000 })
     await mesh.join('sensor', 'alpha', 'light')
     await mesh.run('sensor', PATIENT)
   })

@@ -39,7 +39,7 @@ describe('three sites of one cell that are 120° apart', () => {
   before(async function () {
     this.timeout(4 * LONGEST_START_MS)
     mesh = await Operators.open()
-    await mesh.found(['one'], 200, [], '--no-summaries')
+    await mesh.found(['one'], 200)
     await mesh.run('one', await signalOf('one'))
     for (const name of SITES.slice(1)) await mesh.join(name, 'one', 'full')
     await Promise.all(SITES.slice(1).map(async (name) => mesh.runApart(name, await signalOf(name))))
@@ -50,23 +50,28 @@ describe('three sites of one cell that are 120° apart', () => {
   })
   after(() => mesh.close())
 
-  it('are not signed as phase-locked while two of them are held up', async () => {
+  it('are not signed as phase-locked while one or two of them are held up', async () => {
     const whole = await epochThat(
       'has three locked sites',
       ({ reportRows }) => reportRows.filter(isLocked).length === 3,
     )
     expect(whole.decision).to.deep.equal({ collapsed: false, agreeing: 1 / 3, reporting: 1 })
     const pids = SITES.slice(1).map((name) => mesh.pid(name))
-    for (const pid of pids) process.kill(pid, 'SIGSTOP')
-    const alone = await epochThat('has one report', ({ reports }) => reports === 1).finally(() => {
-      for (const pid of pids) process.kill(pid, 'SIGCONT')
-    })
-    expect(alone.decision).to.include({ collapsed: false, reporting: 1 / 3 })
+    const holdUp = (pid: number, count: number) => {
+      process.kill(pid, 'SIGSTOP')
+      return epochThat(`has ${count} reports`, ({ reports }) => reports === count)
+    }
+    // The last site is no majority of its cell, so it cannot sign a summary.
+    const [partial, empty] = await holdUp(pids[0]!, 2)
+      .then(async (first) => [first, await holdUp(pids[1]!, 0)])
+      .finally(() => pids.forEach((pid) => process.kill(pid, 'SIGCONT')))
+    expect(partial.decision).to.include({ collapsed: false, reporting: 2 / 3 })
+    expect(empty.decision).to.include({ collapsed: false, reporting: 0 })
     const again = await epochThat('has all three again', ({ reports }) => reports === 3)
     const since = (await mesh.epochs('one', again.height)).filter(({ height }) => height >= whole.height)
     expect(since.filter(({ collapsed }) => collapsed)).to.deep.equal([])
     const file = mesh.stage.path('epoch')
-    await mesh.stage.did('one', ['epoch', 'export', String(alone.height), '-o', file])
+    await mesh.stage.did('one', ['epoch', 'export', String(partial.height), '-o', file])
     expect(await mesh.stage.json('one', ['epoch', 'verify', file])).to.include({ recomputed: true })
   })
 

@@ -8,7 +8,7 @@ import { eventually, LONGEST_START_MS } from '../../helpers/processes.ts'
 /** By default, a site that a busy machine holds up for a moment would count as silent. */
 const PATIENT = { KAIROS_PHASE_RATE_S: '0.5', KAIROS_PHASE_STALE_PERIODS: '8' }
 
-describe('a mesh that switches to summaries by cell', () => {
+describe('a mesh whose cell has full and light sites', () => {
   let mesh: Operators
   let earlier: EpochDocument
 
@@ -26,15 +26,14 @@ describe('a mesh that switches to summaries by cell', () => {
   before(async function () {
     this.timeout(4 * LONGEST_START_MS)
     mesh = await Operators.open()
-    await mesh.found(['alpha', 'beta'], 200, [], '--no-summaries')
+    await mesh.found(['alpha', 'beta'], 200)
     await Promise.all(['alpha', 'beta'].map((name) => mesh.run(name, PATIENT)))
     await mesh.join('second', 'alpha', 'full')
-    await mesh.join('sensor', 'alpha', 'light')
-    await Promise.all(['second', 'sensor'].map((name) => mesh.run(name, PATIENT)))
-    earlier = await epochThat('lists three reports', ({ reports }) => reports === 3)
+    await mesh.run('second', PATIENT)
+    earlier = await epochThat('counts three reports', ({ reports }) => reports === 3)
     await eventually('the second node votes', async () => (await mesh.chain('second'))?.role === 'validator')
-    await doctorSays('sensor', /no signal site, because the mesh has no summaries/)
-    await mesh.setPolicy(['alpha', 'second', 'beta'], { summaries: true })
+    await mesh.join('sensor', 'alpha', 'light')
+    await mesh.run('sensor', PATIENT)
   })
   after(() => mesh.close())
 
@@ -43,7 +42,6 @@ describe('a mesh that switches to summaries by cell', () => {
     expect(alphaIn(epoch)).to.include({ sites: 3, reports: 3, counted: 3 })
     expect(alphaIn(epoch)!.signers).to.have.members(['alpha', 'second'])
     expect(epoch.decision.reporting).to.equal(1)
-    expect(await mesh.stage.did('sensor', ['epoch', 'show', String(earlier.height)])).to.not.include('SIGNED BY')
     for (const name of ['alpha', 'beta', 'sensor'])
       await eventually(`${name} weighs the sensor`, async () => {
         const { reports, global } = await mesh.stage.json<CoherenceDocument>(name, ['coherence'])
@@ -52,7 +50,7 @@ describe('a mesh that switches to summaries by cell', () => {
     await doctorSays('sensor', /epoch \d+ counted the report of this node/)
   })
 
-  it('proves to a third party that a report was counted, and still verifies earlier epochs', async () => {
+  it('proves to a third party that a report was counted, and none in an epoch that lacks it', async () => {
     const { height } = await epochThat('counts four sites', ({ reports }) => reports === 4)
     const file = mesh.stage.path('epoch')
     await mesh.stage.did('beta', ['epoch', 'export', String(height), '--report', 'sensor', '-o', file])

@@ -47,6 +47,7 @@ class Chain {
         put: async (key, value, { sync = true } = {}) => sync && disk.set(key, value),
       },
       byEpoch: true,
+      reference: () => 'oscillator',
       now: () => this.now,
       policy: () => mesh.state.policy,
       present: () => ({ t: this.t }),

@@ -43,7 +43,7 @@ async function found(): Promise<void> {
     entries.push(stage.path(`${name}.entry`))
     await writeFile(entries[at]!, entry)
   }
-  const flags = ['--name', 'mesh', '--epoch', '1s', ...(shape.summaries ? ['--idle-epoch', '1s'] : ['--no-summaries'])]
+  const flags = ['--name', 'mesh', '--epoch', '1s', '--idle-epoch', '1s']
   await writeFile(stage.path('genesis'), await stage.did(founders[0]!, ['genesis', 'create', ...flags, ...entries]))
   const addresses: string[] = []
   for (const name of founders) {

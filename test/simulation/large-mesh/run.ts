@@ -9,7 +9,6 @@ export interface Shape {
   fullNodes: number
   /** Of each cell. */
   lightNodes: number
-  summaries: boolean
   hasWitness?: boolean
 }
 

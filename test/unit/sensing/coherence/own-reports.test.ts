@@ -19,6 +19,7 @@ class Site {
     this.#own = new OwnReports({
       store: { get: async (key) => this.#disk.get(key), put },
       byEpoch: true,
+      reference: () => 'oscillator',
       now: () => this.now,
       policy: () => POLICY as never,
       present: () => ({ t: this.t }) as never,
