@@ -22,7 +22,7 @@ export const MAX_CERTIFICATE_BYTES = NAMING_BYTES + 16_384
 /** Whole envelope of a report (`/kairos/phase/1`). */
 export const MAX_REPORT_BYTES = 512
 export const MAX_REPORTS = 1024
-/** The limit on the sites of one cell in a mesh with summaries, and on the reports in all summaries of an epoch. */
+/** The limit on the sites of one cell, and on the reports in all summaries of an epoch. */
 export const MAX_CELL_SITES = 2048
 export const MAX_SUMMARISED_SITES = 32_768
 /** The limit on the rhythms in one summary. */

@@ -1,4 +1,4 @@
-/** The gossip topics of a mesh with summaries (spec.md). */
+/** The gossip topics of reports and summaries (spec.md). */
 export function summaryTopics(meshId: string, cell: string): { reports: string; signing: string; summaries: string } {
   return {
     reports: `/kairos/cell-reports/1/${meshId}/${cell}`,

@@ -133,10 +133,7 @@ export const phase = z
   .strictObject({
     rate_s: z.number().min(0.2).max(60).default(1).describe('Seconds between two phase reports.'),
     stale_periods: count(3, 1, 100, 'A report expires after this many periods.'),
-    light_site: z
-      .boolean()
-      .default(true)
-      .describe('Whether a light node with a signal counts as a site, in a mesh with summaries.'),
+    light_site: z.boolean().default(true).describe('Whether a light node with a signal counts as a site.'),
   })
   .prefault({})
   .describe('Phase reports.')

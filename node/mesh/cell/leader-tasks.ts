@@ -6,7 +6,7 @@ import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import type { Commands, Request } from './commands.ts'
 import type { CellMachine } from './state/machine.ts'
 import { currentMembers } from './members/membership-queries.ts'
-import { voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
+import { DEFAULT_VOTERS, voterLimitOf, voterLimitSet } from './members/voter-limit.ts'
 
 /** The leader retries its uncommitted commands at this interval. */
 const RETRY_MS = 5_000
@@ -15,8 +15,6 @@ export interface LeaderTasksInit extends Scheduled {
   machine: Pick<CellMachine, 'tree' | 'markedIndex' | 'markedRoot'>
   commands: Pick<Commands, 'submit'>
   log: Pick<Log, 'debug'>
-  /** The limit on voters that applies until the cell has agreed on one. */
-  defaultVoters?: () => number | undefined
   /** Runs with each round on every member. */
   always?: () => unknown
   /** Undefined when this node did not found its cell. */
@@ -86,9 +84,8 @@ export class LeaderTasks {
 
   /** The default limit is recorded once the cell has outgrown it, so that every leader applies the same one. */
   #limitVoters(): void {
-    const { machine, defaultVoters } = this.#init
-    const most = defaultVoters?.()
-    if (most === undefined || this.#isLimiting || voterLimitOf(machine.tree) !== undefined) return
+    const [{ machine }, most] = [this.#init, DEFAULT_VOTERS]
+    if (this.#isLimiting || voterLimitOf(machine.tree) !== undefined) return
     if (currentMembers(machine.tree).length <= most) return
     this.#isLimiting = true
     void this.#submit(requestOf(voterLimitSet, { most, isDefault: true })).then(() => (this.#isLimiting = false))

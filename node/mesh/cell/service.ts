@@ -3,7 +3,6 @@ import { resolve } from 'node:path'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
-import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
 import { adviceOf, hintOf } from '../../../protocols/shared/advice.ts'
@@ -85,7 +84,6 @@ export class NodeCell implements CellService {
   #firstTry: Promise<void> | undefined
   readonly #clocks = new MemberClocks()
   #isHandingOver = false
-  #hasSummaries = false
 
   constructor(init: CellServiceInit) {
     this.#init = init
@@ -197,7 +195,6 @@ export class NodeCell implements CellService {
 
   /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
   recorded(state: Pick<MeshState, 'operators' | 'policy' | 'resolutions' | 'revoked'>): void {
-    this.#hasSummaries = hasSummaries(state.policy)
     this.#identity.recorded(state)
     this.generations.recorded(state.operators)
     this.roster.recorded(state)
@@ -366,7 +363,6 @@ export class NodeCell implements CellService {
       log: this.#log,
       founder,
       always: () => this.roster.tend(),
-      defaultVoters: () => this.#defaultVoters(),
     })
     this.#leaderTasks.start(cell)
     // The log's snapshot may be older than the rewritten blocks, so take a new one. A failure stops the cell by itself.
@@ -381,14 +377,9 @@ export class NodeCell implements CellService {
     const members = this.#peers.desired(this.#cell?.configuration)
     // No limit is below three, and every tick of the leader comes here.
     if (members.length <= 3) return members
-    const maxVoters = voterLimitOf(this.#machine.tree) ?? this.#defaultVoters() ?? Infinity
+    const maxVoters = voterLimitOf(this.#machine.tree) ?? DEFAULT_VOTERS
     const heirs = heirsOfVotes(this.#machine.tree)
     return members.map((member) => (heirs.includes(member.id) ? member : { ...member, maxVoters }))
-  }
-
-  /** Without summaries only the reports of voters count, so there every member gets a vote by default. */
-  #defaultVoters(): number | undefined {
-    return this.#hasSummaries ? DEFAULT_VOTERS : undefined
   }
 
   /** Asks to join again. That appends an entry, which makes the leader discover where this member's log really ends. */

@@ -154,16 +154,14 @@ function registerPolicy(move: Command, io: Io): void {
     const parts = given.map(policyArgument)
     const policy = Object.assign({}, ...parts) as Partial<Policy>
     if (parts.flatMap(Object.keys).length > Object.keys(policy).length)
-      io.stderr.write('warning: a key of the policy is given more than once, and only the last value counts\n')
+      throw new InvalidArgumentError('Give each key of the policy only once.')
     return sendMotion(io, { type: 'policy-set', policy }, when)
   })
   examples(
     command,
     'kairos validator move policy epochMs=500ms idleEpochMs=5s',
     'kairos validator move policy doubleVote=note',
-    'kairos validator move policy arithmetic=sites',
     'kairos validator move policy rhythm=50Hz',
-    'kairos validator move policy summaries=on',
     'kairos validator move policy reference=auto frequencyBandPpm=0.4%',
   )
 }

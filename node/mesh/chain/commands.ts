@@ -50,7 +50,7 @@ export const siteRemove = defineCommand({
   },
 })
 
-/** The light nodes that are signal sites. Only a mesh with summaries has them. */
+/** The light nodes that are signal sites. */
 export const lightSites = defineFeatureMap('light-sites', z.literal(true), {
   maxKeys: MAX_CELL_SITES,
   maxBytes: 128 * MAX_CELL_SITES,

@@ -286,7 +286,7 @@ export const validatorsDocument = z
             peerId: z.string(),
             name: z.string(),
             isValidator: z.boolean(),
-            isSite: z.boolean().exactOptional().describe('Whether the cell attests it as a signal site'),
+            isSite: z.boolean().describe('Whether the cell attests it as a signal site'),
             power,
             isSelf: z.boolean(),
             isConnected: z.boolean(),
@@ -298,8 +298,7 @@ export const validatorsDocument = z
     policy,
     reference: z
       .object({ policy: z.enum(['oscillator', 'mesh', 'auto']), inForce: verdict.shape.reference })
-      .exactOptional()
-      .describe('A new mesh has `auto` from its genesis, but its policy gets the key only when two sites need it'),
+      .describe('What the policy asks for, and what the sites compare their signals with now'),
     resolutions: z
       .array(z.object({ name: z.string(), document: z.string(), height: count }))
       .exactOptional()

@@ -385,27 +385,20 @@ function policyPairs(policy: Policy): [string, string][] {
     ['phase lock', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
-    ['clocks', policy.clocks ? 'on: epochs sign their T_global' : 'off: epochs do not sign their T_global'],
+    ...(policy.clocks ? [] : [['rules', 'those of an earlier release; see `kairos doctor`'] as Pair]),
   ]
 }
 
-function sitePairs({ policy: { arithmetic, rhythm, summaries }, operators }: ValidatorsDocument): Pair[] {
-  if (arithmetic === undefined) return [['arithmetic', 'the nodes that report share their operator’s weight']]
+function sitePairs({ policy: { rhythm }, operators }: ValidatorsDocument): Pair[] {
   const sites = operators.flatMap(({ members }) => members.filter(({ isSite }) => isSite))
   const names = sites.map(({ name, peerId }) => nameOr(name, peerId)).join(', ')
   return [
-    ['arithmetic', 'the signal sites share their operator’s weight'],
-    ['summaries', summaries ? 'on: each cell signs one summary of its reports' : 'off: epochs list every report'],
-    [
-      'signal sites',
-      summaries ? `${names || 'no full node'}; \`kairos coherence\` also shows the light nodes` : names || 'none yet',
-    ],
+    ['signal sites', `${names || 'no full node'}; \`kairos coherence\` also shows the light nodes`],
     ['rhythm', typeof rhythm === 'number' ? omegaText(rhythm) : 'the one with the most weight'],
   ]
 }
 
 function referencePairs({ reference, policy }: ValidatorsDocument): Pair[] {
-  if (reference === undefined) return []
   const now = `the ${reference.inForce}`
   const band: Pair = [
     'frequency band',
@@ -414,7 +407,6 @@ function referencePairs({ reference, policy }: ValidatorsDocument): Pair[] {
   return [
     ['reference', reference.policy === 'auto' ? `auto, which is now ${now}` : now],
     ...(reference.policy === 'oscillator' ? [] : [band]),
-    ...(policy.events ? [['events', 'signed while the mesh is the reference'] as Pair] : []),
   ]
 }
 

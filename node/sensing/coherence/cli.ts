@@ -59,7 +59,7 @@ async function comparisonOf(client: Client, name = 'default'): Promise<SignalCom
 }
 
 function describe(document: CoherenceDocument, signal: SignalComparison | undefined, width?: number): string {
-  const { emissary, master, sync, standing, global, outlook, reports, cells = [] } = document
+  const { emissary, master, sync, standing, global, outlook, reports, cells } = document
   const own = (value: CoherenceValue | null) =>
     value === null ? (emissary ? 'does not run in this role' : 'has no sensor on this node') : coherenceText(value)
   const facts = list(

@@ -136,7 +136,7 @@ export const coherenceDocument = z
     outlook: outlook.exactOptional(),
     signalName: z.string().exactOptional().describe('The signal that feeds the chain here, or else at most sites'),
     reports: z.array(reportRow),
-    cells: z.array(cellRow).exactOptional().describe('The fresh summaries, in a mesh that has summaries'),
+    cells: z.array(cellRow).describe('The fresh summaries'),
   })
   .meta({ id: 'CoherenceDocument' })
 export type CoherenceDocument = z.output<typeof coherenceDocument>

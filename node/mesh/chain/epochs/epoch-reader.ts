@@ -8,10 +8,9 @@ import {
   type FinalEpoch,
   type MeshState,
 } from '../../../../consensus/chain/index.ts'
-import { countsSites } from '../../../../consensus/chain/sites.ts'
 import { buildExport, type ExportChain } from '../../../../consensus/light/build-export.ts'
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
-import { type Genesis } from '../../../../protocols/admission/index.ts'
+import type { Genesis } from '../../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { MAX_PROOF_BYTES } from '../../../../protocols/sync/index.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -69,7 +68,7 @@ export class EpochReader {
     const final = await this.whole(height)
     const { localChain, naming } = this.#init
     const { header, reports } = final.block
-    const isWeighed = header.clocks !== undefined || (reports.length > 0 && countsSites(localChain.state.policy))
+    const isWeighed = header.clocks !== undefined || reports.length > 0
     const before = isWeighed ? await this.#before(header.height) : undefined
     return epochDocument(final, await localChain.set(header.validators), naming, before)
   }

@@ -5,8 +5,8 @@ import { trustingMsIn } from '../../../../consensus/light/trusting-period.ts'
 import { readHeader } from '../../../../consensus/light/wire.ts'
 
 /**
- * Adds the state of the checkpoint at which an export starts, so that its reader learns the trusting period. Earlier
- * releases cannot read such a file, so the state is added only when the default period would give the wrong answer.
+ * Adds the state of the checkpoint at which an export starts, so that its reader learns the trusting period. A state
+ * is large, so it is added only when the default period would give the wrong answer.
  */
 export async function withPeriod(
   file: Uint8Array,

@@ -28,7 +28,6 @@ export interface Clock {
 /** The header of a stream, for a reader that joins the stream after it. */
 export interface HeaderMemory {
   note(header: string): void
-  /** @param rows - the first whole rows, among which there is no header */
   recall(): string | undefined
 }
 

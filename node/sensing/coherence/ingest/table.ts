@@ -255,8 +255,8 @@ export class TableReader {
     try {
       return findFormat(rows, this.#options, this.#numbers, isAll)
     } catch (error) {
-      const whole = rows.slice(1).flatMap(({ text }) => text ?? [])
-      const text = whole.length > 0 ? this.#options.header?.recall() : undefined
+      const hasWholeRow = rows.slice(1).some(({ text }) => text !== undefined)
+      const text = hasWholeRow ? this.#options.header?.recall() : undefined
       if (text === undefined) throw error
       rows[0] = { line: rows[0]!.line, text }
       return findFormat(rows, this.#options, this.#numbers, isAll)

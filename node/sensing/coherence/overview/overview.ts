@@ -35,7 +35,7 @@ export function overviewOf(init: OverviewInit, wanted?: SyncOverview['source']):
   const { state, last } = node.chain
   const feedsChain =
     init.omega !== undefined ||
-    document.reports.length + (document.cells?.length ?? 0) > 0 ||
+    document.reports.length + document.cells.length > 0 ||
     state.operators.some((operator) => operator.sites !== undefined) ||
     (last?.block.header.decision.reportingWeight ?? 0) > 0
   const source = wanted ?? (feedsChain ? 'sensors' : 'clocks')

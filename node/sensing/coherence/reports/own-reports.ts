@@ -17,11 +17,11 @@ export interface OwnReportsInit {
   /** Whether reports count in the chain. If so, there is one report per epoch, and never two that differ. */
   byEpoch: boolean
   /** Whether a node that stores no reports still makes only one for each epoch. A light site does. */
-  isLightSite?: (() => boolean) | undefined
+  isLightSite: () => boolean
   now: () => number
-  policy: () => Policy | undefined
-  /** The reference that the chain asks for; by default the oscillator. */
-  reference?: (() => Reference) | undefined
+  policy: () => Policy
+  /** The reference that the chain asks for. */
+  reference: () => Reference
   /** This node's value at this moment. */
   present: () => SiteValue
   make: (stamp: Pick<PhaseReport, 'epoch' | 'seq'>) => PhaseReport
@@ -74,19 +74,18 @@ export class OwnReports {
   /** @returns the report to send while `epoch` is open */
   async of(epoch: number): Promise<OwnReport> {
     const { byEpoch, isLightSite } = this.#init
-    if (!byEpoch && isLightSite?.() !== true) return this.#unstored(epoch)
+    if (!byEpoch && !isLightSite()) return this.#unstored(epoch)
     if (epoch <= this.#signedEpoch) return this.#repeated() ?? this.#unstored(0)
     const own = await (byEpoch ? this.#stored(epoch) : this.#unstored(epoch))
     this.#signedEpoch = epoch
-    const policy = this.#init.policy()
-    if (policy !== undefined) this.noise.note({ t: own.report.sync }, policy, own.report.time)
+    this.noise.note({ t: own.report.sync }, this.#init.policy(), own.report.time)
     this.#standing = { ...own, isNew: false, confirmedAt: own.report.time }
     return own
   }
 
   #repeated(): OwnReport | undefined {
     const [standing, policy, now] = [this.#standing, this.#init.policy(), this.#init.now()]
-    if (standing === undefined || policy === undefined) return standing
+    if (standing === undefined) return undefined
     const { time, periodMs, sync, omega } = standing.report
     const [reported, present] = [
       { ...standing.report, t: sync },
@@ -94,11 +93,7 @@ export class OwnReports {
     ]
     // A change that may wait for its epoch must not have the report withdrawn meanwhile.
     const hasMoved = moveJudge(policy, now - time)
-    const differs = valueJudge(
-      policy,
-      this.#init.reference?.() ?? 'oscillator',
-      (a, b) => isDistinct(a, b, policy) && hasMoved(a, b),
-    )
+    const differs = valueJudge(policy, this.#init.reference(), (a, b) => isDistinct(a, b, policy) && hasMoved(a, b))
     const isOutdated = Math.abs(now - standing.confirmedAt) > graceMs(policy, periodMs)
     if (isOutdated || now - time > maxAgeMs(policy)) this.#standing = undefined
     else if (this.noise.covers(reported, present, policy, now - time) || !differs(reported, present))

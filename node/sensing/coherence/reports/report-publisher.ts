@@ -201,7 +201,7 @@ export class ReportPublisher implements Service {
       this.#init.pool.put(author.toString(), report)
       this.#init.onMember?.(author)
     } else this.#init.onStranger(author)
-    // The chain knows by itself whose reports count.
+    // The cell's signer knows by itself whose reports count.
     this.#init.onReport(data, report)
   }
 

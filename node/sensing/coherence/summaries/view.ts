@@ -93,8 +93,7 @@ export class SummaryView {
     if (this.#claims !== undefined) return this.#claims
     const claims = new Map<string, Set<string>>()
     const claim = (peerId: string, cell: string) => claims.set(peerId, (claims.get(peerId) ?? new Set()).add(cell))
-    for (const { cell, members } of this.#init.chain().operators ?? [])
-      for (const key of members) claim(peerIdOf(key), cell)
+    for (const { cell, members } of this.#init.chain().operators) for (const key of members) claim(peerIdOf(key), cell)
     for (const site of this.#named.values()) if (this.isFresh(site)) claim(site.peerId, site.summary.cell)
     return (this.#claims = claims)
   }
@@ -168,7 +167,7 @@ export class SummaryView {
   unnamedWeight(cell: string, omega: number | undefined): number {
     const summary = this.fresh().find((one) => one.cell === cell && one.names.length === 0)
     if (summary === undefined || omega !== this.#weigh().global.rhythm) return 0
-    return (this.#init.chain()?.operators.find((operator) => operator.cell === cell)?.weight ?? 0) / summary.sites
+    return (this.#init.chain().operators.find((operator) => operator.cell === cell)?.weight ?? 0) / summary.sites
   }
 
   /** The summaries that are not stale, one for each cell. */

@@ -30,7 +30,7 @@ function formatEvents({ name, events, siteEvents, feedsChain, isSigning }: Liste
   if (siteEvents.length > 0) return `The mesh has agreed on no event of ${name}.`
   if (!feedsChain) return `Epochs sign no events of ${name}, because it was not added with --chain.`
   if (isSigning) return `This node knows no signed event of ${name}.`
-  return 'Epochs sign no events yet. That needs two sites and the policy events=on; `kairos doctor` says what is missing.'
+  return 'Epochs sign no events yet. That needs two sites that are compared with each other; `kairos doctor` says what is missing.'
 }
 
 function formatSiteEvents({ siteEvents }: Listed, width?: number): string[] {

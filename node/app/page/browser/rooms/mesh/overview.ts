@@ -139,7 +139,7 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
   notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
   const operators = plural(validators?.operators.length ?? status.operators.total, t('operator'), t('operators'))
   // A light node of a large mesh receives no summaries, so it cannot count the nodes.
-  const isUncounted = known.isLarge && !known.coherence?.cells?.length
+  const isUncounted = known.isLarge && !known.coherence?.cells.length
   const who = isUncounted ? operators : t('{0} of {1}', plural(sumOf(sizesOf(known)), t('node'), t('nodes')), operators)
   // The alerts stand above this overview, so they need no note.
   const alerts = known.firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
