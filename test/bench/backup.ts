@@ -14,14 +14,14 @@ const LONGEST_MS = 300_000
 
 export async function benchBackup(): Promise<Report> {
   const figures = [
-    ...(await measured('100 000 pins', [], async (cell) => {
+    ...(await measured('100 000 pins', ['--no-content'], async (cell) => {
       await cell.end('a')
       await plantPins(cell, PINS)
       await cell.run('a')
       await cell.leader()
       await cell.call('a', 'pins?order=name&limit=1', { timeoutMs: LONGEST_MS })
     })),
-    ...(await measured('512 MB of content', ['--content'], async (cell) => {
+    ...(await measured('512 MB of content', [], async (cell) => {
       for (let n = 0; n < FILES; n++)
         await cell.stage.did('a', ['add', '-Q', '-', '--pin', '--wait'], { input: randomBytes(FILE_BYTES) })
       // A new process, so that memory which adding has left free does not hide what the backup takes.
@@ -44,7 +44,7 @@ async function measured(what: string, flags: string[], fill: (cell: RealCell) =>
     let [highest, writes] = [before, 0]
     const sampler = setInterval(() => (highest = Math.max(highest, anonymousMb(cell.pid('a')))), SAMPLE_MS)
     const done = new AbortController()
-    const backup = seconds(() => cell.stage.did('a', ['backup', '--secrets', ...flags, '-o', file], { bin: BIN }))
+    const backup = seconds(() => cell.stage.did('a', ['backup', ...flags, '-o', file], { bin: BIN }))
     const ended = backup.finally(() => done.abort())
     while (!done.signal.aborted) await cell.setLabel('a', 'a', 'n', String(writes++))
     clearInterval(sampler)

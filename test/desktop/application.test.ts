@@ -220,7 +220,7 @@ describe('the application of a member', () => {
   })
 
   it('continues after the other computer was restored from a backup', async () => {
-    await stage.did('ada', ['backup', '--secrets', '--content', '-o', stage.path('backup')])
+    await stage.did('ada', ['backup', '-o', stage.path('backup')])
     await write(here('late.txt'), 'after the backup')
     await arrives(there('late.txt'), 'after the backup')
     await inviter.stop()

@@ -48,7 +48,7 @@ assert(existsSync(`${bay.home}/notes/large`), 'the file has not arrived')
 writeFileSync(`${system.root}/policy`, RULE)
 await run(ash, `policy set ${system.root}/policy`)
 await run(ash, 'token create shop --allow pin.read')
-await run(ash, `backup --secrets --content -o ${system.root}/backup`)
+await run(ash, `backup -o ${system.root}/backup`)
 await spawn(ash, 'doctor').end
 const heapBytes = await measureHeapAfterRestarts(1)
 const bytesPerRestart = ((await measureHeapAfterRestarts(RESTARTS)) - heapBytes) / RESTARTS

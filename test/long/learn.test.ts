@@ -7,7 +7,7 @@ import { eventually } from '../helpers/processes.ts'
 describe('learning and tallies through failures, with jobs and light nodes', () => {
   const { mesh, did, refused, planAt, budgetAt, join, file, propose, results } = learningMesh()
 
-  before(() => did('beta', 'backup', '--secrets', '-o', mesh().stage.path('beta.backup')))
+  before(() => did('beta', 'backup', '-o', mesh().stage.path('beta.backup')))
 
   it('train one model through a kill, and charge once', async () => {
     const plan = await propose(`name: shapes\n${SHAPES}rounds: 30\nepsilon: 6\ndelta: 1e-5\n`)

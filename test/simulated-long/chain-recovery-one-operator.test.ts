@@ -45,7 +45,7 @@ describe('the chain of one operator, through three accidents in a row', function
 
   it('continues above all that it has signed when the validator is restored and has lost its epochs', async () => {
     const backup = mesh.stage.path('backup')
-    await did('three', 'backup', '--secrets', '-o', backup)
+    await did('three', 'backup', '-o', backup)
     await mesh.reach((await mesh.chain('three'))!.height + 5, ['lamp'])
     const { height } = (await mesh.chain('three'))!
     await mesh.end('three')

@@ -50,7 +50,7 @@ describe('memory over a cell’s life', function () {
     await did('a', 'memory keep --key-file ./key')
     for (const [old, next] of ['ab', 'bc']) {
       taken.push(await snapshot(old, `on-${old}`))
-      await did(old, `backup --content -o ./${old}.backup`)
+      await did(old, `backup --no-secrets -o ./${old}.backup`)
       await mesh().end(old)
       await did(next, `restore ./${old}.backup`)
       await mesh().run(next)
@@ -75,7 +75,7 @@ describe('memory over a cell’s life', function () {
     await mesh().end('two')
     const taken = await snapshot('one', 'alone')
     assert.deepEqual([taken.isPinned, (await json('one', `memory ${taken.cid}`)).verified], [false, 'all'])
-    await did('one', 'backup --stale -o ./backup')
+    await did('one', 'backup --stale --no-secrets --no-content -o ./backup')
     await mesh().end('one')
     await did('two', 'restore ./backup --yes')
     await mesh().run('two')

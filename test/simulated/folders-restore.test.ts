@@ -35,9 +35,9 @@ describe('folders whose home cell is restored from a backup', function () {
     await writeFile(path(`${name}/thesis`), 'first draft')
     await did('desk', `folder add ${path(name)} --key-file ${path(`${name}.key`)}${flags}`)
   }
-  const backUp = async (flags: string) => {
+  const backUp = async (flags = '') => {
     await rm(path('backup'), { force: true })
-    await did('desk', `backup ${flags} -o ${path('backup')}`)
+    await did('desk', `backup${flags} -o ${path('backup')}`)
   }
   const restore = async (meanwhile?: () => Promise<unknown>) => {
     await mesh.end('desk')
@@ -62,7 +62,7 @@ describe('folders whose home cell is restored from a backup', function () {
   it('get back the files, keys and devices that only the host has, and go on sending to it', async () => {
     await add('docs', ' --with friend')
     await held('docs')
-    await backUp('--secrets --content')
+    await backUp()
     await did('desk', `folder key add docs --key-file ${path('spare.key')}`)
     await did('desk', 'folder share docs friend --as writer')
     await writeFile(path('docs/thesis'), 'second draft')
@@ -87,7 +87,7 @@ describe('folders whose home cell is restored from a backup', function () {
   })
 
   it('keep newer files under their names on every device, without a conflict copy', async () => {
-    await backUp('--secrets --content')
+    await backUp()
     await writeFile(path('friend-docs/thesis'), 'fourth draft')
     const files = { thesis: 'fourth draft', notes: 'only at the host' }
     await has('docs', files)
@@ -103,7 +103,7 @@ describe('folders whose home cell is restored from a backup', function () {
     await did('desk', 'folder symlinks linked on')
     await symlink('thesis', path('linked/shortcut'))
     await held('linked')
-    await backUp('--secrets --content')
+    await backUp()
     await did('desk', 'folder symlinks linked off')
     await rm(path('linked/shortcut'))
     await writeFile(path('linked/notes'), 'only at the host')
@@ -119,7 +119,7 @@ describe('folders whose home cell is restored from a backup', function () {
   it('name a way out that works if access was changed on both sides, and a recovery admits that changes are missing', async () => {
     await add('forked', ' --with friend')
     await held('forked')
-    await backUp('--secrets --content')
+    await backUp()
     await did('desk', 'folder share forked friend --as reader')
     await did('desk', 'folder share forked friend --as writer')
     await writeFile(path('forked/notes'), 'only at the host')
@@ -150,7 +150,7 @@ describe('folders whose home cell is restored from a backup', function () {
     await did('desk', 'folder share unshared friend --as writer')
     await did('friend', `folder join unshared ${path('removed')} --cell desk`)
     for (const name of names) await held(name)
-    await backUp('--secrets --content')
+    await backUp()
     for (const name of ['shared', 'edited', 'removed']) await writeFile(path(`${name}/notes`), files.notes)
     await has('unshared', files)
     for (const name of names) await held(name)
@@ -177,7 +177,7 @@ describe('folders whose home cell is restored from a backup', function () {
     await add('lost')
     await says('desk', 'folder status lost --wait', /in sync/)
     await held('docs')
-    await backUp('--secrets')
+    await backUp(' --no-content')
     await restore(loseNode)
     await held('docs')
     await says('desk', 'folder status lost --wait', /failed: .*lacks stored content.*kairos folder rm/)

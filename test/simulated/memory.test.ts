@@ -14,7 +14,7 @@ describe('memory', function () {
     await mesh().join('notary', 'one', '--role', 'witness')
     await says('notary', 'witness ls', /one/)
     const taken = [await snapshot('one', 'before')]
-    await did('one', 'backup --secrets -o ./backup')
+    await did('one', 'backup --no-content -o ./backup')
     for (const generation of [1, 2]) {
       taken.push(await snapshot('one', `lost-${generation}`))
       await says('notary', 'journal ls --peer one --json', new RegExp(`lost-${generation}`))

@@ -105,7 +105,7 @@ describe('a household with a second accident', function () {
     it(`continues its stolen only node under a new key ${how}`, async () => {
       await mesh.succeeds('desk', 'kv', 'set', 'work', 'kept')
       const [stolen, file] = [await mesh.peerId('desk'), mesh.stage.path('backup')]
-      await mesh.did('desk', 'backup', '--secrets', '--content', '-o', file)
+      await mesh.did('desk', 'backup', '-o', file)
       await mesh.end('desk')
       for (const line of lines)
         await mesh.did('spare', 'recover', '--yes', ...line.map((one) => one.replace('FILE', file)))

@@ -52,7 +52,10 @@ export interface ContentLimits {
   blockTimeoutMs?: number
 }
 
-export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'isReadOnly' | 'onProblem' | 'onBusy'> {
+export interface OriginOptions extends Pick<
+  FetchOptions,
+  'isRemote' | 'isReadOnly' | 'maySearch' | 'onProblem' | 'onBusy'
+> {
   /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
   members?: readonly string[]
 }

@@ -25,6 +25,8 @@ const headerSchema = z.object({
   height: count,
   stale: z.boolean(),
   content: z.boolean(),
+  /** Absent in the backups of earlier releases. Use {@link hasStores}. */
+  stores: z.boolean().optional(),
 })
 export type Header = z.output<typeof headerSchema>
 
@@ -39,14 +41,22 @@ export type Summary = z.output<typeof summarySchema>
 
 const FILE_NAMES = ['genesis', 'certificate', 'config', 'key', 'addresses'] as const
 export type FileName = (typeof FILE_NAMES)[number]
+/** Further files, by their paths in the node's directory: a replaced key that folders still need, and the trust in updates. */
+export const LOCAL_FILE = /^(node\.key\.former|update\/(trust|(root|timestamp|snapshot)-[\da-f]{16})\.json)$/
 
 /** The small parts of a backup. */
 export interface Contents {
   header: Header
   summary: Summary
   files: Partial<Record<FileName, Buffer>>
+  localFiles: ReadonlyMap<string, Buffer>
   /** SHA-256 of the file up to its signature, in hex. */
   digest: string
+}
+
+/** Whether the backup has what the features keep on the node. In earlier releases, that came only with the key. */
+export function hasStores({ header, files }: Pick<Contents, 'header' | 'files'>): boolean {
+  return header.stores ?? files.key !== undefined
 }
 
 export function jsonFrame(section: 'header' | 'summary', value: Header | Summary): Frame {
@@ -62,6 +72,7 @@ export class ArchiveReader {
   #header: Header | undefined
   #summary: Summary | undefined
   readonly #files: Contents['files'] = {}
+  readonly #localFiles = new Map<string, Buffer>()
   #digest: string | undefined
 
   /** Known from the first frame on. */
@@ -73,7 +84,13 @@ export class ArchiveReader {
   /** Known when `frames` has ended. */
   get contents(): Contents {
     if (this.#summary === undefined || this.#digest === undefined) throw damaged('it has no summary')
-    return { header: this.header, summary: this.#summary, files: this.#files, digest: this.#digest }
+    return {
+      header: this.header,
+      summary: this.#summary,
+      files: this.#files,
+      localFiles: this.#localFiles,
+      digest: this.#digest,
+    }
   }
 
   /**
@@ -92,8 +109,9 @@ export class ArchiveReader {
   }
 
   #keepFile([key, value]: Row): void {
-    const name = FILE_NAMES.find((known) => known === Buffer.from(key).toString())
-    if (name !== undefined) this.#files[name] = Buffer.from(value)
+    const name = Buffer.from(key).toString()
+    if (FILE_NAMES.includes(name as FileName)) this.#files[name as FileName] = Buffer.from(value)
+    else if (LOCAL_FILE.test(name)) this.#localFiles.set(name, Buffer.from(value))
   }
 
   #checkSignature([digest, signature]: Row): void {

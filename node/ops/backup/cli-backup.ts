@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
@@ -8,17 +8,19 @@ import { backupDocument, backupText, reportIncomplete } from './report.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('backup')
-    .description('write the agreed state, the chain and the journal of a running node to one file')
+    .description('write a running node to one file, with its key, its local data and the content of all pins')
     .option('-o, --output <file>', 'the new file, or - for standard output')
-    .option('--secrets', 'include the node’s key, which a restore needs to continue the same mesh')
-    .option('--content', 'include the content of all pins')
+    .option('--secrets', 'write a sealed key unencrypted')
+    .option('--no-secrets', 'leave out the key, the passwords of the configuration and the local data')
+    .addOption(new Option('--content').hideHelp())
+    .option('--no-content', 'leave out the content of the pins')
     .option('--stale', 'use this node’s own copy of the state, without a quorum')
     .action(async ({ output, ...flags }: BackupFlags & { output?: string }) => {
       if (output === undefined)
         throw new CodedError('E_USAGE', 'the backup needs a file to go to', { hint: 'kairos backup -o FILE' })
       await (await import('./download.ts')).download(io, output, flags)
     })
-  examples(command, 'kairos backup --secrets --content -o one.backup', 'kairos backup verify one.backup')
+  examples(command, 'kairos backup -o one.backup', 'kairos backup verify one.backup')
   registerVerify(command, io)
 }
 

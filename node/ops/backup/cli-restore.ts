@@ -7,7 +7,7 @@ export const register: Register = (program, io) => {
     .command('restore')
     .description('restore a node from a backup; it becomes the only voter of a new generation of its cell')
     .argument('<file>', 'a file from `kairos backup`, or - for standard input')
-    .option('--key <file>', 'a file from `kairos key export`, for a backup without secrets')
+    .option('--key <file>', 'a file from `kairos key export`, for a backup without the key')
     .addOption(new Option('--key-only', 'restore only a lost node key and change nothing else').conflicts('key'))
     .option('-y, --yes', 'do not ask before the state of an existing node is replaced')
     .action(async (file: string, flags: RestoreFlags) => (await import('./run-restore.ts')).runRestore(io, file, flags))

@@ -1,65 +1,104 @@
+import { existsSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { writeOutput } from '../../base/cli/output.ts'
 import { resolvePaths, type Paths } from '../../base/config/paths.ts'
-import { openNodeKey, passphraseFrom } from '../../base/sealing/node-key.ts'
-import { formatNodeKey } from '../../base/storage/key-file.ts'
+import { openNodeKey, passphraseFrom, sealOf } from '../../base/sealing/node-key.ts'
+import { formatNodeKey, readKeyFile } from '../../base/storage/key-file.ts'
 import { readOptional } from '../../base/storage/files.ts'
-import { ArchiveReader, fileRow } from './archive.ts'
-import { encodeFrames, type Frame } from './frames.ts'
+import { ArchiveReader, fileRow, LOCAL_FILE, type Contents } from './archive.ts'
+import { encodeFrames, type Frame, type Row } from './frames.ts'
 import { mergedConfig } from '../../base/config/node-config.ts'
-import { backupDocument, backupText, reportIncomplete } from './report.ts'
+import { backupDocument, backupText, keyText, reportIncomplete } from './report.ts'
 import { makeBackup, noteBackup } from './routes.ts'
+import { verifiedFrames } from './verify.ts'
 
 export interface BackupFlags {
+  /** True only if it was asked for, which also unseals a sealed key. */
   secrets?: boolean
   content?: boolean
   stale?: boolean
 }
 
-/** Writes the backup that the node streams, and checks it on the way. The file appears only when it is whole and synced. */
+interface OwnKey {
+  key: Ed25519PrivateKey
+  /** What the backup holds of it. */
+  text: string
+}
+
+const WITHOUT_KEY = 'To make a backup without the key and the local data, add --no-secrets'
+const AT_THE_NODE = `run the command on the machine of that node, with its --path. ${WITHOUT_KEY}`
+
+/** Writes the backup that the node streams, and verifies it on the way. The file appears only when it is whole and synced. */
 export async function download(io: Io, output: string, flags: BackupFlags): Promise<void> {
-  const { secrets = false, content = false, stale = false } = flags
+  const { secrets = true, content = true, stale = false } = flags
   const paths = resolvePaths({ path: io.flags.path, env: io.env })
-  const key = secrets ? await openNodeKey(paths.key, passphraseFrom(io)) : undefined
   const client = createClient(io)
+  // A node that does not run is reported before a passphrase is asked for.
+  await client.url()
+  const own = secrets ? await readOwnKey(io, paths, flags.secrets === true) : undefined
   const served = client.bytes(makeBackup, { content, stale, stores: secrets })
-  const reader = new ArchiveReader()
-  const chunks = checked(key === undefined ? served : encodeFrames(withSecrets(served, key, paths), key), reader)
-  const isStdoutFree = await writeOutput(io, output, chunks, { mode: 0o600, isDurable: true })
-  const { contents } = reader
+  const chunks = own === undefined ? served : encodeFrames(withSecrets(served, own, paths), own.key)
+  let contents!: Contents
+  const verified = verifying(chunks, (found) => (contents = found))
+  const isStdoutFree = await writeOutput(io, output, verified, { mode: 0o600, isDurable: true })
+  const hasAllContent = content && !stale && contents.summary.incompletePins === 0
   await client
-    .ask(noteBackup, { created: contents.header.created, secrets, content })
-    .catch((error: unknown) => io.note(`the backup is whole, but the node has not noted it: ${messageOf(error)}`))
+    .ask(noteBackup, { created: contents.header.created, secrets, content: hasAllContent })
+    .catch((error: unknown) => io.note(`the backup is written, but the node has not noted it: ${messageOf(error)}`))
   if (isStdoutFree) await io.document(backupDocument(contents), () => backupText(contents))
-  if (!secrets)
-    advise(io, 'To continue the same mesh, a restore also needs the key: add --secrets, or keep `kairos key export`.')
+  else advise(io, `The node’s key is ${keyText(own?.text)}.`)
   reportIncomplete(io, contents)
 }
 
+/** A passphrase goes with the node to any machine, so such a key stays sealed. A TPM does not. */
+async function readOwnKey(io: Io, paths: Paths, mayUnseal: boolean): Promise<OwnKey> {
+  if (!existsSync(paths.key))
+    throw new CodedError('E_KEY_MISSING', `the API serves no key, and there is none at ${paths.key}`, {
+      hint: AT_THE_NODE,
+    })
+  const seal = mayUnseal ? undefined : await sealOf(paths.key)
+  if (seal?.with === 'tpm')
+    throw new CodedError('E_KEY_SEALED', 'the node key is sealed with a TPM, so no other machine could restore it', {
+      hint: `add --secrets, which writes the key unencrypted, and keep the file away from this machine. ${WITHOUT_KEY}`,
+    })
+  const key = await openNodeKey(paths.key, passphraseFrom(io)).catch((cause: unknown) => {
+    if (!(cause instanceof CodedError)) throw cause
+    throw new CodedError(cause.code, cause.message, { hint: `${cause.hint ?? 'try again'}. ${WITHOUT_KEY}`, cause })
+  })
+  return { key, text: seal === undefined ? formatNodeKey(key) : await readKeyFile(paths.key) }
+}
+
 /** The secrets are read from the disk and never travel through the API. The file is then signed again. */
-async function* withSecrets(
-  served: AsyncIterable<Uint8Array>,
-  key: Ed25519PrivateKey,
-  paths: Paths,
-): AsyncGenerator<Frame> {
+async function* withSecrets(served: AsyncIterable<Uint8Array>, own: OwnKey, paths: Paths): AsyncGenerator<Frame> {
   const reader = new ArchiveReader()
   for await (const frame of reader.frames(served)) {
-    if (reader.header.peerId !== key.publicKey.toString())
+    if (reader.header.peerId !== own.key.publicKey.toString())
       throw new CodedError('E_BACKUP_FOREIGN', `${paths.key} is not the key of the node that was asked`, {
-        hint: 'run `kairos backup --secrets` on the machine of that node, with its --path',
+        hint: AT_THE_NODE,
       })
     yield frame
   }
+  const rows: Row[] = []
+  for (const folder of ['', 'update/'].filter((name) => existsSync(join(paths.root, name))))
+    for (const name of (await readdir(join(paths.root, folder))).map((file) => folder + file))
+      if (LOCAL_FILE.test(name)) rows.push([Buffer.from(name), await readFile(join(paths.root, name))])
   const config = (await mergedConfig(paths.config)) ?? (await readOptional(paths.config))
-  const rows = [fileRow('key', Buffer.from(formatNodeKey(key))), ...(config ? [fileRow('config', config)] : [])]
-  yield { section: 'files', rows }
+  yield {
+    section: 'files',
+    rows: [...rows, ...(config ? [fileRow('config', config)] : []), fileRow('key', Buffer.from(own.text))],
+  }
 }
 
-/** Passes bytes on after the reader has taken them, and throws what the reader finds. */
-async function* checked(chunks: AsyncIterable<Uint8Array>, reader: ArchiveReader): AsyncGenerator<Uint8Array> {
+/** Passes bytes on after they have been checked, and throws what the check finds. */
+async function* verifying(
+  chunks: AsyncIterable<Uint8Array>,
+  onEnd: (contents: Contents) => void,
+): AsyncGenerator<Uint8Array> {
   const taken: Uint8Array[] = []
   async function* noted(): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
@@ -67,6 +106,9 @@ async function* checked(chunks: AsyncIterable<Uint8Array>, reader: ArchiveReader
       yield chunk
     }
   }
-  for await (const _ of reader.frames(noted())) yield* taken.splice(0)
+  async function* frames(): AsyncGenerator<Frame> {
+    onEnd(yield* verifiedFrames(noted()))
+  }
+  for await (const _ of frames()) yield* taken.splice(0)
   yield* taken
 }

@@ -2,11 +2,11 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
 export interface Backups {
-  /** Whether the last backup of this node has its secrets, and was made at or after this time. */
-  hasSecretsSince(timeMs: number): boolean
+  /** Whether this node has made a whole backup at or after this time. */
+  hasWholeSince(timeMs: number): boolean
 }
 
-/** One file that holds what a cell has agreed on, and the way from that file to a working node. */
+/** One file that holds a node with its cell's state and content, and the way from that file to a working node. */
 export const backup = defineFeature<Backups>({
   name: 'backup',
   roles: ['full'],

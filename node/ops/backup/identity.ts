@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { createGenesis, foundingReference, meshIdOf } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
@@ -54,7 +53,7 @@ export async function identityFor(backup: Verified, paths: Paths, config: Config
   if (!hasKey && (membership !== undefined || existsSync(paths.key))) throw keyNeeded(paths)
   if (!hasKey) return newMesh(backup)
   const lacking = {
-    ...(own === undefined && { key: formatNodeKey(given!) }),
+    ...(own === undefined && { key: given! }),
     ...(files.certificate !== undefined && own === undefined && { certificate: files.certificate }),
     ...(files.certificate !== undefined && !membership?.chain.length && { certificate: files.certificate }),
     ...(membership === undefined && { genesis: files.genesis! }),
@@ -91,10 +90,11 @@ export async function lostKeyOf(backup: Verified, paths: Paths, config: Config):
   return backup.files.key.toString()
 }
 
-async function givenKey({ header, files }: Verified, keyFile?: string): Promise<Ed25519PrivateKey | undefined> {
-  if (keyFile === undefined) return files.key && parseNodeKey(files.key.toString(), 'the backup')
+/** @returns the text of the key's file */
+async function givenKey({ header, files }: Verified, keyFile?: string): Promise<string | undefined> {
+  if (keyFile === undefined) return files.key?.toString()
   const key = parseNodeKey(await readText(keyFile), keyFile)
-  if (key.publicKey.toString() === header.peerId) return key
+  if (key.publicKey.toString() === header.peerId) return formatNodeKey(key)
   throw new CodedError('E_BACKUP_FOREIGN', `${keyFile} is not the key of ${header.peerId}, which made the backup`, {
     hint: 'nothing was changed; give the key of that node, or use a backup that the node with this key made',
   })

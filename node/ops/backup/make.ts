@@ -73,7 +73,7 @@ async function agreedState({ cellState }: NodeContext, { stale }: Options): Prom
 function headerOf(
   { clock, membership, chain }: NodeContext,
   tree: Tree,
-  { stale, content }: Options,
+  { stale, content, stores }: Options,
 ): Omit<Header, 'index' | 'pins'> {
   const { cell, peerId } = membership.self
   // A restore compares the name with the configuration, which a renaming does not change.
@@ -91,6 +91,7 @@ function headerOf(
     height: chain.state.height,
     stale,
     content,
+    stores,
   }
 }
 

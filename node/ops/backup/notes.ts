@@ -6,6 +6,7 @@ import { printable } from '../../base/cli/text.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { checkConfig } from '../../sensing/coherence/index.ts'
+import { hasStores } from './archive.ts'
 import type { Identity } from './identity.ts'
 import { notesOnSealed } from './state.ts'
 import type { Verified } from './verify.ts'
@@ -34,9 +35,9 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
       'The functions that they deployed are suspended until you deploy them again. Open tallies are lost.'
     )
   yield* notesOnSealed(tree, identity)
-  if (files.key === undefined && !identity.isOwnDirectory)
+  if ((identity.kind === 'new' || !hasStores({ header, files })) && !identity.isOwnDirectory)
     yield (
-      'The backup has no secrets, so what the node kept for itself is gone: its signals, registers, reminders, ' +
+      'What the node kept for itself is not restored: its signals, registers, reminders, ' +
       'gatherings, data sets and the directories that it synced. Add them again with `kairos signal add`, `space create`, ' +
       '`practice remind`, `practice gather`, `data add` and `folder join`.'
     )

@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
-import { pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
+import { pins, seats, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
-import { traverse, linksOf } from '../../files/content/index.ts'
+import { traverse, linksOf, type GetBlock } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Summary } from './archive.ts'
 import type { Row } from './frames.ts'
@@ -10,9 +10,19 @@ const PAGE_BLOCKS = 512
 /** A block that pins share is written once while it is among this many; writing it twice only costs space. */
 const REMEMBERED_BLOCKS = 100_000
 const NAMED_PINS = 20
+const LOST = new Uint8Array()
 
 type Source = Pick<NodeContext, 'content' | 'network'>
 type Block = { cid: CID; bytes: Uint8Array }
+
+interface Walk {
+  node: Source
+  /** The full nodes of the cell. */
+  members: string[]
+  /** A search for a lost block takes half a minute. After the first, only the members are asked, which answer at once. */
+  search: { isUseful: boolean }
+  signal: AbortSignal
+}
 
 /** The blocks of every pin, from this node or from the members that hold them. Counts them in `summary`. */
 export async function* pinnedBlocks(
@@ -22,9 +32,11 @@ export async function* pinnedBlocks(
   signal: AbortSignal,
 ): AsyncGenerator<Row> {
   const written = new Set<string>()
+  const members = seats(tree).map(({ peerId }) => peerId)
+  const walk = { node, members, signal, search: { isUseful: node.network.libp2p.getPeers().length > 0 } }
   for (const pin of pins(tree)) {
     try {
-      for await (const { cid, bytes } of blocksOf(node, pin, written, signal)) {
+      for await (const { cid, bytes } of blocksOf(walk, pin, written)) {
         if (written.has(nameOf(cid))) continue
         if (written.size >= REMEMBERED_BLOCKS) written.clear()
         written.add(nameOf(cid))
@@ -40,17 +52,12 @@ export async function* pinnedBlocks(
 }
 
 /** @throws when a block of the pin cannot be had */
-async function* blocksOf(
-  node: Source,
-  pin: AgreedPin,
-  written: Set<string>,
-  signal: AbortSignal,
-): AsyncGenerator<Block> {
+async function* blocksOf(walk: Walk, pin: AgreedPin, written: Set<string>): AsyncGenerator<Block> {
   const root = CID.parse(pin.cid)
-  const held = await node.content.local.get(root)
-  // A walk ends at the first lost block, so what this node has of an incomplete pin is written first.
-  if (held?.mode === pin.mode && (yield* heldBlocks(node, root, written))) return
-  yield* walkedBlocks(node, pin, signal)
+  const held = await walk.node.content.local.get(root)
+  // No walk reaches the blocks below a lost one, so what this node has of an incomplete pin is written first.
+  if (held?.mode === pin.mode && (yield* heldBlocks(walk.node, root, written))) return
+  yield* walkedBlocks(walk, pin)
 }
 
 /** @returns whether these were all; a block may be damaged, and the pin may be removed meanwhile */
@@ -69,18 +76,30 @@ async function* heldBlocks({ content }: Source, root: CID, written: Set<string>)
   }
 }
 
-/** The network is asked only while another holder is connected: each lost pin would otherwise cost a timeout. */
-function walkedBlocks({ content, network }: Source, pin: AgreedPin, signal: AbortSignal): AsyncIterable<Block> {
-  const isReachable = network.libp2p.getPeers().some((peer) => pin.allocations.includes(peer.toString()))
-  const stored = async (cid: CID) => (await content.stored(cid)) ?? Promise.reject(new Error(`${cid} is not here`))
-  const get = isReachable ? content.fetch(pin.origins, { members: pin.allocations, isReadOnly: true }) : stored
+/**
+ * Goes on past a lost block, so that the backup has all that is left of the pin.
+ *
+ * @throws at the end, if a block was lost
+ */
+async function* walkedBlocks({ node, members, signal, search }: Walk, pin: AgreedPin): AsyncGenerator<Block> {
+  const options = { members: [...pin.allocations, ...members], isReadOnly: true, maySearch: () => search.isUseful }
+  const fetch = node.content.fetch(search.isUseful ? pin.origins : [], options)
+  let isWhole = true
+  const get: GetBlock = (cid, either) =>
+    fetch(cid, either).catch(() => {
+      either.throwIfAborted()
+      isWhole = search.isUseful = false
+      return LOST
+    })
   const seen = new Set<string>()
   const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
+    if (bytes === LOST) return { output: [], children: [] }
     const links = pin.mode === 'direct' ? [] : linksOf(cid, bytes).filter((link) => !seen.has(keyOf(link.bytes)))
     for (const link of links) seen.add(keyOf(link.bytes))
     return { output: [{ cid, bytes }], children: links.map((link) => ({ cid: link, context: undefined })) }
   }
-  return traverse({ cid: CID.parse(pin.cid), context: undefined }, { get, visit, signal })
+  yield* traverse({ cid: CID.parse(pin.cid), context: undefined }, { get, visit, signal })
+  if (!isWhole) throw new RangeError(`a block of ${pin.cid} is lost`)
 }
 
 function nameOf(cid: CID): string {

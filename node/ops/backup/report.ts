@@ -1,7 +1,8 @@
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { humanSize, list, printable } from '../../base/cli/text.ts'
-import type { Contents } from './archive.ts'
+import { isSealed } from '../../base/storage/key-file.ts'
+import { hasStores, type Contents } from './archive.ts'
 
 export function backupDocument({ header, summary, files, digest }: Contents) {
   return { ...header, secrets: files.key !== undefined, ...summary, digest }
@@ -17,9 +18,17 @@ export function backupText({ header, summary, files }: Contents): string {
     ['mesh', printable(header.meshId)],
     ['state', `log entry ${index}, ${held}${stale ? ', read without a quorum' : ''}`],
     ['chain', `epoch ${header.height}`],
-    ['secrets', files.key === undefined ? 'not included' : 'included: anyone who reads the file can act as this node'],
+    ['key', keyText(files.key?.toString())],
+    ['local data', hasStores({ header, files }) ? 'included' : 'not included'],
     ['content', header.content ? `${blocks}, ${humanSize(summary.blockBytes)}` : 'not included'],
   ])
+}
+
+export function keyText(key: string | undefined): string {
+  if (key === undefined) return 'not included, so a restore needs it from `kairos key export`'
+  return isSealed(key)
+    ? 'included, sealed with its passphrase'
+    : 'included: anyone who reads the file can act as this node'
 }
 
 /** A backup that lacks content which was asked for is still useful, but it is not a success. */

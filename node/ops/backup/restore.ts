@@ -14,8 +14,9 @@ import {
 import type { Paths } from '../../base/config/paths.ts'
 import { writeConfig } from '../../base/config/node-config.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
-import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
+import { ensureDataDirectory, ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { fetchers } from '../../files/external-ipfs/index.ts'
+import { hasStores } from './archive.ts'
 import { commitRestore, stagedOf } from './commit.ts'
 import { withoutPlaces } from './config-file.ts'
 import type { Section } from './frames.ts'
@@ -83,8 +84,8 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const databases = new Map(filled.map(([section, target]) => [section, stagedOf(target)]))
   if (earlier !== undefined && targets.includes(earlier)) databases.set('journal', stagedOf(earlier))
   const blocks = backup.header.content ? paths.blocks : undefined
-  // Only a backup with secrets has the list of foreign blocks.
-  const hasList = databases.has('db') && backup.files.key !== undefined
+  // The list of foreign blocks is local data.
+  const hasList = databases.has('db') && hasStores(backup)
   const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
   await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
   if (databases.has('journal')) await nameJournalOwner(databases.get('journal')!, backup.header)
@@ -100,7 +101,7 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
     cause: 'restore',
     ...(await laterKnowledge(places.cell, identity)),
   })
-  return { targets: [...targets, ...(await stageFiles(paths, identity))], generation: number }
+  return { targets: [...targets, ...(await stageFiles(paths, identity, backup))], generation: number }
 }
 
 function placeEarlierJournal({ place, backup }: RestoreInit): string {
@@ -142,14 +143,19 @@ async function laterKnowledge(
   return later
 }
 
-async function stageFiles(paths: Paths, { files }: Identity): Promise<string[]> {
-  const targets: string[] = []
-  for (const name of ['key', 'certificate', 'genesis'] as const) {
-    if (files[name] === undefined) continue
-    await writeFileDurable(stagedOf(paths[name]), files[name])
-    targets.push(paths[name])
+async function stageFiles(
+  paths: Paths,
+  { files, kind, isOwnDirectory }: Identity,
+  backup: Verified,
+): Promise<string[]> {
+  const staged = new Map(Object.entries(files).map(([name, bytes]) => [paths[name as keyof typeof files], bytes]))
+  if (kind === 'same' && !isOwnDirectory)
+    for (const [name, bytes] of backup.localFiles) staged.set(join(paths.root, name), bytes)
+  for (const [target, bytes] of staged) {
+    await ensureDataDirectory(dirname(target))
+    await writeFileDurable(stagedOf(target), bytes)
   }
-  return targets
+  return [...staged.keys()]
 }
 
 /** A configuration that is there stays. This comes before the commit, because a node reads it before anything else. */

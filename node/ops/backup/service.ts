@@ -8,22 +8,25 @@ import { makeBackup, noteBackup, type LastBackup } from './routes.ts'
 
 const LAST_KEY = 'last'
 const OLD_MS = 7 * 86_400_000
-const COMMAND = 'run kairos backup --secrets --content -o FILE, and keep the file on another machine'
+const COMMAND = 'run kairos backup -o FILE, and keep the file on another machine'
+
+const isWhole = (backup?: LastBackup): boolean => backup?.secrets === true && backup.content
 
 export function create(node: NodeContext): RunningFeature<Backups> {
   const store = node.store('backup')
   let last: LastBackup | undefined
-  const gauge = node.metrics.gauge('kairos_backup_last_timestamp_seconds', 'When the last backup was made; 0 if never')
+  const gauge = node.metrics.gauge('kairos_backup_last_timestamp_seconds', 'When the last whole backup was made, or 0')
   node.metrics.beforeScrape(() => gauge.set(last === undefined ? 0 : Date.parse(last.created) / 1000))
   return {
-    provides: { hasSecretsSince: (timeMs) => last?.secrets === true && Date.parse(last.created) >= timeMs },
+    provides: { hasWholeSince: (timeMs) => last !== undefined && Date.parse(last.created) >= timeMs },
     async start() {
       const stored = await store.get(LAST_KEY)
-      last = stored && JSON.parse(Buffer.from(stored).toString())
+      last = [stored && JSON.parse(Buffer.from(stored).toString())].find(isWhole)
     },
     handlers: [
       serve(makeBackup, async ({ params, signal }) => (await import('./make.ts')).backupOf(node, params, signal)),
       serve(noteBackup, async ({ params }) => {
+        if (!isWhole(params)) return params
         await store.put(LAST_KEY, Buffer.from(JSON.stringify(params)))
         return (last = params)
       }),
@@ -34,9 +37,8 @@ export function create(node: NodeContext): RunningFeature<Backups> {
 
 /** A missing backup is a risk and not a fault, so the finding is at most advice. */
 export function backupFinding(last: LastBackup | undefined, now: number): Finding {
-  if (last === undefined) return advice('backup', 'no backup has been made on this node', COMMAND, 'make a backup')
+  if (last === undefined) return advice('backup', 'this node has made no whole backup', COMMAND, 'make a backup')
   const ageMs = Math.max(0, now - Date.parse(last.created))
-  const lacks = [...(last.secrets ? [] : ['secrets']), ...(last.content ? [] : ['content'])].join(' and ')
-  const message = `the last backup was made ${humanDuration(Math.round(ageMs / 1000))} ago${lacks && `, without ${lacks}`}`
+  const message = `the last whole backup was made ${humanDuration(Math.round(ageMs / 1000))} ago`
   return ageMs > OLD_MS ? advice('backup', message, COMMAND, 'make a new backup') : good('backup', message)
 }

@@ -10,9 +10,10 @@ import {
 import { meshIdOf, parseGenesis, type Genesis } from '../../../protocols/admission/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { streamInput } from '../../base/system/owner.ts'
-import { parseNodeKey } from '../../base/storage/key-file.ts'
+import { parseSeal } from '../../base/sealing/seal-file.ts'
+import { isSealed, parseNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
-import { damaged, type Row } from './frames.ts'
+import { damaged, type Frame } from './frames.ts'
 
 /** The most bytes of the agreed state that are built in memory at a time. */
 const MEMORY_BYTES = 8_388_608
@@ -26,24 +27,37 @@ export interface Verified extends Contents {
   tree: Tree
 }
 
+type Store = (subtrees: TreeNode[]) => Promise<void>
+
+/** Reads all of {@link verifiedFrames}. @param onFrame - sees each frame, which is not verified before the call returns */
+export async function verifyBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  store?: Store,
+  onFrame?: (frame: Frame) => void,
+): Promise<Verified> {
+  for (const frames = verifiedFrames(chunks, store); ;) {
+    const next = await frames.next()
+    if (next.done === true) return next.value
+    onFrame?.(next.value)
+  }
+}
+
 /**
  * Checks the checksums and the signature, builds the agreed state and compares its hash with that of the header.
  *
  * @param store - moves finished parts of a large state out of memory; without it, only their hashes are kept
- * @param onRow - sees each row of the main database, which is not verified before the call returns
  * @throws {CodedError} E_BACKUP_DAMAGED; E_DATA_VERSION or E_STATE_FORMAT for a backup of a newer release
  */
-export async function verifyBackup(
+export async function* verifiedFrames(
   chunks: AsyncIterable<Uint8Array>,
-  store?: (subtrees: TreeNode[]) => Promise<void>,
-  onRow?: (row: Row) => void,
-): Promise<Verified> {
+  store?: Store,
+): AsyncGenerator<Frame, Verified> {
   const reader = new ArchiveReader()
   const builder = new TreeBuilder()
   const format: TreeEntry[] = []
   let bytes = 0
   for await (const { section, rows } of reader.frames(chunks)) {
-    if (section === 'db') for (const row of rows) onRow?.(row)
+    yield { section, rows }
     if (section !== 'state') continue
     for (const row of rows) {
       // The values are copied, so that the tree does not hold on to the frames.
@@ -63,9 +77,13 @@ export async function verifyBackup(
   stateOf(fromSorted(format))
   const genesis = inspected(() => parseGenesis(JSON.parse(String(files.genesis))))
   if (meshIdOf(genesis) !== header.meshId) throw damaged('its genesis is that of another mesh')
-  const key = files.key && inspected(() => parseNodeKey(String(files.key), 'the backup'))
-  if (key !== undefined && key.publicKey.toString() !== header.peerId) throw damaged('its key is that of another node')
+  if (files.key !== undefined && inspected(() => peerIdIn(String(files.key))) !== header.peerId)
+    throw damaged('its key is that of another node')
   return { ...reader.contents, genesis, tree }
+}
+
+function peerIdIn(key: string): string {
+  return isSealed(key) ? parseSeal(key, 'the backup').peerId : parseNodeKey(key, 'the backup').publicKey.toString()
 }
 
 /** @throws {CodedError} E_INVALID_INPUT when the file cannot be read */

@@ -35,9 +35,11 @@ async function read({ flags, env, signal }: Io, file: string) {
     const { header, genesis, tree, files } = await verifyBackup(
       chunksOfFile(file, signal),
       (subtrees) => scratch.store(subtrees),
-      ([name, value]) => {
-        const text = Buffer.from(name).toString()
-        if (text.startsWith(NETWORK_ROWS)) network.set(text.slice(NETWORK_ROWS.length), Uint8Array.from(value))
+      ({ section, rows }) => {
+        for (const [name, value] of section === 'db' ? rows : []) {
+          const text = Buffer.from(name).toString()
+          if (text.startsWith(NETWORK_ROWS)) network.set(text.slice(NETWORK_ROWS.length), Uint8Array.from(value))
+        }
       },
     )
     const peers = new PeerMemory({ get: async (name) => network.get(String(name)), put: async () => undefined })

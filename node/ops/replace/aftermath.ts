@@ -134,7 +134,7 @@ export class Aftermath {
       const remedy = suggest`give it one with ${command('member always-on', [nameOf(peerId)])}, or run ${command('leave', [], { if: 'chosen' })}`
       return [remind(`this node has not taken over from ${nameOf(note.old)}, so it has no vote`, remedy)]
     }
-    if (!revocationOf(tree, note.old) || node.ifRunning(backup)?.hasSecretsSince(note.time) !== false) return []
+    if (!revocationOf(tree, note.old) || node.ifRunning(backup)?.hasWholeSince(note.time) !== false) return []
     const { withheld = [] } = note
     const lost = remind(
       `these signals have not moved here: ${someOf(withheld)}`,
@@ -145,7 +145,7 @@ export class Aftermath {
       ...(note.hasJournals === false ? [remind(...UNMOVED_JOURNALS)] : []),
       remind(
         'the backups of the old machine hold a revoked key',
-        suggest`make a new one with ${command('backup', ['--secrets', '--content', '-o', 'FILE'], { if: 'chosen' })}`,
+        suggest`make a new one with ${command('backup', ['-o', 'FILE'], { if: 'chosen' })}`,
       ),
     ]
   }

@@ -1,7 +1,7 @@
 import { counted, printable, shellWord, someOf } from '../../base/cli/text.ts'
 import type { CancelDocument, Losses, ReplaceDocument, ReplacementRow } from './routes.ts'
 
-export const BACKUP_COMMAND = 'kairos backup --secrets --content -o FILE'
+export const BACKUP_COMMAND = 'kairos backup -o FILE'
 
 const shortId = (id: string): string => id.slice(0, 12)
 

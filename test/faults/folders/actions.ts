@@ -298,7 +298,7 @@ export const EXCLUSIVE: Record<string, Action> = {
     world.alone('desk', async () => {
       const backup = world.path(world.newName('backup'))
       await transfer(world, dice, device)
-      await world.archive('desk', ['backup', '--secrets', '--content', '-o', backup])
+      await world.archive('desk', ['backup', '-o', backup])
       await during(world, dice, device, `folder status ${world.folder}`)
       await world.kill('desk')
       world.wasRolledBack = world.oracle.hasLostHistory = world.oracle.mayRepeatThePast = true

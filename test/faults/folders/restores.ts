@@ -56,8 +56,8 @@ async function fromBackup(world: World, dice: Dice, node: string, flags: string[
   world.wasRolledBack ||= node === 'desk'
   await world.insist(node, ['key', 'export', '-o', key])
   rmSync(world.path(node), { recursive: true })
-  world.hasLostBlocks ||= !flags.includes('--content')
-  await world.archive(node, ['restore', backup, ...(flags.includes('--secrets') ? [] : ['--key', key])])
+  world.hasLostBlocks ||= flags.includes('--no-content')
+  await world.archive(node, ['restore', backup, ...(flags.includes('--no-secrets') ? ['--key', key] : [])])
   await world.start(node)
 }
 
@@ -93,12 +93,19 @@ async function isWhole(world: World): Promise<boolean> {
 
 export const RESTORES: Record<string, Action> = {
   async 'restore the home cell without content'(world, dice, device) {
-    await world.alone('desk', () => fromBackup(world, dice, 'desk', ['--secrets']))
+    await world.alone('desk', () => fromBackup(world, dice, 'desk', ['--no-content']))
     if (!(await isWhole(world))) await EXCLUSIVE['begin a new folder']!(world, dice, device)
   },
   'restore the home cell without secrets': (world, dice) =>
-    world.alone('desk', () => fromBackup(world, dice, 'desk', ['--content'])),
+    world.alone('desk', () => fromBackup(world, dice, 'desk', ['--no-secrets'])),
   'restore the host': (world, dice) =>
-    world.alone('friend', () => fromBackup(world, dice, 'friend', dice.pick([['--secrets'], ['--content'], []])!)),
+    world.alone('friend', () =>
+      fromBackup(
+        world,
+        dice,
+        'friend',
+        dice.pick([['--no-content'], ['--no-secrets'], ['--no-content', '--no-secrets']])!,
+      ),
+    ),
   'restore a copy of a device': (world, dice, device) => world.alone(device, () => fromCopy(world, dice, device)),
 }

@@ -393,7 +393,7 @@ const OPERATIONS: Record<string, Data> = {
   tasks: answers('task ls', /coherence history/),
   stable: answers('stable check', /The mesh is/),
   backup: {
-    use: (cell) => cell.did(`backup --secrets -o ${cell.newPath()}`),
+    use: (cell) => cell.did(`backup -o ${cell.newPath()}${cell.has.content ? '' : ' --no-content'}`),
   },
 }
 

@@ -100,7 +100,7 @@ export class DamagedCell {
     }
     const last = await this.#pin(`the last write before accident ${this.#cases}`)
     await rm(this.#backup, { force: true })
-    await this.#did('backup', '--secrets', '-o', this.#backup)
+    await this.#did('backup', '-o', this.#backup)
     await this.#mesh.end(this.#victim)
     const config = await readFile(this.#path('config.yaml'))
     const files = await this.#filesOf(kind)

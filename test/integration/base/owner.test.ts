@@ -34,7 +34,7 @@ describe('commands that root types for the node of another user', () => {
     await stage.did('a', ['config', 'set', 'logging.level', 'warn'])
     const node = await stage.runApart('a')
     const backup = stage.path('backup')
-    await stage.did('a', ['backup', '--secrets', '-o', backup])
+    await stage.did('a', ['backup', '-o', backup])
     await node.stop('SIGKILL')
     await stage.did('a', ['cell', 'recover', '--yes'])
     writeFileSync(stage.path('passphrase'), 'a long and secret phrase', { mode: 0o600 })

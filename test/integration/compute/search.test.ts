@@ -137,7 +137,7 @@ describe('search on a node', () => {
     expect(await found('kingfisher', '--token', await token('own', 'folder.read:diary'))).to.have.length(1)
     const others = await token('others', 'folder.read:work', 'content.read', 'pin.read', 'journal.read')
     expect(await found('kingfisher may.txt', '--within', 'folder:diary', '--token', others)).to.deep.equal([])
-    await did('backup', '--secrets', '--content', '-o', path('whole.backup'))
+    await did('backup', '-o', path('whole.backup'))
     expect(readFileSync(path('whole.backup')).includes('kingfisher')).to.equal(false)
     expect(filesWith('kingfisher')).to.deep.equal(filesWith('kingfisher', 'folders')).and.have.length(1)
 

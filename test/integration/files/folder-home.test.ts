@@ -135,7 +135,7 @@ describe('the home cell of a folder, with three full nodes and a light device', 
   it('has the history in its backup, and deletes no later file after a restore', async () => {
     await synced(3)
     // The first version shares its pin with the block that was lost above, and must be in the backup all the same.
-    const { stderr } = await run('a', 'backup', '--secrets', '--content', '-o', path('a.backup'))
+    const { stderr } = await run('a', 'backup', '-o', path('a.backup'))
     assert.match(stderr, /lacks content/)
     await writeFile(path('Notes', 'later'), 'after the backup')
     const lost = await synced(3)

@@ -69,7 +69,7 @@ describe('a link to one file', function () {
     const foreign = (await ask(other, 0)).body.subarray(pieces[0][2])
     assert.throws(() => open(foreign, pieces[0][0]))
     assert.match(await did('links', 'photos'), RegExp(`desk .* note\n.* desk .* 2025/${PLANTED}`))
-    await cell.stage.did('b', ['backup', '-o', cell.stage.path('backup'), '--secrets', '--content'])
+    await cell.stage.did('b', ['backup', '-o', cell.stage.path('backup')])
     const backup = await readFile(cell.stage.path('backup'))
     assert.ok(!backup.includes(PLANTED) && !backup.includes(url.slice(-43)))
 

@@ -33,7 +33,7 @@ describe('a private folder on a full node that is restored from a backup', funct
     await did('folder', 'add', stage.path('notes'))
     const { version } = await status()
     const revoked = await link()
-    await did('backup', '-o', stage.path('backup'), '--secrets', '--content')
+    await did('backup', '-o', stage.path('backup'))
     assert.ok(!(await readFile(stage.path('backup'))).includes('planted'))
     await did('folder', 'unlink', 'notes', revoked.href)
     await writeFile(stage.path('notes', 'later'), 'after the backup')

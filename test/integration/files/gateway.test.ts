@@ -399,7 +399,7 @@ describe('the gateway of a cell', () => {
     const secret = { cid: CID.parse(await add('behind a restored block', '--pin')) }
     const foreign = await directory({ secret })
     await add(foreign.bytes, '--pin')
-    await did('backup', '--content', '-o', stage.path('one.backup'))
+    await did('backup', '--no-secrets', '-o', stage.path('one.backup'))
     await stage.did('restored', ['restore', stage.path('one.backup')])
     const at = await freePort()
     const node = await stage.run('restored', { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_GATEWAY_PORT: String(at) })

@@ -146,7 +146,7 @@ describe('copies at another operator, while the chain is halted', () => {
 
   it('are sent again to a host that was restored from an earlier backup', async () => {
     const backup = mesh.stage.path('backup')
-    await did('beta', 'backup', '-o', backup, '--secrets')
+    await did('beta', 'backup', '-o', backup, '--no-content')
     const [before, cid] = [await usedBytes(), await added(randomBytes(1000))]
     await did('alpha', 'pin', 'add', cid, '--with', 'beta', '--wait')
     await mesh.end('beta')

@@ -15,7 +15,7 @@ describe('kairos recover while the leader runs', function () {
     await mesh.found('desk')
     await mesh.join('laptop', 'desk', '--sleeps')
     await mesh.succeeds('laptop', 'kv', 'set', 'kept', 'precious')
-    await mesh.did('laptop', 'backup', '--secrets', '-o', backup)
+    await mesh.did('laptop', 'backup', '-o', backup)
   })
   after(() => mesh.close())
 

@@ -57,7 +57,7 @@ describe('a member that returns to its cell', function () {
     await mesh.found('desk')
     await mesh.join('early', 'desk', '--sleeps')
     await mesh.succeeds('desk', 'member', 'label', 'early', 'domain=attic')
-    await mesh.did('desk', 'backup', '--secrets', '-o', mesh.stage.path('backup'))
+    await mesh.did('desk', 'backup', '-o', mesh.stage.path('backup'))
     await mesh.join('laptop', 'desk', '--sleeps')
     await mesh.join('sensor', 'desk', '--role', 'light')
     await mesh.succeeds('laptop', 'kv', 'set', 'key', '1')

@@ -1,7 +1,13 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { cp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { once } from 'node:events'
+import { createReadStream, existsSync } from 'node:fs'
+import { cp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { pipeline } from 'node:stream/promises'
+import { parseNodeKey } from '../../../node/base/storage/key-file.ts'
+import { ArchiveReader } from '../../../node/ops/backup/archive.ts'
+import { encodeFrames } from '../../../node/ops/backup/frames.ts'
 import { backupFinding } from '../../../node/ops/backup/service.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import type { NodeHere } from '../../helpers/here.ts'
@@ -9,11 +15,14 @@ import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 
 const TEXT = randomBytes(400_000).toString('hex')
+const TRUST = JSON.stringify({ digest: 'ab'.repeat(32), version: 1 })
 
 describe('backup and restore', () => {
   let stage: Stage
   let one: { peerId: string; meshId: string; cid: string; later: string; ipns: string; ticket: string }
   let findings: string[]
+  let said: string
+  let afar: string
   let running: NodeHere | undefined
   const file = (name: string) => stage.path(`${name}.backup`)
   const add = async (node: string, input: string) =>
@@ -39,9 +48,23 @@ describe('backup and restore', () => {
     const [ipns, ticket] = [await publish('one'), (await stage.did('one', ['invite', '-q'])).trim()]
     await eventually('there is an epoch', async () => Number(await height('one')) > 0)
     findings = [await doctor()]
-    await stage.did('one', ['backup', '-o', file('plain')])
-    await stage.did('one', ['backup', '--content', '-o', file('content')])
-    await stage.did('one', ['backup', '--secrets', '--content', '-o', file('full')])
+    await stage.did('one', ['backup', '--no-secrets', '--no-content', '-o', file('plain')])
+    await stage.did('one', ['backup', '--no-secrets', '-o', file('content')])
+    await stage.did('one', ['backup', '--no-content', '-o', file('empty')])
+    await stage.did('one', ['backup', '--stale', '-o', file('unconfirmed')])
+    findings.push(await doctor())
+    await mkdir(stage.path('one', 'update'))
+    await writeFile(stage.path('one', 'update', 'trust.json'), TRUST)
+    said = await stage.did('one', ['backup', '-o', file('full')])
+    await stage.did('one', ['backup', '--no-content', '-o', file('later')])
+    const [url, token] = await Promise.all(
+      ['api', 'api.token'].map((name) => readFile(stage.path('one', name), 'utf8')),
+    )
+    const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json' }
+    const served = await fetch(`${url.trim()}/api/v1/backup`, { method: 'POST', headers, body: '{}' })
+    await writeFile(file('served'), await served.bytes())
+    afar = (await stage.kairos('afar', ['backup', '-o', file('afar'), '--api', url.trim(), '--token', token.trim()]))
+      .stderr
     findings.push(await doctor())
     await stage.did('one', ['key', 'export', '-o', file('key')])
     one = { peerId, meshId, cid, ipns, ticket, later: await add('one', 'after the backup') }
@@ -61,16 +84,37 @@ describe('backup and restore', () => {
       .and.not.contain(one.later)
   }
 
-  it('doctor advises a backup until a backup is made, with exit code 0', () => {
-    expect(findings[0]).to.match(/^note.*no backup/)
-    expect(findings[1]).to.match(/^ok.*the last backup was made .* ago$/)
-    const last = { created: new Date(0).toISOString(), secrets: false, content: true }
+  it('doctor advises a backup until a whole one is made, with exit code 0', () => {
+    for (const finding of findings.slice(0, 2)) expect(finding).to.match(/^note.*no whole backup/)
+    expect(findings[2]).to.match(/^ok.*the last whole backup was made .* ago$/)
+    const last = { created: new Date(0).toISOString(), secrets: true, content: true }
     const old = backupFinding(last, 8 * 86_400_000)
     expect(old).to.include({ ok: true }).and.have.property('remedy')
-    expect(old.message).to.contain('without secrets')
   })
 
-  it('has the key only with --secrets, and only its owner can read it', async () => {
+  it('comes from the API with all but the key, and fails on another machine unless the key is left out', async () => {
+    const verified = await stage.json('nobody', ['backup', 'verify', file('served')])
+    expect(verified).to.include({ secrets: false, stores: true, content: true })
+    expect(afar).to.contain('E_KEY_MISSING').and.contain('--no-secrets')
+    expect(existsSync(file('afar'))).to.equal(false)
+  })
+
+  it('is not written if its state differs from its header', async () => {
+    const key = parseNodeKey(await readFile(file('key'), 'utf8'), 'the key')
+    async function* lackingRows() {
+      for await (const { section, rows } of new ArchiveReader().frames(createReadStream(file('plain'))))
+        yield { section, rows: section === 'state' ? rows.slice(1) : rows }
+    }
+    const server = createServer((_, answer) => void pipeline(encodeFrames(lackingRows(), key), answer).catch(() => {}))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const api = ['--api', `http://127.0.0.1:${server.address().port}`, '--token', 'any']
+    const { stderr } = await stage.kairos('one', ['backup', '-o', file('wrong'), ...api]).finally(() => server.close())
+    expect(stderr).to.contain('does not match the hash in its header')
+    expect(existsSync(file('wrong'))).to.equal(false)
+  })
+
+  it('has the key and says so, and only its owner can read it', async () => {
+    expect(said).to.match(/^key: +included: anyone who reads the file can act as this node$/m)
     const key = (await readFile(file('key'), 'utf8')).trim().split('\n').at(-1)!
     expect((await readFile(file('content'))).includes(key)).to.equal(false)
     expect((await readFile(file('full'))).includes(key)).to.equal(true)
@@ -82,6 +126,7 @@ describe('backup and restore', () => {
   it('restores the same node into an empty directory, with content, names, keys and epochs', async () => {
     const restored = await stage.json('two', ['restore', file('full')])
     expect(restored).to.include({ peerId: one.peerId, meshId: one.meshId, generation: 1, isNewMesh: false })
+    expect(await readFile(stage.path('two', 'update', 'trust.json'), 'utf8')).to.equal(TRUST)
     running = await stage.run('two')
     await stage.did('two', ['repo', 'gc'])
     expect(await stage.did('two', ['cat', '@site'])).to.equal(TEXT)
@@ -179,7 +224,7 @@ describe('backup and restore', () => {
     try {
       const only = ['--rmin', '1', '--rmax', '1']
       const added = await cell.stage.did('a', ['add', '-Q', '-', '--pin', '--wait', ...only], { input: TEXT })
-      await cell.stage.did('b', ['backup', '--secrets', '--content', '-o', file('b')])
+      await cell.stage.did('b', ['backup', '-o', file('b')])
       await Promise.all(['a', 'c'].map((name) => cell.end(name)))
       const stale = await cell.stage.json('b', ['backup', '--stale', '-o', file('stale')])
       expect(stale).to.include({ stale: true, pins: 1 })

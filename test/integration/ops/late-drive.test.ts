@@ -65,7 +65,7 @@ describe('a node on drives that are mounted late', () => {
     await stage.did('c', ['init', '--profile', 'test'])
     let node = await stage.run('c')
     const before = await pin('c')
-    await stage.did('c', ['backup', '--content', '-o', stage.path('backup')])
+    await stage.did('c', ['backup', '-o', stage.path('backup')])
     await node.stop()
     await rename(blocks, drive)
     await mkdir(blocks)

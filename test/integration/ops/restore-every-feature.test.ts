@@ -8,8 +8,8 @@ import { Cell } from '../../helpers/restore/cell.ts'
 import { DATA, WITHOUT_DATA } from '../../helpers/restore/features.ts'
 import { Receiver } from '../../helpers/servers/receiver.ts'
 
-const BACKUPS = ['--secrets --content', '--secrets', '--content', '']
-const KINDS = [{ flags: '--content', isKeyGiven: true }, ...BACKUPS.map((flags) => ({ flags, isKeyGiven: false }))]
+const BACKUPS = ['', '--no-content', '--no-secrets', '--no-secrets --no-content']
+const KINDS = [{ flags: '--no-secrets', isKeyGiven: true }, ...BACKUPS.map((flags) => ({ flags, isKeyGiven: false }))]
 
 describe('a cell with the data of every feature', function () {
   this.timeout(240_000)
@@ -60,7 +60,7 @@ describe('a cell with the data of every feature', function () {
 
   it('names the files that its configuration needs and the new machine lacks', async () => {
     await rename(cell.path('site'), cell.path('site-away'))
-    const { stderr } = await mesh.stage.kairos('elsewhere', ['restore', backupOf('--secrets'), '-q'])
+    const { stderr } = await mesh.stage.kairos('elsewhere', ['restore', backupOf(''), '-q'])
     await rename(cell.path('site-away'), cell.path('site'))
     assert.match(
       stderr,
@@ -71,8 +71,8 @@ describe('a cell with the data of every feature', function () {
   for (const { flags, isKeyGiven } of KINDS)
     describe(`is restored from a backup with ${flags || 'no flags'}${isKeyGiven ? ' and an exported key' : ''}`, () => {
       before(async () => {
-        const stores = flags.includes('--secrets')
-        cell.has = { key: stores || isKeyGiven, stores, content: flags.includes('--content') }
+        const stores = !flags.includes('--no-secrets')
+        cell.has = { key: stores || isKeyGiven, stores, content: !flags.includes('--no-content') }
         await rm(cell.path('desk'), { recursive: true })
         for (const name of ['friend', 'docs']) await copy(`${name}-saved`, name)
         const key = isKeyGiven ? ['--key', cell.path('desk.key')] : []

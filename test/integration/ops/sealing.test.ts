@@ -96,6 +96,8 @@ describe('a sealed node key', () => {
     expect((await stage.kairos('one', ['doctor', '--all'])).stdout).to.include('sealed with the TPM')
     const args = ['backup', '--secrets', '-o', stage.path('one.backup')]
     await eventually('a backup', async () => (await stage.kairos('one', args)).code === 0)
+    const plain = await stage.kairos('one', ['backup', '-o', stage.path('plain.backup')])
+    expectRefused(plain, /sealed with a TPM[^]*--secrets[^]*--no-secrets/)
     await sealed.stop()
     await cp(stage.path('one.backup'), stage.path('one', 'nightly'))
     expectRefused(await seal('--tpm', tpm.name), /nightly holds the key unencrypted/, 3)
@@ -146,7 +148,7 @@ describe('a sealed node key', () => {
     await sealWithTpm()
     await copy('before')
     const node = await stage.run('one')
-    const args = ['backup', '-o', stage.path('one.backup')]
+    const args = ['backup', '--no-secrets', '-o', stage.path('one.backup')]
     await eventually('a backup', async () => (await stage.kairos('one', args)).code === 0)
     expectRefused(await stage.refusal('before'), /E_KEY_ROLLBACK/)
     const whileRunning = await readFile(keyFile(), 'utf8')
@@ -193,7 +195,15 @@ describe('a sealed node key', () => {
 
     const node = await stage.runApart('one', [], { env, input })
     expect(await stage.did('one', ['update', 'status'])).to.include('needs a passphrase')
+    const backUp = ['backup', '-o', stage.path('sealed.backup')]
+    expectRefused(await stage.kairos('one', backUp), /no terminal[^]*KAIROS_PASSPHRASE_FILE[^]*--no-secrets/)
+    await eventually('a backup', async () => (await stage.kairos('one', backUp, { env, input })).code === 0)
     await node.stop()
+    const secret = (await readFile(backup, 'utf8')).trim().split('\n').at(-1)!
+    expect((await readFile(stage.path('sealed.backup'))).includes(secret)).to.equal(false)
+    expect(await stage.json('new', ['restore', stage.path('sealed.backup')])).to.include({ isNewMesh: false })
+    expect(await stage.did('new', ['key', 'export'], { env, input })).to.include(secret)
+    expect(await stage.json('new', ['key', 'show'])).to.include({ sealed: 'passphrase' })
     await rm(backup)
     await stage.did('one', ['key', 'unseal'], { env, input })
     await runOnce()

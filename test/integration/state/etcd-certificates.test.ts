@@ -161,7 +161,7 @@ describe('client certificates', () => {
 
   it('come from a new authority after a restore into a new mesh', async () => {
     const { stage } = cell
-    await stage.did('a', ['backup', '-o', stage.path('saved')])
+    await stage.did('a', ['backup', '--no-secrets', '-o', stage.path('saved')])
     await stage.did('new', ['restore', stage.path('saved')])
     await stage.run('new', {
       KAIROS_NETWORK_LISTEN: '/ip4/127.0.0.1/tcp/0',

@@ -204,7 +204,7 @@ describe('capability tokens in a cell', () => {
 
   it('are void after a restore', async () => {
     const token = await create('a', 'saved', ...allow('name.read'))
-    await did('a', 'backup', '--secrets', '-o', cell.stage.path('backup'))
+    await did('a', 'backup', '-o', cell.stage.path('backup'))
     await cell.stage.stopAllBut([])
     await did('restored', 'restore', cell.stage.path('backup'))
     await cell.stage.run('restored')

@@ -5,7 +5,7 @@ export const CASES: Cases = {
   'backup verify': { args: async (s) => [await s.saved('backup')], says: /cell/, has: 'digest' },
   restore: {
     async args(s) {
-      const file = await s.saved('backup', '--secrets')
+      const file = await s.saved('backup')
       s.node = s.name()
       return [file]
     },

@@ -39,6 +39,8 @@ export interface FetchOptions {
   isRemote?: boolean
   /** The caller only passes the bytes on, so it gets a fetched block even if the disk cannot store it. */
   isReadOnly?: boolean
+  /** While this is false, only the holders are asked. Such a fetch joins no other, which may be searching. */
+  maySearch?: () => boolean
   /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
   /** Called while a block takes long although its holder is sending, as on a slow or limited line. */
@@ -92,12 +94,13 @@ export class Fetcher {
   /** Returns a block getter for one operation. It remembers who holds the blocks, and stores what it fetches. */
   operation(options: FetchOptions = {}): GetBlock {
     const operation = new Operation(this.#facts, options)
+    const suffix = options.maySearch === undefined ? '' : ' apart'
     const get: GetBlock = async (cid, signal) => {
       signal.throwIfAborted()
       const local = options.isRemote === true ? undefined : await this.#local(cid)
       if (local !== undefined) return local
       let isJoining = true
-      const { bytes, refusal } = await this.#fetches.run(keyOf(cid.bytes), signal, (shared) => {
+      const { bytes, refusal } = await this.#fetches.run(keyOf(cid.bytes) + suffix, signal, (shared) => {
         isJoining = false
         return this.#remote(cid, operation, shared)
       })
@@ -167,6 +170,7 @@ export class Fetcher {
     signal: AbortSignal,
     onRefused: (error: unknown) => void,
   ): Promise<Uint8Array> {
+    if (operation.maySearch?.() === false) throw this.#notFound(cid, operation)
     const timeout = AbortSignal.timeout(this.#timeoutMs)
     const arrived = new AbortController()
     const onStored = (): void => arrived.abort()
@@ -212,6 +216,7 @@ class Operation {
   readonly holders: Holders
   readonly stored = new WeakSet<Uint8Array>()
   readonly onBusy: FetchOptions['onBusy']
+  readonly maySearch: FetchOptions['maySearch']
   readonly #options: FetchOptions
   #problem: FetchProblem | undefined
   #lastBlockMs: number | undefined
@@ -219,6 +224,7 @@ class Operation {
   constructor(facts: HolderFacts, options: FetchOptions) {
     this.#options = options
     this.onBusy = options.onBusy
+    this.maySearch = options.maySearch
     this.holders = new Holders(facts, options.holders)
   }
 

@@ -72,7 +72,7 @@ async function singleCopies({ pins }: NodeContext, tree: Tree): Promise<loss.Sin
   const { onlyHere, isPartial } = await pins!.census!()
   const remedy =
     seats(tree).length > 1
-      ? '`kairos pin status CID` shows the other holders. Ask for more copies with `kairos pin add CID --rmin 2`, or keep a backup with `--content`.'
-      : 'Add a full node, or keep a backup with the content: `kairos backup --secrets --content -o FILE`.'
+      ? '`kairos pin status CID` shows the other holders. Ask for more copies with `kairos pin add CID --rmin 2`, or keep a backup.'
+      : 'Add a full node, or keep a backup from `kairos backup -o FILE`.'
   return { count: onlyHere.length, example: onlyHere[0], isPartial, remedy }
 }

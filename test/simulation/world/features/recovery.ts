@@ -254,8 +254,7 @@ export function createFeature(world: World): Feature {
         async run(node) {
           const file = join(world.system.root, world.numbered('backup'))
           const backup = { file, of: node, receipts: world.ledger.visibleAt(node) }
-          if ((await world.type(node, `backup --secrets --content -o ${file} --timeout 60s`)).ok)
-            node.cell.backups.push(backup)
+          if ((await world.type(node, `backup -o ${file} --timeout 60s`)).ok) node.cell.backups.push(backup)
         },
       },
       '{node} is taken back to its backup': {
