@@ -14,10 +14,14 @@ describe('whole meshes, for long', function () {
 
   for (const nodes of [4, 7, 10]) {
     it(`of ${nodes} keep every invariant in ${SCHEDULES} schedules`, async () => {
+      const all: string[] = []
       for (const seed of laterSeeds(SCHEDULES)) {
-        const { violation } = await simulateMesh({ ...OPTIONS, nodes, seed })
+        const { violation, reached } = await simulateMesh({ ...OPTIONS, nodes, seed })
         expect(violation, replayOf({ ...OPTIONS, nodes, seed })).to.equal(undefined)
+        all.push(...reached)
       }
+      for (const what of ['summaries', 'mesh', 'frequency', 'dissent', 'clocks'])
+        expect(all.filter((one) => one === what).length, what).to.be.above(SCHEDULES / 4)
     })
 
     it(`of ${nodes} fork in one of ${FORK_WITHIN} schedules with one more at fault than may be`, async () => {

@@ -9,6 +9,7 @@ import {
   voteBody,
   type MeshState,
 } from '../../../consensus/chain/index.ts'
+import { isSummary } from '../../../consensus/chain/summaries/summary.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import type { CommitCertificate } from '../../../consensus/bft/index.ts'
 import { decodeMessage } from '../../../wasm/bft/messages.ts'
@@ -38,6 +39,8 @@ export class MeshObserver {
   top = 0
   contradictions = 0
   lies = 0
+  /** What the final epochs have had. A simulation that never gets to a rule says nothing about it. */
+  readonly reached = new Set<string>()
   readonly #keys: Keys
   readonly #faulty: ReadonlySet<number>
   /** by height: the value that is final, and the state after it */
@@ -192,6 +195,16 @@ export class MeshObserver {
     const block = bytes === undefined ? 'none' : openBlock(bytes)
     const code = typeof block === 'string' ? block : checkBlock(before, block, this.#keys.ports)
     if (code !== undefined) this.report('every final epoch is valid', `${code} at height ${before.height + 1}`)
+    if (typeof block === 'string') return
+    const { reference, frequency, dissent, clocks } = block.header
+    const found = {
+      summaries: block.reports.some(isSummary),
+      mesh: reference?.used === 'mesh',
+      frequency,
+      dissent,
+      clocks,
+    }
+    for (const [what, isFound] of Object.entries(found)) if (isFound) this.reached.add(what)
   }
 
   #name(key: Uint8Array): string {

@@ -23,6 +23,7 @@ export interface MeshOutcome {
   readonly healedMs: number
   readonly contradictions: number
   readonly lies: number
+  readonly reached: ReadonlySet<string>
   readonly lines: readonly string[]
 }
 
@@ -146,6 +147,7 @@ export class MeshSchedule {
       healedMs: this.#healedMs,
       contradictions: observer.contradictions,
       lies: observer.lies,
+      reached: observer.reached,
       lines: verbose ? [...trace.lines, ...ends] : [],
     }
   }
