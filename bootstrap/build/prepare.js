@@ -2,19 +2,14 @@
 // it in a folder that it installs elsewhere, the clone of a git dependency above all, and then packs that
 // without `prepack`: the installed package starts from its build, so the build is made here.
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { existsSync, realpathSync } from 'node:fs'
+import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { deleteUnread, writeIgnoreFiles } from './slim.js'
 import { linkLibraryToSources } from './source-library.js'
 
 const root = realpathSync(fileURLToPath(new URL('../..', import.meta.url)))
 const { npm_config_local_prefix: installing = root, npm_command: command, _PACOTE_NO_PREPARE_: isClone } = process.env
-
-// An interrupted `npm pack` of 0.6.0 has left files of the libraries here.
-const aside = join(root, 'node_modules/.unpacked')
-if (existsSync(aside)) cpSync(aside, root, { recursive: true, force: false })
-rmSync(aside, { recursive: true, force: true })
 
 if (realpathSync(installing) !== root) build()
 else if (command === 'pack' || command === 'publish') writeIgnoreFiles(root)

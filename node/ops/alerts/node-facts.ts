@@ -18,7 +18,7 @@ const OF_SETUP = new Set([
   'drained member',
   'hosting',
   'pin repair',
-  'chain upgrade',
+  'chain rules',
   'reference',
   'reports',
   'successor',
