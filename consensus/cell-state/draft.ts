@@ -69,9 +69,11 @@ export class Draft {
 
   /** Writes a value, or deletes the key for `null`, unless that grows a node beyond `maxNodeBytes`. */
   tryWrite(key: string, value: Uint8Array | null): boolean {
-    this.#requireNodes()
+    // A value of the same size grows no node, so the revocation of a token need not wait for a fold.
+    const isSameSize = value !== null && key !== DIVIDER && get(this.tree, key)?.byteLength === value.byteLength
+    if (!isSameSize) this.#requireNodes()
     const tree = value === null ? del(this.tree, key) : set(this.tree, key, value)
-    const bytes = largestNodeOnPath(tree, key)
+    const bytes = isSameSize ? 0 : largestNodeOnPath(tree, key)
     if (bytes > this.maxNodeBytes && bytes > largestNodeOnPath(this.tree, key)) {
       this.hasOverflowed = true
       return false

@@ -59,7 +59,7 @@ const accessPrefixes = new Set([KEY.revocation('')])
 
 /**
  * Tells whether a record of the state can take access away. The log stores its commit index lazily, so a node that restarts
- * without a quorum knows only its checkpoint. The driver must therefore store such a record before it answers the command.
+ * without a quorum may not know its last entries as committed. It therefore stores the index before it answers such a command.
  */
 export function decidesAccess(key: string): boolean {
   for (const prefix of accessPrefixes) if (key.startsWith(prefix)) return true

@@ -70,6 +70,10 @@ export class Cell {
     return cell
   }
 
+  get id(): number {
+    return this.#init.id
+  }
+
   /** A learner starts no election, so its status names a leader for however long that leader has been silent. */
   get isLeaderSilent(): boolean {
     return this.status.role !== 'leader' && this.#silentTicks > SILENT_ELECTIONS * this.#options.electionTicks

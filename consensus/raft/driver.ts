@@ -300,6 +300,15 @@ export class Driver {
       .catch((cause: unknown) => this.#fail(cause))
   }
 
+  readonly #storeCommit = async (): Promise<void> => {
+    const earlier = this.#writing
+    this.#writes.pushCommit()
+    this.#flush()
+    // The end of an earlier write starts the next one.
+    await earlier
+    await this.#writing
+  }
+
   #flushed({ number, messages, install, own }: Flush): void {
     for (const message of messages) this.#send(message)
     if (install !== undefined) {
@@ -325,7 +334,7 @@ export class Driver {
     if (this.#state !== 'running' || this.#isTurnHeld || !this.#applying.isReady) return
     const start = this.#starts
     this.#turning = this.#applying
-      .turn(this.#init.machine)
+      .turn(this.#init.machine, this.#storeCommit)
       .then(({ applied, term }) => {
         if (this.#state === 'running' && start === this.#starts) this.#afterApply(applied, term)
       })

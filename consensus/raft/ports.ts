@@ -62,8 +62,13 @@ export interface StateMachine {
    * Applies committed entries in order and exactly once, atomically with the new applied index.
    *
    * @param configured - the configuration that results from each `change` entry, by index
+   * @param storeCommit - makes the log's commit index durable, so that a restart without a quorum applies these entries again
    */
-  apply(entries: readonly CommittedEntry[], configured: ReadonlyMap<number, Configuration>): Promise<readonly Applied[]>
+  apply(
+    entries: readonly CommittedEntry[],
+    configured: ReadonlyMap<number, Configuration>,
+    storeCommit?: () => Promise<void>,
+  ): Promise<readonly Applied[]>
   /** Writes the state at `applied` as synced blocks under one root. Equal states must have equal roots. */
   snapshot(): Promise<{ readonly index: number; readonly root: Uint8Array }>
   /** Replaces the state with a leader's snapshot. The caller must have fetched and synced its blocks. */

@@ -35,6 +35,7 @@ export class WriteQueue {
   /** The index of the newest snapshot so far. An older local snapshot is ignored. */
   #newest: number
   #messages: OutMessage[] = []
+  #isCommitDue = false
   #durable: Pick<HardState, 'term' | 'vote'>
 
   constructor({ hardState, snapshot }: Pick<LogStart, 'hardState' | 'snapshot'>) {
@@ -43,7 +44,7 @@ export class WriteQueue {
   }
 
   get isEmpty(): boolean {
-    return this.#number === 0 && this.#own === undefined
+    return this.#number === 0 && this.#own === undefined && !this.#isCommitDue
   }
 
   push(ready: Ready): void {
@@ -71,6 +72,11 @@ export class WriteQueue {
     this.#own = meta
   }
 
+  /** Has the next flush write the commit index, even if nothing else has changed. */
+  pushCommit(): void {
+    this.#isCommitDue = this.#hardState !== undefined
+  }
+
   /** Empties the queue into one flush. */
   take(): Flush {
     const flush = {
@@ -81,6 +87,7 @@ export class WriteQueue {
       own: this.#own,
     }
     if (flush.write !== undefined) this.#hardState = undefined
+    this.#isCommitDue = false
     this.#number = 0
     this.#entries = []
     this.#install = undefined
@@ -89,12 +96,12 @@ export class WriteQueue {
     return flush
   }
 
-  // Raft tolerates losing the commit index in a crash, so it is written only together with other changes.
+  // Raft tolerates losing the commit index in a crash, so it is written only with other changes, or on request.
   #write(): LogWrite | undefined {
     const { term, vote } = this.#hardState ?? this.#durable
     const isVoteNew = term !== this.#durable.term || vote !== this.#durable.vote
     const snapshot = this.#install ?? this.#own
-    if (this.#entries.length === 0 && snapshot === undefined && !isVoteNew) return undefined
+    if (this.#entries.length === 0 && snapshot === undefined && !isVoteNew && !this.#isCommitDue) return undefined
     this.#durable = { term, vote }
     return { entries: this.#entries, hardState: this.#hardState, snapshot }
   }
@@ -138,12 +145,16 @@ export class ApplyQueue {
    *
    * @returns the results, and the term of the last entry
    */
-  async turn(machine: StateMachine): Promise<{ applied: readonly Applied[]; term: number }> {
+  async turn(
+    machine: StateMachine,
+    storeCommit?: () => Promise<void>,
+  ): Promise<{ applied: readonly Applied[]; term: number }> {
     const work = this.#work.shift()!
     this.#busy = true
     try {
       if ('entries' in work) {
-        return { applied: await machine.apply(work.entries, work.configured), term: work.entries.at(-1)!.term }
+        const applied = await machine.apply(work.entries, work.configured, storeCommit)
+        return { applied, term: work.entries.at(-1)!.term }
       }
       await machine.install(work.install)
       return { applied: [], term: work.install.term }

@@ -46,7 +46,11 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
 
   /** The signal is created on first use, because most calls never need it. */
   get signal(): AbortSignal {
-    return (this.#signal ??= withCaller(signalOf(this.outgoing, this.#context.signal, this.caller.ended), this.caller))
+    return (this.#signal ??= withCaller(
+      signalOf(this.outgoing, this.#context.signal, this.caller.ended),
+      this.caller,
+      this.params,
+    ))
   }
 
   readonly header = (name: string): string | undefined => this.outgoing.req.headers[name]?.toString()

@@ -41,7 +41,11 @@ export class LocalCall extends Exchange<Content> implements Call {
     this.#abandoned ??= new AbortController()
     const { controller, signal = controller?.signal } = this.#options
     const sources = [this.#abandoned.signal, this.#stopping, signal, this.caller.ended]
-    return (this.#signal ??= withCaller(anySignal(sources.filter((source) => source !== undefined)), this.caller))
+    return (this.#signal ??= withCaller(
+      anySignal(sources.filter((source) => source !== undefined)),
+      this.caller,
+      this.params,
+    ))
   }
 
   readonly header = (name: string): string | undefined =>

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
-import { lineOfText, nothing, cidPath as path } from '../../base/http/shapes.ts'
+import { lineOfText, nothing, cidPath as path, stale } from '../../base/http/shapes.ts'
 import { gcRow, lsRow, repoStatDocument, statDocument, verifyRow } from './schemas.ts'
 
-const onePath = z.strictObject({ path })
+const onePath = z.strictObject({ path, stale })
 const byteCount = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
 
 export const readContent = defineRoute({
@@ -14,7 +14,7 @@ export const readContent = defineRoute({
   resources: ({ path }) => [path],
   waitsFor: 'a node that has this content',
   summary: 'Returns the contents of a file.',
-  params: z.strictObject({ path, offset: byteCount.exactOptional(), length: byteCount.exactOptional() }),
+  params: z.strictObject({ path, offset: byteCount.exactOptional(), length: byteCount.exactOptional(), stale }),
   answers: { bytes: [BYTES_TYPE] },
 })
 
@@ -33,6 +33,7 @@ export const getContent = defineRoute({
       .regex(/^(?!\.\.?$)[^/\\]+$/, 'give the name of one file or directory')
       .exactOptional()
       .describe('The name of the root in the tar archive; the default is the end of the path'),
+    stale,
   }),
   answers: { bytes: [TAR_TYPE, CAR_TYPE] },
 })
@@ -63,6 +64,7 @@ export const statContent = defineRoute({
       .boolean()
       .exactOptional()
       .describe('Read only the root block; `dagSize` is then what it states, and `blocks` counts it and its links'),
+    stale,
   }),
   answers: { document: statDocument },
 })

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count } from '../../base/http/shapes.ts'
+import { count, staleMark } from '../../base/http/shapes.ts'
 
 const bytes = count.describe('Bytes')
 
@@ -39,6 +39,7 @@ export const statDocument = z
     dagSize: bytes.describe('Includes all linked blocks'),
     blocks: count,
     ...attributes,
+    stale: staleMark,
   })
   .meta({ id: 'StatDocument' })
 export type StatDocument = z.output<typeof statDocument>

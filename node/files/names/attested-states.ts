@@ -6,6 +6,8 @@ import { agreedNames, type Versions } from './commands.ts'
 
 /** A requester may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
 const KEPT = 4
+/** The chain gets this long to attest a change of a name. After that, the version before is no longer proved as current. */
+const ATTESTING_MS = 30_000
 
 /** The states that this node's cell has attested of late: other cells know their roots. */
 export class AttestedStates {
@@ -41,6 +43,16 @@ export class AttestedStates {
     return agreedNames.get(this.#cell.tree, name)?.[0]?.join() === proved?.[0].join()
   }
 
+  /** @throws {CodedError} E_NO_QUORUM, E_NAME_UNPROVEN if the version in that state may have been outdated for long */
+  async requireRecent(name: string, attested: Uint8Array, now: number): Promise<void> {
+    await this.#cell.requireCurrent()
+    const proved = agreedNames.get(this.#treeOf(attested), name) as Versions | undefined
+    if (this.isCurrent(name, proved)) return
+    const later = agreedNames.get(this.#cell.tree, name)?.findLast(([, , time]) => time > (proved?.[0][2] ?? 0))
+    if (later === undefined || now - later[2] > ATTESTING_MS)
+      throw new CodedError('E_NAME_UNPROVEN', `${name} has changed, and no epoch that is known here attests the change`)
+  }
+
   /**
    * @param attested - root of the state, 36 bytes
    * @returns blocks that prove what a name stands for in it, or that it is not there
@@ -52,8 +64,12 @@ export class AttestedStates {
 
   /** Like `prove`, for any key of the state. */
   proveEntry(key: string, attested: Uint8Array): Uint8Array[] {
+    return pathTo(this.#treeOf(attested), key)
+  }
+
+  #treeOf(attested: Uint8Array): Tree {
     const state = this.#kept.findLast(({ tree }) => equalBytes(root(tree).bytes, attested))
-    if (state !== undefined) return pathTo(state.tree, key)
+    if (state !== undefined) return state.tree
     throw new CodedError('E_NAME_UNPROVEN', 'the node that was asked lacks the state that the cell attested', {
       hint: 'try again in a moment, or ask another member',
     })

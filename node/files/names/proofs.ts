@@ -13,6 +13,8 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { acceptsStale } from '../../base/http/call-signals.ts'
+import { CURRENT_MS, startStopwatch } from '../../mesh/cell/index.ts'
 import type { AttestedStates } from './attested-states.ts'
 import { agreedNames, type Versions } from './commands.ts'
 
@@ -64,15 +66,15 @@ export interface Question {
   root: Uint8Array
   /** The query whose rows hold the path, as `partsOf` writes them. */
   what: string
-  params: Record<string, string>
+  params: Record<string, string | boolean>
 }
 
 /** Names of any cell of the mesh, each proved by the state that its cell has attested. */
 export class NameProofs {
   readonly #node: ProofNode
   readonly #own: AttestedStates | undefined
-  /** What was proved last, by cell and name; it holds as long as the cell attests nothing newer. */
-  readonly #proved = new Map<string, { root: Uint8Array; versions: Versions | undefined }>()
+  /** What was proved last, by cell and name; it holds for `CURRENT_MS`, unless the cell attests something newer. */
+  readonly #proved = new Map<string, { root: Uint8Array; versions: Versions | undefined; ageMs: () => number }>()
 
   constructor(node: ProofNode, own: AttestedStates | undefined) {
     this.#node = node
@@ -88,10 +90,18 @@ export class NameProofs {
     const root = this.#operator(cell).attested?.root
     if (root === undefined) throw unproven(cell, 'it has not said anything of itself yet')
     const known = this.#proved.get(`${cell}/${name}`)
-    if (known !== undefined && equalBytes(known.root, root)) return known.versions
-    const { versions } = await this.#prove(cell, name, root, signal)
+    const current = !acceptsStale(signal)
+    if (known !== undefined && equalBytes(known.root, root) && known.ageMs() <= CURRENT_MS) return known.versions
+    const ageMs = startStopwatch()
+    let versions: Versions | undefined
+    try {
+      ;({ versions } = await this.#prove(cell, name, root, signal, current))
+    } catch (error) {
+      if (current || known === undefined) throw error
+      return known.versions
+    }
     if (this.#proved.size >= MAX_KEPT) this.#proved.clear()
-    this.#proved.set(`${cell}/${name}`, { root, versions })
+    this.#proved.set(`${cell}/${name}`, { root, versions, ageMs: current ? ageMs : () => Infinity })
     return versions
   }
 
@@ -140,8 +150,8 @@ export class NameProofs {
     })
   }
 
-  async #prove(cell: string, name: string, root: Uint8Array, signal: AbortSignal) {
-    const params = { name, root: cidText(root) }
+  async #prove(cell: string, name: string, root: Uint8Array, signal: AbortSignal, current = false) {
+    const params = { name, root: cidText(root), current }
     const path = await this.path({ cell, key: agreedNames.keyOf(name), root, what: 'names', params }, signal)
     return { path, versions: versionsOf(root, name, path) }
   }
@@ -200,7 +210,7 @@ export function refuseUnknown(cell: string, name: string): never {
 
 function unproven(cell: string, why: string, what = 'names'): CodedError {
   return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the ${what} of ${cell}: ${why}`, {
-    hint: `try again in a moment; \`kairos peers\` tells whether a node of ${cell} is connected`,
+    hint: `try again in a moment; \`kairos peers\` tells whether a node of ${cell} is connected${what === 'names' ? ', and --stale accepts the last known version' : ''}`,
   })
 }
 

@@ -1,9 +1,10 @@
 import { NAMES } from '../../../protocols/names/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import type { NameResolver } from '../content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
+import { acceptsStale, callerOf } from '../../base/http/call-signals.ts'
 import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
 import { serveLightClients } from './light-clients.ts'
@@ -48,6 +49,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
   const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
   const resolvePath: NameResolver = async (path, signal) => {
     demandNameIn(callerOf(signal), cell, path)
+    if (!acceptsStale(signal)) await cellState?.requireCurrent()?.catch((cause) => refuseCutOff(path, cause))
     try {
       return await resolver.path(path, signal)
     } catch (error) {
@@ -79,7 +81,8 @@ export function create(node: NodeContext): RunningFeature<Names> {
     onRewind: async (generation) => ipns.onRewind?.(generation),
     checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],
     answers: {
-      async *names({ name, root, limit, after }) {
+      async *names({ name, root, limit, after, current }) {
+        if (current === true) await states?.requireRecent(String(name), rootIn(root), node.clock.now())
         if (root !== undefined) yield* partsOf(states?.prove(String(name), rootIn(root)) ?? [])
         else for (const one of known?.newest({ limit, after }) ?? []) yield rowOf(...one)
       },
@@ -90,6 +93,12 @@ export function create(node: NodeContext): RunningFeature<Names> {
       ...ipns.serveRoutes(route),
     ],
   }
+}
+
+function refuseCutOff(path: string, cause: unknown): never {
+  throw new CodedError('E_NO_QUORUM', `${path} may have a newer version, because ${messageOf(cause)}`, {
+    hint: 'start the voters that are away; `cat`, `get`, `ls` and `stat` read the last known version with --stale',
+  })
 }
 
 /** A pin may be called by its own name, and that may begin with @ too, as those of npm packages do. */

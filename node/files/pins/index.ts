@@ -28,7 +28,7 @@ export {
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, KEPT_FOR, withoutKey } from './marks/marks.ts'
-export { contentMeant } from './meant.ts'
+export { contentMeant, contentToRead } from './meant.ts'
 export {
   changesMarks,
   cidsOfMark,

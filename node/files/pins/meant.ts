@@ -1,4 +1,6 @@
-import type { Client } from '../../base/cli/client.ts'
+import { createClient, type Client } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { printable } from '../../base/cli/text.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { askRole } from '../../base/cli/own-view.ts'
@@ -32,7 +34,7 @@ export async function contentMeant(client: Client, text: string): Promise<string
   const pinned = await pinMeant(client, text).catch((error: unknown) => {
     const hint = WITHOUT_LIST[codeOf(error)]
     if (hint === undefined) throw error
-    throw noCid(text, `this node cannot know whether a pin is called so: ${(error as Error).message}`, hint)
+    throw noCid(text, `this node cannot know whether a pin is called so: ${(error as Error).message}`, hint, error)
   })
   if (pinned !== undefined) return pinned
   if ((await askRole(client)) === 'witness')
@@ -41,8 +43,24 @@ export async function contentMeant(client: Client, text: string): Promise<string
   throw noCid(text, 'no pin is called so', hint)
 }
 
-function noCid(text: string, besides: string, hint: string): CodedError {
-  return new CodedError('E_CID_INVALID', `"${text.slice(0, MAX_OF_NAME)}" is not a CID, and ${besides}`, { hint })
+/** Like `contentMeant`, for verbs that only read. Without a quorum, it goes by the pins that this node knows, and says so. */
+export async function contentToRead(client: Client, io: Io, text: string): Promise<string> {
+  return contentMeant(client, text).catch(async (error: unknown) => {
+    if (codeOf((error as Error).cause) !== 'E_NO_QUORUM') throw error
+    const known = await pinMeant(createClient(Object.create(io, { isStale: { value: true } })), text).catch(
+      () => undefined,
+    )
+    if (known === undefined) throw error
+    io.note(`a newer version of ${printable(text)} may exist, because this node has no quorum`)
+    return known
+  })
+}
+
+function noCid(text: string, besides: string, hint: string, cause?: unknown): CodedError {
+  return new CodedError('E_CID_INVALID', `"${text.slice(0, MAX_OF_NAME)}" is not a CID, and ${besides}`, {
+    hint,
+    cause,
+  })
 }
 
 async function pinMeant(client: Client, text: string): Promise<string | undefined> {

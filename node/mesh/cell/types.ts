@@ -121,6 +121,14 @@ export interface CellState {
 /** Adds the state that the cell last attested to the chain, if this process has applied that entry. */
 export interface AttestingState extends CellState {
   readonly attested: Mark | undefined
+  /**
+   * Checks that `tree` lacks nothing that is older than `CURRENT_MS`: the cell has confirmed it within that time, or no
+   * quorum exists without this node. Unlike `read`, it rarely waits.
+   *
+   * @returns undefined if that is known at once, and otherwise a promise that may reject with E_NO_QUORUM
+   */
+  requireCurrent(): Promise<void> | undefined
+  readonly lacksLeader: boolean
   /** Like `attested`, but it does not wait for the fold, so nobody may ask for its root. */
   readonly newestAttested: Mark | undefined
   /** Returns the present state or a later one, whose root can be asked for without holding up the event loop. */

@@ -72,6 +72,16 @@ export class Verifier {
     this.#endWhere(({ expires }) => now >= expires)
   }
 
+  get isWatching(): boolean {
+    return this.#watched.size > 0
+  }
+
+  /** Ends the streams of all tokens. A later call with such a token gets a new signal. */
+  endAll(reason: CodedError): void {
+    for (const reference of this.#watched) reference.deref()?.ending?.abort(reason)
+    this.#watched.clear()
+  }
+
   #endWhere(isConcerned: (grant: Grant) => boolean): void {
     for (const reference of this.#watched) {
       const verified = reference.deref()
@@ -129,7 +139,7 @@ export class Verifier {
     }
     const error = endError(verified.standing, verified.grant, this.#now())
     if (error !== undefined) verified.ending?.abort(error)
-    // A token that only a wrong clock had ended needs a new signal.
+    // A token that only a wrong clock or a lost quorum had ended needs a new signal.
     else if (verified.ending?.signal.aborted === true) delete verified.ending
     return error
   }

@@ -1,18 +1,18 @@
 import { createClient } from '../../../base/cli/client.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
-import { contentMeant } from '../../pins/index.ts'
+import { staleFlag } from '../../../base/cli/stale.ts'
+import { contentToRead } from '../../pins/index.ts'
 import { readContent } from '../routes.ts'
 import { examples, sizeArgument, type Register } from '../../../base/cli/program.ts'
 
 export const register: Register = (program, io) => {
-  const command = program
-    .command('cat <cid>')
+  const command = staleFlag(program.command('cat <cid>'), io)
     .description('write a file (CID or CID/path) to stdout')
     .option('--offset <bytes>', 'start here (0, 64KiB)', sizeArgument)
     .option('-l, --length <bytes>', 'the maximum number of bytes', sizeArgument)
     .action(async (path: string, range: { offset?: number; length?: number }) => {
       const client = createClient(io)
-      const wanted = { path: await contentMeant(client, path), ...range }
+      const wanted = { path: await contentToRead(client, io, path), ...range }
       for await (const chunk of client.bytes(readContent, wanted)) {
         countBuffers(chunk.byteLength)
         await io.write(chunk)

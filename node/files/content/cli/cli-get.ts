@@ -1,6 +1,7 @@
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
-import { contentMeant } from '../../pins/index.ts'
+import { staleFlag } from '../../../base/cli/stale.ts'
+import { contentToRead } from '../../pins/index.ts'
 import { getContent, readContent } from '../routes.ts'
 import { extractTar } from '../extract.ts'
 import { isPipeOrDevice, isStdout, writeOutput } from '../../../base/cli/output.ts'
@@ -9,8 +10,7 @@ import { createProgress } from '../../../base/cli/progress.ts'
 import { printable } from '../../../base/cli/text.ts'
 
 export const register: Register = (program, io) => {
-  const command = program
-    .command('get <cid>')
+  const command = staleFlag(program.command('get <cid>'), io)
     .description('save a file or directory (CID or CID/path) to disk')
     .option(
       '-o, --output <path>',
@@ -19,7 +19,7 @@ export const register: Register = (program, io) => {
     .option('--car', 'write one CAR file with all blocks')
     .action(async (text: string, { output, car }: { output?: string; car?: true }) => {
       const client = createClient(io)
-      const path = await contentMeant(client, text)
+      const path = await contentToRead(client, io, text)
       const target = output ?? nameOf(path, car)
       const progress = createProgress(io, 'received')
       const archive = () => progress.count(client.bytes(getContent, { path, car }))

@@ -1,7 +1,8 @@
-import { contentMeant } from '../../pins/index.ts'
+import { contentToRead } from '../../pins/index.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { widthOf } from '../../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../../base/cli/program.ts'
+import { staleFlag } from '../../../base/cli/stale.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
 import { describeAttributes } from '../file-times.ts'
 import { listDirectory } from '../routes.ts'
@@ -12,12 +13,12 @@ const SIZE_WIDTH = 9
 const LEAST_WITH_CIDS = 100
 
 export const register: Register = (program, io) => {
-  const command = longFlag(program.command('ls <cid>'), io)
+  const command = staleFlag(longFlag(program.command('ls <cid>'), io), io)
     .description('list a directory (CID or CID/path); -l also shows stored modes and times')
     .action(async (text: string) => {
       const client = createClient(io)
       const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
-      for await (const row of client.rows(listDirectory, { path: await contentMeant(client, text) }))
+      for await (const row of client.rows(listDirectory, { path: await contentToRead(client, io, text) }))
         await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row, io.isLong === true)}`)
       if (!hasCids && io.flags.json === undefined) io.note('(-l shows the CIDs)')
     })

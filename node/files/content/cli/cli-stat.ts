@@ -3,7 +3,7 @@ import { describeAttributes } from '../file-times.ts'
 import { statContent } from '../routes.ts'
 import type { Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
-import { contentMeant } from '../../pins/index.ts'
+import { contentToRead } from '../../pins/index.ts'
 import { humanSize, list } from '../../../base/cli/text.ts'
 
 export const register: Register = (program, io) => {
@@ -11,7 +11,7 @@ export const register: Register = (program, io) => {
     name: 'stat',
     arguments: ['path'],
     flags: { path: { value: 'cid' } },
-    meant: async (given, client) => ({ ...given, path: await contentMeant(client, given.path) }),
+    meant: async (given, client) => ({ ...given, path: await contentToRead(client, io, given.path) }),
     description: 'show the size and type of a CID or CID/path',
     examples: ['kairos stat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'],
     text: describe,

@@ -121,6 +121,7 @@ export class CellMachine implements StateMachine {
   async apply(
     committed: readonly CommittedEntry[],
     configured: ReadonlyMap<number, Configuration>,
+    storeCommit?: () => Promise<void>,
   ): Promise<readonly Applied[]> {
     const applied: Applied[] = []
     let began = performance.now()
@@ -133,6 +134,7 @@ export class CellMachine implements StateMachine {
       this.#store.throwIfFailed()
       if (batch.halt !== undefined) throw await this.#halted(batch, batch.halt, slice[batch.applied.length]!)
       if (batch.applied.length > 0) await this.#take(batch)
+      if (batch.changes.keys().some(decidesAccess)) await storeCommit?.()
       applied.push(...batch.applied)
       if (batch.awaits === 'core') await this.#store.foldCore(this.#state.tree)
       if (batch.awaits === 'marks') await this.#marking
@@ -152,7 +154,6 @@ export class CellMachine implements StateMachine {
     )
     this.#onChanges(changes)
     await Promise.all([room, marked])
-    if (changes.keys().some(decidesAccess)) await this.#writer.settled()
   }
 
   /** Folds a mark while later entries are applied. @returns the fold before this one, which entries must wait for */

@@ -1,6 +1,7 @@
 import type { FeatureRequest, Mark, Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import type { Commands, Request } from '../commands.ts'
+import { Contact } from './contact.ts'
 import type { CellMachine } from './machine.ts'
 import type { CellState } from '../types.ts'
 import { READ_TIMEOUT_MS } from '../members/waiting.ts'
@@ -20,6 +21,7 @@ export interface StateViewInit {
 export class StateView implements CellState {
   readonly #init: StateViewInit
   readonly #listeners = new Set<Listener>()
+  readonly #contact = new Contact({ cell: () => this.#init.cell(), read: () => this.read() })
 
   constructor(init: StateViewInit) {
     this.#init = init
@@ -63,6 +65,14 @@ export class StateView implements CellState {
     await this.#init.running().cell.read(READ_TIMEOUT_MS)
     // A new cell answers reads before its founder is a member, and callers would find nobody to place work on.
     await this.#init.founding()
+  }
+
+  get lacksLeader(): boolean {
+    return this.#contact.lacksLeader
+  }
+
+  requireCurrent(): Promise<void> | undefined {
+    return this.#contact.require()
   }
 
   async submit(request: Request | FeatureRequest): Promise<unknown> {

@@ -64,7 +64,15 @@ const note = defineCommand({
     }
   },
 })
-const commands = createCommandTable([...CORE_COMMANDS, scatter, note])
+const rights = defineFeatureMap('fold-rights', z.boolean(), { maxKeys: 1, maxBytes: 100, restrictsAccess: true })
+const allow = defineCommand({
+  type: 'allow',
+  since: 1,
+  schema: { isAllowed: z.boolean() },
+  grows: 1,
+  apply: (draft, { isAllowed }) => rights.set(draft, 'shop', isAllowed),
+})
+const commands = createCommandTable([...CORE_COMMANDS, scatter, note, allow])
 const NO_SPARE = { copy: async () => false, clear: async () => undefined } as unknown as SnapshotBlocks
 /** The log begins shortly before an index at which the members compare their roots. */
 const FIRST = CHECKPOINT_INTERVAL - 25
@@ -250,6 +258,21 @@ describe('cell: folding recent values into the stored state', () => {
   inFull.describe('with snapshots, sweeps, old views and crashes in the middle of folds', function () {
     this.timeout(300_000)
     for (const seed of newSeeds(rounds(2))) it(`gives the states of the plain tree, with seed ${seed}`, () => run(seed))
+  })
+
+  it('takes access away by storing the commit index, and without a fold', async () => {
+    const model = new Model()
+    const member = new Member(join(cell.root, 'state-access'), model)
+    model.add({ type: 'allow', isAllowed: true })
+    for (const table of ['pin/', '~k']) model.add({ type: 'scatter', table, seed: 1, count: 500, bytes: 20 })
+    await member.start()
+    await member.catchUp()
+    model.add({ type: 'allow', isAllowed: false })
+    const [steps, storeCommit] = [mock.method(Part.prototype, 'step'), mock.fn(async () => undefined)]
+    await member.machine.apply([model.log.get(model.last)!], new Map(), storeCommit)
+    expect([steps.mock.callCount(), storeCommit.mock.callCount()]).to.deep.equal([0, 1])
+    model.expectAt(await member.machine.folded())
+    await member.stop()
   })
 
   it('tells a hand-over of an attestation whose root is not known yet', async () => {
