@@ -1,5 +1,4 @@
 import { readFile } from 'node:fs/promises'
-import type { CellState } from '../../node/mesh/cell/types.ts'
 import { Draft } from '../../consensus/cell-state/draft.ts'
 import { EMPTY } from '../../consensus/cell-state/index.ts'
 import { Dispatcher } from '../../node/base/http/dispatcher.ts'
@@ -33,7 +32,11 @@ async function cachedCheck(): Promise<Figure[]> {
   const record = { name: recordName(terms), rights: [], lifetimeMs: 0, renewUntil: null }
   tokenIssue.apply(draft, { ...record, key: [keyHash(key), terms.expires, MEMBER] })
   const clock = new GuardedClock({ system: Date.now, monotonic: () => performance.now(), maxJumpMs: 60_000 })
-  const verifier = new Verifier({ tree: draft.tree } as CellState, clock.now, () => undefined)
+  const verifier = new Verifier(
+    { tree: draft.tree, requireCurrent: () => undefined } as never,
+    clock.now,
+    () => undefined,
+  )
   const owner = createToken()
   const dispatcher = new Dispatcher(owner)
   dispatcher.authenticators.push(admitTokens(async () => verifier))

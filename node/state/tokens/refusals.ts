@@ -2,12 +2,6 @@ import { CodedError, isCase, messageOf } from '../../../protocols/shared/errors.
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Tokens } from './types.ts'
 
-export function cutOff(cause: unknown): CodedError {
-  return new CodedError('E_NO_QUORUM', `the token may have been revoked, and ${messageOf(cause)}`, {
-    hint: 'call a node that has a quorum, or use this node’s own api.token',
-  })
-}
-
 /**
  * Stores the time before it refuses an expired token, so that the token stays expired after a crash and a boot with an old
  * date. While the clock is unconfirmed, the refusal also says that the clock may be at fault.

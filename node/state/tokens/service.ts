@@ -4,7 +4,6 @@ import { declaredList } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Caller } from '../../base/http/caller.ts'
 import { secretsOf } from '../../mesh/cell/index.ts'
 import { actionsOf, checkAction, type Actions } from './actions.ts'
 import { limitedCaller } from './caller.ts'
@@ -23,7 +22,7 @@ import { answerTokenStatus } from './status-query.ts'
 import { recordName, tokensAt, withdrawalOf } from './token-status.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
-import { cutOff, withLastingExpiry } from './refusals.ts'
+import { withLastingExpiry } from './refusals.ts'
 
 const POLICY_KEYS = featureMapKeys('policy')
 
@@ -46,22 +45,8 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     verifier.onChange(keys)
   }
   const unsubscribe = cell.subscribe(onChange, onChange)
-  const authenticate: Tokens['authenticate'] = (proof) => {
-    const confirm = (caller: Caller): Caller | Promise<Caller> =>
-      cell.requireCurrent()?.then(
-        () => verifier.authenticate(proof),
-        (cause: unknown) => Promise.reject(cutOff(cause)),
-      ) ?? caller
-    // Only a token that stands here makes the node ask its cell.
-    const caller = verifier.authenticate(proof)
-    return caller instanceof Promise ? caller.then(confirm) : confirm(caller)
-  }
-  const endStreams = (): void => {
-    verifier.endExpired()
-    if (verifier.isWatching && cell.lacksLeader) cell.requireCurrent()?.catch((cause) => verifier.endAll(cutOff(cause)))
-  }
   const provides: Tokens = {
-    authenticate: withLastingExpiry(node, authenticate),
+    authenticate: withLastingExpiry(node, (proof) => verifier.authenticate(proof)),
     certifyServer: (hosts, expires) => certificates.forServer(hosts, expires),
     callerOf: (holder) => limitedCaller({ ...holder, policy }),
     async checkedRights(texts) {
@@ -90,7 +75,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts)],
     answers: { tokens: answerTokenStatus(node) },
     tasks: [
-      { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: endStreams },
+      { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endStreams() },
       { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired() },
     ],
     checks: () => [

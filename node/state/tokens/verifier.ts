@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import type { AttestingState } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Grant } from './blocks.ts'
 import { limitedCaller } from './caller.ts'
@@ -14,6 +14,8 @@ import { readToken } from './token.ts'
 const MAX_CACHED = 4096
 const BY_TOKEN = ['tokens', 'token-keys'].map(featureMapKeys)
 const STOLEN = featureMapKeys('token-stolen')
+
+type Cell = Pick<AttestingState, 'tree' | 'read' | 'requireCurrent' | 'lacksLeader'>
 
 /** A token whose signatures have been verified. */
 interface Verified {
@@ -27,7 +29,7 @@ interface Verified {
 
 /** Turns tokens into callers, and ends those callers when their tokens end. */
 export class Verifier {
-  readonly #cell: Pick<CellState, 'tree' | 'read'>
+  readonly #cell: Cell
   readonly #now: () => number
   readonly #policy: () => Policy | undefined
   readonly #cache = new Map<string | bigint, Verified>()
@@ -38,7 +40,7 @@ export class Verifier {
   /** Grows whenever the cell's record of tokens changes. */
   #version = 0
 
-  constructor(cell: Pick<CellState, 'tree' | 'read'>, now: () => number, policy: () => Policy | undefined) {
+  constructor(cell: Cell, now: () => number, policy: () => Policy | undefined) {
     this.#cell = cell
     this.#now = now
     this.#policy = policy
@@ -47,8 +49,24 @@ export class Verifier {
   /** @throws {CodedError} E_UNAUTHORIZED, E_NO_QUORUM */
   authenticate(proof: string | X509Certificate): Caller | Promise<Caller> {
     const cached = this.#cache.get(cacheKeyOf(proof))
-    if (cached === undefined) return this.#verify(proof)
-    return this.#callerOf(cached)
+    return cached === undefined ? this.#verify(proof) : this.#confirm(cached)
+  }
+
+  /** Only a token that stands here makes the node ask its cell. */
+  #confirm(verified: Verified): Caller | Promise<Caller> {
+    const caller = this.#callerOf(verified)
+    return this.#requireCurrent()?.then(() => this.#callerOf(verified)) ?? caller
+  }
+
+  #requireCurrent(): Promise<void> | undefined {
+    return this.#cell.requireCurrent()?.catch((cause: unknown) => {
+      const error = new CodedError('E_NO_QUORUM', `the token may have been revoked, and ${messageOf(cause)}`, {
+        hint: 'call a node that has a quorum, or use this node’s own api.token',
+      })
+      for (const reference of this.#watched) reference.deref()?.ending?.abort(error)
+      this.#watched.clear()
+      throw error
+    })
   }
 
   /** @returns undefined for a caller without a token */
@@ -67,19 +85,11 @@ export class Verifier {
     this.#endWhere((grant) => isAny || names.has(recordName(grant)))
   }
 
-  endExpired(): void {
+  /** Ends the streams of expired tokens, and those of all tokens if this node is cut off. */
+  endStreams(): void {
     const now = this.#now()
     this.#endWhere(({ expires }) => now >= expires)
-  }
-
-  get isWatching(): boolean {
-    return this.#watched.size > 0
-  }
-
-  /** Ends the streams of all tokens. A later call with such a token gets a new signal. */
-  endAll(reason: CodedError): void {
-    for (const reference of this.#watched) reference.deref()?.ending?.abort(reason)
-    this.#watched.clear()
+    if (this.#watched.size > 0 && this.#cell.lacksLeader) this.#requireCurrent()?.catch(() => undefined)
   }
 
   #endWhere(isConcerned: (grant: Grant) => boolean): void {
@@ -99,7 +109,7 @@ export class Verifier {
       await this.#cell.read()
       verified = this.#verifiedOf(read())
     }
-    const caller = this.#callerOf(verified)
+    const caller = this.#confirm(verified)
     if (this.#cache.size >= MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
     this.#cache.set(cacheKeyOf(proof), verified)
     return caller

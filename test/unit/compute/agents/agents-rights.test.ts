@@ -40,7 +40,7 @@ describe('the rights that a token has passed on to an agent', () => {
     const terms = { rights: ['pin.read'], lifetimeMs: LIFETIME_MS, renewUntil: 10 * LIFETIME_MS }
     apply(command, { name: NAME, key: [keyHash(key), expires, by], ...terms })
     const { tokenName, tokenSigner } = await new Verifier(
-      member,
+      Object.assign(member, { requireCurrent: () => undefined }),
       () => now,
       () => undefined,
     ).authenticate(token)
