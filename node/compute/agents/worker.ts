@@ -1,5 +1,5 @@
 // A thread of the runner process that holds the QuickJS instances of agents.
-import { getRandomValues, randomFillSync } from 'node:crypto'
+import { getRandomValues } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import {
   cpuMs,
@@ -49,7 +49,6 @@ async function open({ instance: id, open: given }: Turn): Promise<Instance> {
     shouldStop: () => (turn.isOver ||= cpuMs() > turn.deadlineMs),
     nowMs: () => turn.now,
     web,
-    fillRandom: randomFillSync,
   })
   using log = vm.newFunction('log', (line) => {
     if (turn.logs.length < MAX_LOG_LINES && line?.isString) turn.logs.push(line.toString().slice(0, 1000))

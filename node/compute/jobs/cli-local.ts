@@ -6,11 +6,12 @@ import { StringDecoder } from 'node:string_decoder'
 import type { Io } from '../../base/cli/io.ts'
 import { readBytes } from '../../base/cli/read-text.ts'
 import { printableLines } from '../../base/cli/text.ts'
-import { Sandbox, type InputEntry, type Source } from '../sandbox/index.ts'
+import { localEntries } from '../../files/content/index.ts'
+import { isModule, Sandbox, type InputEntry, type Source, type Task } from '../sandbox/index.ts'
 import { invalid, isLocal, readProgram } from './cli-files.ts'
-import { resultCid, type Exited } from './results.ts'
+import { asFile, cidOf, resultCid, type Exited } from './results.ts'
 import type { JobRequest } from './routes.ts'
-import { MIB } from './spec.ts'
+import { MIB, seedOf } from './spec.ts'
 import { failureOf } from './text.ts'
 
 const MAX_PIPED_BYTES = 256 * MIB
@@ -45,6 +46,13 @@ class LocalSource implements Source {
     return buffer(createReadStream(known, { start, end: start + length - 1 }))
   }
 
+  /** The CID that the input has when `job run` adds it to a node. */
+  cidOf({ ref }: InputEntry, signal: AbortSignal): Promise<string> {
+    const known = this.#known[Number(ref) - 1]!
+    const options = { recursive: true, wrap: false, hidden: true, dereference: false, signal, note() {} }
+    return cidOf(typeof known === 'string' ? localEntries([known], options) : asFile(known), signal)
+  }
+
   /** A symbolic link is shown as a link and never followed here. */
   async #entry(name: string, path: string): Promise<InputEntry> {
     const stats = await lstat(path)
@@ -67,6 +75,26 @@ async function save({ out }: Exited, directory: string): Promise<void> {
   }
 }
 
+/** Gives the job the seed that it has in a cell. That takes reading all inputs, so a program that cannot use it gets zeros. */
+async function localSeed(source: LocalSource, task: Task, signal: AbortSignal): Promise<Uint8Array | undefined> {
+  const { args, env, memoryBytes, outputBytes, fuel } = task
+  const program = await source.program()
+  if (!isModule(program) || !Buffer.from(program).includes('random_get')) return new Uint8Array(16)
+  const inputs: Record<string, string> = {}
+  for (const input of task.inputs) inputs[input.name] = await source.cidOf(input, signal)
+  const optional = { ...(task.stdin && { stdin: await source.cidOf(task.stdin, signal) }), ...(fuel && { fuel }) }
+  return seedOf({
+    v: 1,
+    program: await cidOf(asFile(program), signal),
+    args,
+    env,
+    inputs,
+    memoryBytes,
+    outputBytes,
+    ...optional,
+  })
+}
+
 /** Runs a job on this machine, without a node. */
 export async function runLocally(io: Io, request: JobRequest, directory: string | undefined): Promise<void> {
   const { signal } = io
@@ -82,7 +110,8 @@ export async function runLocally(io: Io, request: JobRequest, directory: string 
   const onLog = (bytes: Uint8Array): unknown => io.stderr.write(printableLines(decoder.write(bytes)))
   const task = { programKey: '', args, env, stdin, inputs, memoryBytes, outputBytes, fuel }
   const options = { source, signal, onLog, timeLimitMs: 1000 * request.timeLimitSeconds }
-  const outcome = await sandbox.run(task, options).finally(() => sandbox.stop())
+  const seed = request.random ? undefined : await localSeed(source, task, signal)
+  const outcome = await sandbox.run({ ...task, seed }, options).finally(() => sandbox.stop())
   if ('cause' in outcome) throw failureOf({ state: 'failed', cause: outcome.cause, reason: outcome.message })
   const { exitCode, stdout, runtime } = outcome
   // This also refuses names that would be unsafe on a disk.

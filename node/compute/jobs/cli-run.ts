@@ -24,7 +24,10 @@ const FLAG_OF: Record<string, string> = {
 }
 
 interface Flags extends Partial<
-  Pick<JobRequest, 'env' | 'stdin' | 'fuel' | 'after' | 'region' | 'idle' | 'operators' | 'agree' | 'whenLocked'>
+  Pick<
+    JobRequest,
+    'env' | 'stdin' | 'fuel' | 'random' | 'after' | 'region' | 'idle' | 'operators' | 'agree' | 'whenLocked'
+  >
 > {
   input?: Record<string, string>
   label?: Record<string, string>
@@ -49,6 +52,7 @@ function jobFlags(command: Command): Command {
     .option('--max-output <size>', 'the limit of stdout, stderr and files together (default 16MiB)', sizeArgument)
     .option('--time-limit <duration>', 'end the job after this long (default 60s)', durationArgument)
     .option('--fuel <n>', 'end the job after about this many calls and loop iterations', countArgument(1))
+    .option('--random', 'give it real randomness, as keys and UUIDs need; it is never answered from an earlier result')
     .option('--after <job>', 'start when that job is done, with its result as /in/after')
     .option('--label <key=value>', 'run only on a node with this label', pairArgument)
     .option('--region <region>', 'prefer nodes with this region label')
@@ -60,11 +64,21 @@ function jobFlags(command: Command): Command {
 
 /** Checks the flags before any file is read. Sources are still as they were typed. */
 function requestOf(program: string, args: string[], flags: Flags): JobRequest {
-  const { env, stdin, fuel, after, region, idle, operators, agree } = flags
+  const { env, stdin, fuel, random, after, region, idle, operators, agree } = flags
   const limits = { memoryBytes: flags.memory, outputBytes: flags.maxOutput, timeLimitSeconds: flags.timeLimit, fuel }
   const where = { after, region, idle, operators, agree, labels: flags.label, whenLocked: flags.whenLocked }
   const name = printable(basename(program)).slice(0, 60)
-  const given = { program, name, args, env, stdin, inputs: { ...flags.input, ...flags.each }, ...limits, ...where }
+  const given = {
+    program,
+    name,
+    args,
+    env,
+    stdin,
+    random,
+    inputs: { ...flags.input, ...flags.each },
+    ...limits,
+    ...where,
+  }
   if ([stdin, ...Object.values(given.inputs)].filter((source) => source === '-').length > 1)
     throw invalid('only one source can be -, because stdin is read once', 'give a file for the others')
   const parsed = planJob.params.safeParse(

@@ -4,6 +4,7 @@ import {
   defineFeatureMap,
   memberOf,
   peerIdSchema,
+  requireVersion,
   type Draft,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
@@ -166,6 +167,20 @@ export const jobSubmitBy = defineCommand({
   },
 })
 
+/** Submits a job with real randomness, whose document earlier releases cannot decode. */
+export const jobSubmitRandom = defineCommand({
+  type: 'job-submit-random',
+  since: 11,
+  schema: { ...submission.shape, by: caller },
+  grows: 3,
+  returns: z.boolean(),
+  apply(draft, fields) {
+    const result = jobSubmitBy.apply(draft, fields)
+    if (result.ok) requireVersion(draft, 11)
+    return result
+  },
+})
+
 /** A move that was planned for an earlier turn is ignored. */
 export const jobAssign = defineCommand({
   type: 'job-assign',
@@ -227,6 +242,18 @@ export const jobReportFrom = defineCommand({
   },
 })
 
+/** Two runs of a random job differ, so a late report is ignored and disputes nothing. */
+export const jobReportRandom = defineCommand({
+  type: 'job-report-random',
+  since: 11,
+  schema: { ...report, runtime: text(64) },
+  grows: 1,
+  apply(draft, fields) {
+    const before = jobs.get(draft.tree, fields.job)
+    return before?.turn === fields.turn && before.end === undefined ? jobReportFrom.apply(draft, fields) : OK
+  },
+})
+
 export const jobCancel = defineCommand({
   type: 'job-cancel',
   since: 5,
@@ -266,4 +293,15 @@ export const jobOffer = defineCommand({
   },
 })
 
-export const COMMANDS = [jobSubmit, jobSubmitBy, jobAssign, jobReport, jobReportFrom, jobCancel, jobForget, jobOffer]
+export const COMMANDS = [
+  jobSubmit,
+  jobSubmitBy,
+  jobAssign,
+  jobReport,
+  jobReportFrom,
+  jobCancel,
+  jobForget,
+  jobOffer,
+  jobSubmitRandom,
+  jobReportRandom,
+]

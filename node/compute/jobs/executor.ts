@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { Sandbox } from '../sandbox/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
 import { capacityOf } from './capacity.ts'
-import { jobReport, jobReportFrom, type End, type Offer } from './commands.ts'
+import { jobReport, jobReportFrom, jobReportRandom, type End, type Offer } from './commands.ts'
 import type { JobsConfig } from './config.ts'
 import { IdleWatch } from './idle.ts'
 import { Checker } from './operators/checker.ts'
@@ -154,9 +154,8 @@ export class Executor {
 
   #report({ job, runtime }: Run, how: 'final' | 'accident' | 'yield', end: End): Promise<unknown> {
     const [cell, report] = [this.#node.cellState!, { job: job.id, turn: job.turn, how, end }]
-    return cell.submit(
-      runtime === undefined ? requestOf(jobReport, report) : requestOf(jobReportFrom, { ...report, runtime }),
-    )
+    if (runtime === undefined) return cell.submit(requestOf(jobReport, report))
+    return cell.submit(requestOf(job.parsed.random ? jobReportRandom : jobReportFrom, { ...report, runtime }))
   }
 
   async #attempt(run: Run): Promise<End> {
@@ -177,17 +176,20 @@ export class Executor {
     const { content } = this.#node
     const { signal } = run.halt
     // Other operators get the job without its gate.
-    const [{ whenLocked: _gate, ...parsed }, { terms }] = [run.job.parsed, run.job]
+    const [{ whenLocked: _gate, ...parsed }, { id, terms, first }] = [run.job.parsed, run.job]
     const previous = parsed.after && this.#jobStore.get(parsed.after)?.end?.result
     // The job that it follows has been submitted again in the meantime.
     if (parsed.after !== undefined && previous === undefined) return YIELDED
     const spec = previous === undefined ? parsed : withPrevious(parsed, previous)
-    const outcome = await runSpec({ content, sandbox }, spec, {
+    // A result without a runtime was made when all modules had a seed of zeros, and a rerun must be able to confirm it.
+    const hadZeros = first !== undefined && terms.operators === 1 && !this.#jobStore.runtimesOf(id).has(first)
+    const options: Parameters<typeof runSpec>[2] = {
       signal,
       timeLimitMs: 1000 * terms.timeLimitSeconds,
       onStart: () => (run.phase = 'running'),
       onLog: (bytes) => run.log.push(bytes),
-    })
+    }
+    const outcome = await runSpec({ content, sandbox }, spec, options, hadZeros ? new Uint8Array(16) : undefined)
     if ('cause' in outcome) return { state: 'failed', ...outcome }
     const { exitCode } = outcome
     if (exitCode === 0 && terms.operators > 1) {
@@ -197,7 +199,7 @@ export class Executor {
       if (end.result === (await resultCid(outcome, signal))) run.runtime = outcome.runtime
       return end
     }
-    run.runtime = outcome.runtime
+    if (!hadZeros) run.runtime = outcome.runtime
     const result = await storeResult(content, outcome, signal)
     if (exitCode === 0) return { state: 'done', result, exitCode }
     return { state: 'failed', result, exitCode, cause: 'exit', message: `the program exited with code ${exitCode}` }

@@ -96,7 +96,7 @@ export function changeHandlers(parts: Parts): Handler[] {
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
       const rerun = params.rerun || (await hasLostResult(node, jobs.get(cell.tree, id), signal))
-      const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun }, caller)
+      const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun }, caller, params.random)
       // The job is agreed by now, and it fails with a cause if an input is gone.
       await keep(node, kept, 'job input').catch(() => undefined)
       return { ...documentOf(parts, await untilEnded(parts, id, params.waitSeconds, signal)), isRemembered }

@@ -37,10 +37,21 @@ async function rootOf(rows: AsyncIterable<AddRow>): Promise<string> {
   return root
 }
 
-/** Computes the CID of a result without storing or announcing it. */
-export function resultCid(outcome: Exited, signal: AbortSignal): Promise<string> {
+/** Computes the CID that `add` would give, without storing or announcing anything. */
+export function cidOf(
+  entries: AsyncIterable<AddEntry>,
+  signal: AbortSignal,
+  wrapWithDirectory = false,
+): Promise<string> {
   const store = { put: async <Cid>(cid: Cid) => cid }
-  return rootOf(addEntries(entriesOf(outcome), { wrapWithDirectory: true }, { store, signal }))
+  return rootOf(addEntries(entries, { wrapWithDirectory }, { store, signal }))
+}
+
+export const resultCid = (outcome: Exited, signal: AbortSignal): Promise<string> =>
+  cidOf(entriesOf(outcome), signal, true)
+
+export async function* asFile(bytes: Uint8Array): AsyncGenerator<AddEntry> {
+  yield { path: '', content: once(bytes) }
 }
 
 export function storeResult(content: Content, outcome: Exited, signal: AbortSignal): Promise<string> {
@@ -48,10 +59,7 @@ export function storeResult(content: Content, outcome: Exited, signal: AbortSign
 }
 
 export function storeFile(content: Content, bytes: Uint8Array, signal: AbortSignal): Promise<string> {
-  async function* entries(): AsyncGenerator<AddEntry> {
-    yield { path: '', content: once(bytes) }
-  }
-  return rootOf(content.add(entries(), { wrapWithDirectory: false }, signal))
+  return rootOf(content.add(asFile(bytes), { wrapWithDirectory: false }, signal))
 }
 
 /** A restore without content leaves jobs that are done, and whose results no member has. */

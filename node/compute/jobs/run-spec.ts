@@ -4,7 +4,7 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { decodeNode, readFile, type Content } from '../../files/content/index.ts'
 import type { InputEntry, Outcome, RunOptions, Sandbox, Source } from '../sandbox/index.ts'
-import { MAX_PROGRAM_BYTES, type Spec } from './spec.ts'
+import { MAX_PROGRAM_BYTES, seedOf, type Spec } from './spec.ts'
 
 const MAX_DIRECTORY_ENTRIES = 100_000
 /** A few blocks can repeat a long name, link target or inline CID in every entry, and the node holds the whole list. */
@@ -50,6 +50,7 @@ export async function runSpec(
   { content, sandbox }: { content: Content; sandbox: Sandbox },
   spec: Spec,
   options: Omit<RunOptions, 'source'>,
+  seed = seedOf(spec),
 ): Promise<Outcome> {
   const over = new AbortController()
   const source = sourceOf(content, spec.program, anySignal([options.signal, over.signal]))
@@ -63,7 +64,7 @@ export async function runSpec(
       return { cause: 'invalid', message: 'the program must be a file of at most 64 MiB' }
     if (stdin !== undefined && stdin.type !== 'file') return { cause: 'invalid', message: 'stdin must be a file' }
     const { args, env, memoryBytes, outputBytes, fuel } = spec
-    const task = { programKey: spec.program, args, env, stdin, inputs, memoryBytes, outputBytes, fuel }
+    const task = { programKey: spec.program, args, env, stdin, inputs, memoryBytes, outputBytes, fuel, seed }
     return await sandbox.run(task, { ...options, source })
   } catch (error) {
     options.signal.throwIfAborted()

@@ -5,6 +5,7 @@ import { create as digestOf } from 'multiformats/hashes/digest'
 import { z } from 'zod'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { isCid } from '../../../protocols/shared/content-path.ts'
+import { bytes } from '../../../protocols/shared/fields.ts'
 import { gateSignal } from '../../sensing/gate/index.ts'
 
 export const MIB = 2 ** 20
@@ -55,13 +56,20 @@ const spec = z.strictObject({
   fuel: fields.fuel.exactOptional(),
   /** It changes no result, but a gated job must not share its id with one that may run at any time. */
   whenLocked: gateSignal.exactOptional(),
+  /** The job gets real randomness. These bytes only give each submission an id of its own, and seed nothing. */
+  random: bytes(16, 16).exactOptional(),
 })
 export type Spec = z.infer<typeof spec>
 
 export const specCodec = defineCodec('job', 2048, spec)
 
-export function idOf(bytes: Uint8Array): string {
-  return CID.createV1(dagCbor.code, digestOf(0x12, hash('sha256', bytes, 'buffer'))).toString()
+export function idOf(encoded: Uint8Array): string {
+  return CID.createV1(dagCbor.code, digestOf(0x12, hash('sha256', encoded, 'buffer'))).toString()
+}
+
+/** Every node computes the same seed for a job, and no two jobs share one. A random job has none. */
+export function seedOf(job: Spec): Uint8Array | undefined {
+  return job.random ? undefined : Uint8Array.from(hash('sha256', dagCbor.encode(job), 'buffer').subarray(0, 16))
 }
 
 /** Replaces the job that a job follows with that job's result. */

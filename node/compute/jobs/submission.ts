@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
@@ -11,6 +12,8 @@ import { otherCells } from './operators/checker.ts'
 import type { JobRequest } from './routes.ts'
 import { AFTER_INPUT, idOf, MAX_CID_LENGTH, type Spec } from './spec.ts'
 
+type Request = JobRequest & { rerun?: boolean }
+
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
 
 const tooLarge = (): CodedError =>
@@ -19,7 +22,7 @@ const tooLarge = (): CodedError =>
     'pass long values as an input, and many inputs as one directory',
   )
 
-function checkedTerms(node: NodeContext, request: JobRequest, held: Terms['held']): Terms {
+function checkedTerms(node: NodeContext, request: Request, held: Terms['held']): Terms {
   const { operators, agree = Math.floor(operators / 2) + 1, region, timeLimitSeconds } = request
   const labels = Object.entries(request.labels).map(([key, value]) => `${key}=${value}`)
   if (
@@ -33,6 +36,11 @@ function checkedTerms(node: NodeContext, request: JobRequest, held: Terms['held'
     )
   if (agree > operators || 2 * agree <= operators)
     throw invalid(`${agree} of ${operators} operators is not a majority`, 'let more than half, and at most all, agree')
+  if (request.random && (operators > 1 || request.rerun))
+    throw invalid(
+      'two runs of a job with --random differ, so their results cannot be compared',
+      `leave out --random or ${operators > 1 ? '--operators' : '--rerun'}`,
+    )
   const cells = otherCells(node).length + 1
   if (operators > cells)
     throw invalid(`the job needs ${operators} operators, but the mesh has ${cells}`, 'ask for fewer')
@@ -45,7 +53,7 @@ function checkedTerms(node: NodeContext, request: JobRequest, held: Terms['held'
 /** Resolves the paths of a request, and notes which nodes hold its inputs. `request.after` must be a whole id. */
 export async function submissionOf(
   node: NodeContext,
-  request: JobRequest,
+  request: Request,
   { caller, signal }: { caller: Caller; signal: AbortSignal },
 ): Promise<{ id: string; spec: Uint8Array; terms: Terms; parsed: Spec }> {
   const held = new Map<string, number>()
@@ -77,6 +85,7 @@ export async function submissionOf(
     ...(after !== undefined && { after }),
     ...(fuel !== undefined && { fuel }),
     ...(whenLocked !== undefined && { whenLocked }),
+    ...(request.random && { random: randomBytes(16) }),
     args,
     env,
     memoryBytes,

@@ -4,7 +4,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { rootOf } from '../../base/http/uploads.ts'
 import { tokens, type Tokens } from '../../state/tokens/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
-import { jobReport, jobSubmitBy, submitters, type Submission, type Submitter } from './commands.ts'
+import { jobReport, jobSubmitBy, jobSubmitRandom, submitters, type Submission, type Submitter } from './commands.ts'
 
 const CANCEL_BATCH = 64
 
@@ -34,10 +34,11 @@ export class Submitters {
   }
 
   /** @returns whether the job had a result already */
-  async submit(submission: Submission, { name, tokenName: token, tokenSigner: signer }: Caller): Promise<boolean> {
+  async submit(submission: Submission, caller: Caller, isRandom = false): Promise<boolean> {
+    const { name, tokenName: token, tokenSigner: signer } = caller
     const by = { name, ...(token !== undefined && { token }), ...(signer !== undefined && { signer }) }
     if (token !== undefined) await this.#loadTokens()
-    return execute(this.#node.cellState!, jobSubmitBy, { ...submission, by })
+    return execute(this.#node.cellState!, isRandom ? jobSubmitRandom : jobSubmitBy, { ...submission, by })
   }
 
   #isOwn({ name, tokenName }: Caller, id: string): boolean {

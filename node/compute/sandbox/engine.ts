@@ -1,11 +1,13 @@
-import { createCipheriv } from 'node:crypto'
+import { randomFillSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { QuickJS, type JSException, type QuickJSOptions } from 'quickjs-wasi'
 import { Bridge } from './host/bridge.ts'
+import { NEEDS_RANDOM } from './host/crypto.ts'
 import { BUNDLE } from './host/stack.ts'
 import { installRuntime, Rejections } from './runtime/install.ts'
 import { resolveImport, SOURCE_MAP, type Script } from './script.ts'
+import { Stop } from './task.ts'
 import { isHosted, type WebNeeds } from './web.ts'
 
 /** Allows about 1000 nested calls. */
@@ -21,8 +23,10 @@ export interface EngineOptions {
   nowMs?: () => number
   /** Adds the web APIs to a script of runtime 1. */
   web?: WebNeeds | undefined
-  /** The source of `crypto`. Without it, every instance gets the same sequence of bytes. */
-  fillRandom?: (bytes: Uint8Array) => unknown
+  /** A job pays with fuel and may run for long, whereas a request or a step has a short time. */
+  isJob?: boolean
+  /** Every run must give the same result, so the script gets no secret randomness. */
+  isRepeatable?: boolean
 }
 
 const bridges = new WeakMap<QuickJS, Bridge>()
@@ -33,21 +37,14 @@ function compile(name: string): WebAssembly.Module {
   return (compiled[name] ??= new WebAssembly.Module(read()))
 }
 
-function repeatableRandom(skippedBytes: number): (bytes: Uint8Array) => void {
-  const stream = createCipheriv('aes-128-ctr', new Uint8Array(16), new Uint8Array(16))
-  stream.update(new Uint8Array(skippedBytes))
-  return (bytes) => bytes.set(stream.update(new Uint8Array(bytes.length)))
-}
-
 /**
  * Creates a QuickJS instance with the globals of runtime/install.ts, in UTC, that can reach nothing outside itself.
  * The caller must discard the instance after any error that is not a `JSException`.
  */
 export async function createEngine(options: EngineOptions): Promise<QuickJS> {
   const { script, memoryBytes, shouldStop = () => false, nowMs = () => 0, web } = options
-  const fillRandom = web?.hasCrypto
-    ? (options.fillRandom ?? repeatableRandom(0))
-    : (bytes: Uint8Array) => bytes.fill(0x5a)
+  const { isJob = false, isRepeatable = false } = options
+  let isMade = false
   const extensions = web?.hasCrypto ? ['encoding', 'crypto'] : ['encoding']
   const rejections = new Rejections()
   const vm = await QuickJS.create({
@@ -65,18 +62,18 @@ export async function createEngine(options: EngineOptions): Promise<QuickJS> {
         return 0
       },
       random_get(at: number, length: number) {
-        fillRandom(new Uint8Array(memory.buffer, at, length))
+        const bytes = new Uint8Array(memory.buffer, at, length)
+        // The engine takes four bytes when it starts. After that, only the `crypto` of runtime 1 asks.
+        if (!isRepeatable) randomFillSync(bytes)
+        else if (isMade) throw new Stop('exception', NEEDS_RANDOM)
+        else bytes.fill(0x5a)
         return 0
       },
     }),
   })
-  const isRepeatable = options.fillRandom === undefined
-  if (isHosted(script)) {
-    // The engine takes the first four bytes in runtime 1, and a job gets the same values in both.
-    const random = options.fillRandom ?? repeatableRandom(4)
-    bridges.set(vm, new Bridge(vm, { script, memoryBytes, shouldStop, isRepeatable, fillRandom: random }))
-  }
-  installRuntime(vm, { rejections, hasWeb: web !== undefined, isRepeatable, bridge: bridges.get(vm) })
+  isMade = true
+  if (isHosted(script)) bridges.set(vm, new Bridge(vm, { script, memoryBytes, shouldStop, isJob, isRepeatable }))
+  installRuntime(vm, { rejections, hasWeb: web !== undefined, isJob, bridge: bridges.get(vm) })
   return vm
 }
 

@@ -6,7 +6,7 @@ import { decodeScript, type Script } from './script.ts'
 import { Stop, type Outcome, type Question, type Report, type Task } from './task.ts'
 import { Files } from './wasi/inodes.ts'
 import { instrument, isModule } from './wasm/instrument.ts'
-import { runtimeOf } from './web.ts'
+import { MODULE_RUNTIME, runtimeOf } from './web.ts'
 
 /** The start of stderr is sent at once, so that it survives a time limit. Its end usually says what went wrong. */
 const [LOG_HEAD_BYTES, LOG_TAIL_BYTES] = [32_768, 8192]
@@ -69,7 +69,7 @@ async function run(world: World): Promise<Outcome> {
     report({ type: 'started' })
     const exitCode = 'script' in program ? await runScript(program.script, world) : runModule(program.module, world)
     const outcome = { exitCode, stdout: files.stdout.bytes.slice(0, files.stdout.size), out: files.collect() }
-    return 'script' in program ? { ...outcome, runtime: runtimeOf(program.script) } : outcome
+    return { ...outcome, runtime: 'script' in program ? runtimeOf(program.script) : MODULE_RUNTIME }
   } catch (error) {
     if (error instanceof Stop) return { cause: error.reason, message: error.message.slice(0, MAX_MESSAGE_LENGTH) }
     if ((error as Error).name === 'CompileError') return { cause: 'invalid', message: (error as Error).message }

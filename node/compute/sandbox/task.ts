@@ -18,6 +18,8 @@ export interface Task {
   memoryBytes: number
   outputBytes: number
   fuel?: number | undefined
+  /** The 16 bytes from which a module's random numbers follow. Without them, the program gets real randomness. */
+  seed?: Uint8Array | undefined
 }
 
 /** Serves the reads of one task. */
@@ -52,9 +54,9 @@ export type Cause =
   | 'input'
   | 'runner'
 
-/** `runtime` names what has run a script. A module's result depends on no version. */
+/** `runtime` names what has run the program. */
 export type Outcome =
-  | { exitCode: number; stdout: Uint8Array; out: OutputEntry[]; runtime?: string }
+  | { exitCode: number; stdout: Uint8Array; out: OutputEntry[]; runtime: string }
   | { cause: Cause; message: string }
 
 export type Report =

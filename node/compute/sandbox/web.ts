@@ -80,4 +80,5 @@ export const needsHost = (script: Script): boolean => isHosted(script) && HOSTED
 /** The versions on which the results of runtime 2 depend. */
 export const HOST_RUNTIME = `runtime 2, ICU ${process.versions['icu']}, tz ${process.versions['tz']}`
 export const ENGINE_RUNTIME = 'runtime 1'
+export const MODULE_RUNTIME = 'WASI preview 1'
 export const runtimeOf = (script: Script): string => (isHosted(script) ? HOST_RUNTIME : ENGINE_RUNTIME)

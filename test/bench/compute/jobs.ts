@@ -46,7 +46,7 @@ async function againstNodeWasi(): Promise<Figure[]> {
   const task = { programKey: '', args: [], env: {}, inputs: [], memoryBytes: 2 ** 24, outputBytes: 1024 }
   const timed = (fuel?: number) =>
     medianMs(5, async () => {
-      const outcome = await sandbox.run({ ...task, fuel }, options)
+      const outcome = await sandbox.run({ ...task, fuel, seed: new Uint8Array(16) }, options)
       if ('cause' in outcome) throw new Error(outcome.message)
     })
   try {

@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { RealCell } from '../../helpers/cell/cell.ts'
+import { command } from '../../helpers/compute/wasm-text.ts'
 
 // test/long/jobs.test.ts has the queue, idle jobs, lost nodes and checked results.
 describe('jobs in a cell', () => {
@@ -26,6 +27,33 @@ describe('jobs in a cell', () => {
     expect(first.runtime).to.include(`runtime 2, ICU ${process.versions.icu}`)
     expect((await run('next', '--after', first.id)).stdout).to.equal('4\n')
     expect(await cell.stage.did('a', ['pin', 'ls', first.result, '--json'])).to.include('"kind": "job"')
+  })
+
+  it('runs a random job anew each time, and compares none of its results', async () => {
+    await writeFile(path('id.ts'), 'export default () => crypto.randomUUID()')
+    const runs = [await run('id', '--random'), await run('id', '--random'), await run('id', '--random', '--local')]
+    expect(new Set(runs.map(({ stdout }) => stdout)).size).to.equal(3)
+    expect(runs[1]).to.include({ state: 'done', isRemembered: false })
+    const refusal = async (...flags: string[]) =>
+      (await cell.stage.kairos('a', ['job', 'run', path('id.ts'), ...flags])).stderr
+    expect(await refusal()).to.include('only with --random')
+    expect(await refusal('--random', '--rerun')).to.include('cannot be compared')
+    expect(await refusal('--random', '--operators', '2')).to.include('cannot be compared')
+  })
+
+  it('gives each job of a module its own seed, which a rerun and --local share', async () => {
+    await writeFile(
+      path('dice.wasm'),
+      command('(drop (call $random (i32.const 100) (i32.const 16))) (call $print (i32.const 16))'),
+    )
+    await writeFile(path('other'), 'four')
+    const dice = async (...flags: string[]) =>
+      (await cell.stage.json('a', ['job', 'run', path('dice.wasm'), ...flags])).result
+    const inputs = (stdin: string) => ['-i', `books=${path('books')}`, '--stdin', path(stdin), '--fuel', '99999']
+    const first = await dice(...inputs('books/one'))
+    for (const flag of ['--rerun', '--local']) expect(await dice(...inputs('books/one'), flag), flag).to.equal(first)
+    const others = [await dice(...inputs('other')), await dice(), await dice('--random'), await dice('--random')]
+    expect(new Set([first, ...others]).size).to.equal(5)
   })
 
   const did = async (node: string, ...args: string[]) => (await cell.stage.did(node, args)).trim()

@@ -23,6 +23,7 @@ describe('the sandbox', () => {
       inputs,
       memoryBytes: 2 ** 24,
       outputBytes: 2 ** 20,
+      seed: new Uint8Array(16),
       ...more,
     }
     const source = { program: async () => program, read: async () => Buffer.from('x') }

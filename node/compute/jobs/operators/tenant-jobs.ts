@@ -47,6 +47,7 @@ export class TenantJobs {
     const { enabled, guest_seconds_per_day } = this.#config
     if (!enabled || guest_seconds_per_day === 0) throw refusal('it runs no jobs for other operators')
     const [spec, job] = [specCodec.decode(bytes), idOf(bytes)]
+    if (spec.random) throw refusal('the result of a random job cannot be compared')
     const { memoryBytes } = capacityOf(this.#config)
     if (spec.memoryBytes > memoryBytes) throw refusal(`it gives a job at most ${memoryBytes / MIB} MiB of memory`)
     if (this.#rounds.get(peer)?.job !== job) {

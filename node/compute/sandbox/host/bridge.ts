@@ -3,14 +3,14 @@ import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import { borrow } from '../cpu-time.ts'
 import type { Script } from '../script.ts'
 import { Codecs } from './codecs.ts'
-import { cryptoCalls, fieldsOf, keyOf, type Randomness } from './crypto.ts'
+import { cryptoCalls, fieldsOf, keyOf, type Conditions } from './crypto.ts'
 import { compare, dateText, format, INTL_CALLS } from './intl.ts'
 import { inSource } from './stack.ts'
 
 const MAX_TEXT_CHARS = 2 ** 21
 const CHECK_EVERY_MS = 10
 
-interface Options extends Randomness {
+interface Options extends Conditions {
   script: Script
   memoryBytes: number
   shouldStop(): boolean
@@ -113,7 +113,7 @@ export class Bridge {
   /** The engine asks whether to stop only after thousands of operations, each of which could be a costly call. */
   #checkTime(): void {
     // A job pays fuel for each question, and its time limit ends the thread anyway.
-    if (this.#options.isRepeatable || performance.now() - this.#checkedAt < CHECK_EVERY_MS) return
+    if (this.#options.isJob || performance.now() - this.#checkedAt < CHECK_EVERY_MS) return
     if (this.#options.shouldStop()) throw new Error('interrupted')
     this.#checkedAt = performance.now()
   }

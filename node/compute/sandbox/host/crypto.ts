@@ -1,5 +1,13 @@
 // Node's WebCrypto for scripts. A key lives in the script's memory, and travels with each call that uses it.
-import { createPrivateKey, createPublicKey, createSecretKey, KeyObject, subtle, type webcrypto } from 'node:crypto'
+import {
+  createPrivateKey,
+  createPublicKey,
+  createSecretKey,
+  KeyObject,
+  randomBytes,
+  subtle,
+  type webcrypto,
+} from 'node:crypto'
 import { types } from 'node:util'
 import { Recent } from './recent.ts'
 
@@ -36,8 +44,10 @@ const MAX_MADE_BITS = 2 ** 20
 /** This holds a private RSA key of 16 384 bits. */
 const MAX_PAIR_CHARS = 14_000
 
-export interface Randomness {
-  fillRandom(bytes: Uint8Array): unknown
+export const NEEDS_RANDOM = 'this call needs secret randomness, which a job gets only with --random'
+
+export interface Conditions {
+  isJob: boolean
   /** Every run must give the same results. */
   isRepeatable: boolean
 }
@@ -100,20 +110,29 @@ function checkCost(method: Method, args: unknown[], limits: (typeof LIMITS)['job
 
 const perform = (method: Method, args: unknown[]): Promise<unknown> => Reflect.apply(subtle[method], subtle, args)
 
-export function cryptoCalls({ fillRandom, isRepeatable }: Randomness) {
-  function random(length: number): Buffer {
-    const bytes = Buffer.alloc(Math.min(length, MAX_MADE_BITS / 8))
-    fillRandom(bytes)
-    return bytes
+/** Whoever can compute the seed of RSA-OAEP can test guesses at the plain text. */
+function needsSecret(method: Method, args: unknown[]): boolean {
+  if (method !== 'encrypt' && method !== 'wrapKey') return method === 'generateKey'
+  return /^RSA-OAEP$/i.test(String(nameOf(args[method === 'wrapKey' ? 3 : 0])))
+}
+
+export function cryptoCalls({ isJob, isRepeatable }: Conditions) {
+  let sign: ((args: unknown[]) => Promise<unknown>) | undefined
+  function requireRandom(): void {
+    if (isRepeatable) throw new DOMException(NEEDS_RANDOM, 'NotAllowedError')
   }
   return {
-    random,
+    random(length: number): Buffer {
+      requireRandom()
+      return randomBytes(Math.min(length, MAX_MADE_BITS / 8))
+    },
     async subtle(method: Method, ...args: unknown[]): Promise<unknown> {
       if (!METHODS.includes(method)) throw new TypeError(`there is no method ${method}`)
-      checkCost(method, args, isRepeatable ? LIMITS.job : LIMITS.short)
-      if (!isRepeatable || !['generateKey', 'sign', 'encrypt', 'wrapKey'].includes(method)) return perform(method, args)
-      const { performSeeded } = await import('./seeded.ts')
-      return performSeeded((...given) => perform(method, given), method, args, random)
+      checkCost(method, args, isJob ? LIMITS.job : LIMITS.short)
+      if (needsSecret(method, args)) requireRandom()
+      if (!isRepeatable || method !== 'sign') return perform(method, args)
+      sign ??= (await import('./repeatable-signatures.ts')).createSigner()
+      return sign(args)
     },
   }
 }

@@ -86,15 +86,15 @@ function call(name: JSValueHandle, args: JSValueHandle): string {
 interface Options {
   rejections: Rejections
   hasWeb: boolean
-  isRepeatable: boolean
+  isJob: boolean
   /** Only a script of runtime 2 has one. */
   bridge: Bridge | undefined
 }
 
-export function installRuntime(vm: QuickJS, { rejections, hasWeb, isRepeatable, bridge }: Options): void {
+export function installRuntime(vm: QuickJS, { rejections, hasWeb, isJob, bridge }: Options): void {
   function evaluate(code: string): JSValueHandle {
     // A job must use the same memory whether or not its thread has run another one before.
-    if (isRepeatable) return vm.evalCode(code, '<host>', EvalFlags.STRICT)
+    if (isJob) return vm.evalCode(code, '<host>', EvalFlags.STRICT)
     if (!bytecodes.has(code)) bytecodes.set(code, vm.compile(code, '<host>', EvalFlags.STRICT))
     return vm.evalBytecode(bytecodes.get(code)!)
   }

@@ -1,4 +1,4 @@
-import { createCipheriv } from 'node:crypto'
+import { createCipheriv, randomBytes } from 'node:crypto'
 import type { Task } from '../task.ts'
 import { ERRNO, fail } from './errno.ts'
 import type { Calls, Process } from './process.ts'
@@ -55,8 +55,8 @@ function poll(process: Process, subscriptions: number, events: number, count: nu
 }
 
 /** Arguments, the clock, randomness and sockets. None of them tells anything about the host. */
-export function systemCalls(process: Process, { args, env }: Pick<Task, 'args' | 'env'>): Calls {
-  const random = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16))
+export function systemCalls(process: Process, { args, env, seed }: Pick<Task, 'args' | 'env' | 'seed'>): Calls {
+  const random = createCipheriv('aes-128-ctr', seed ?? randomBytes(16), Buffer.alloc(16))
   const clock = (id: number, value: bigint): bigint => (id >>> 0 > 3 ? fail('INVAL') : value)
   const noSocket = (fd: number): never => fail(process.get(fd) && 'NOTSOCK')
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`)

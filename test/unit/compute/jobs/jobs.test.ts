@@ -14,6 +14,7 @@ import {
   jobCancel,
   jobReport,
   jobReportFrom,
+  jobReportRandom,
   jobs,
   jobSubmit,
   MAX_SPEC_BYTES,
@@ -57,8 +58,8 @@ function cell() {
     submit: (rerun = false) => send(jobSubmit, { job: 'j', spec: new Uint8Array(MAX_SPEC_BYTES), terms: TERMS, rerun }),
     assign: async () => (await send(jobAssign, { moves: [['j', job().turn, NODE]] })) && job().turn,
     report: (turn, how, end) => send(jobReport, { job: 'j', turn, how, end }),
-    reportFrom: (turn, result, runtime) =>
-      send(jobReportFrom, { job: 'j', turn, how: 'final', end: { state: 'done', result }, runtime }),
+    reportFrom: (turn, result, runtime, command = jobReportFrom) =>
+      send(command, { job: 'j', turn, how: 'final', end: { state: 'done', result }, runtime }),
     runtimes: () => runtimes.get(state.tree, 'j'),
   }
 }
@@ -93,6 +94,18 @@ describe('the agreed state of a job', () => {
     await cancel()
     await report(turn, 'final', { state: 'done', result: 'a' })
     expect(job().end).to.deep.equal({ state: 'cancelled' })
+  })
+
+  it('takes only the result of the current run of a random job, and disputes nothing', async () => {
+    const { submit, assign, report, reportFrom, job } = cell()
+    await submit()
+    const former = await assign()
+    await report(former, 'accident', FAILED)
+    const turn = await assign()
+    await reportFrom(former, 'a', 'runtime', jobReportRandom)
+    await reportFrom(turn, 'b', 'runtime', jobReportRandom)
+    for (const late of [former, turn]) await reportFrom(late, 'c', 'runtime', jobReportRandom)
+    expect(job().end).to.deep.equal({ state: 'done', result: 'b' })
   })
 
   it('keeps the runtimes of the two results that it last compared', async () => {

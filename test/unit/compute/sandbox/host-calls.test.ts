@@ -1,6 +1,7 @@
 import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { createEngine, Sandbox } from '../../../../node/compute/sandbox/index.ts'
+import { COMPUTATIONS } from '../../../helpers/compute/computations.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
@@ -23,7 +24,8 @@ inFull.describe('what a script asks of Node', () => {
   const files = (body: string) => ({ 'a.js': `${SHARED}\nexport default async () => { ${body} }`, '<web>': '' })
   const job = (body: string, limits = {}) =>
     runScript(sandbox, { main: 'a.js', files: { ...files(body), '<runtime>': '2' } }, limits)
-  const earlierJob = (body: string) => runScript(sandbox, { main: 'a.js', files: files(body) })
+  const earlierJob = (body: string, limits = {}) => runScript(sandbox, { main: 'a.js', files: files(body) }, limits)
+  const RANDOM = { seed: undefined }
 
   for (const how of SIGNING) {
     it(`imports keys of ${how.name} in the usual formats`, async () => {
@@ -41,31 +43,64 @@ inFull.describe('what a script asks of Node', () => {
       expect(await subtle.verify(how, publicKey, Uint8Array.from(signature), DATA)).to.equal(true)
     })
 
-    it(`gives a job the same valid keys and signatures of ${how.name} in every run`, async () => {
-      const body = `const how = ${literal(how)}, pair = await subtle.generateKey(how, true, ['sign', 'verify'])
-        return [await subtle.exportKey('jwk', pair.publicKey), list(await subtle.sign(how, pair.privateKey, DATA))]`
-      const [jwk, signature] = await job(body)
-      expect(await job(body)).to.deep.equal([jwk, signature])
-      const key = await subtle.importKey('jwk', jwk, how, false, ['verify'])
-      expect(await subtle.verify(how, key, Uint8Array.from(signature), DATA)).to.equal(true)
+    it(`gives a job the same signatures of ${how.name} in every run`, async () => {
+      const { privateKey } = await subtle.generateKey(how, true, ['sign', 'verify'])
+      const body = `const how = ${literal(how)}, jwk = ${JSON.stringify(await subtle.exportKey('jwk', privateKey))}
+        return list(await subtle.sign(how, await subtle.importKey('jwk', jwk, how, false, ['sign']), DATA))`
+      expect(await job(body))
+        .to.be.an('array')
+        .that.deep.equals(await job(body))
     })
   }
 
-  it('gives a job the same ciphertext of RSA-OAEP and the same secret key in every run', async () => {
-    const body = `const how = { ...${literal({ name: 'RSA-OAEP', ...RSA })}, label: DATA }, aes = { name: 'AES-GCM', length: 128 }
-      const pair = await subtle.generateKey(how, false, ['encrypt', 'decrypt', 'wrapKey'])
-      const secret = await subtle.generateKey(aes, true, ['encrypt'])
-      const boxes = [await subtle.encrypt(how, pair.publicKey, DATA), await subtle.wrapKey('raw', secret, pair.publicKey, how)]
-      const opened = await Promise.all(boxes.map((box) => subtle.decrypt(how, pair.privateKey, box)))
-      return [boxes.map(list), opened.map(list), list(await subtle.exportKey('raw', secret))]`
-    const first = await job(body)
-    expect(first[1]).to.deep.equal([[7], first[2]])
-    expect(await job(body)).to.deep.equal(first)
+  const SECRETS = [
+    'list(crypto.getRandomValues(new Uint8Array(16)))',
+    'crypto.randomUUID()',
+    "list(await subtle.exportKey('raw', await subtle.generateKey({ name: 'AES-GCM', length: 128 }, true, ['encrypt'])))",
+  ]
+
+  it('gives secret randomness only to a random job, in both runtimes', async () => {
+    for (const run of [job, earlierJob])
+      for (const secret of SECRETS) {
+        const body = `return [${secret}]`
+        expect(await run(body), secret).to.include('only with --random')
+        expect(await run(body, RANDOM))
+          .to.be.an('array')
+          .that.does.not.deep.equal(await run(body, RANDOM))
+      }
   })
 
-  it('gives a job the random values that it had in runtime 1', async () => {
-    const body = 'return [list(crypto.getRandomValues(new Uint8Array(5))), crypto.randomUUID(), Math.random()]'
-    expect(await job(body)).to.deep.equal(await earlierJob(body))
+  it('encrypts with RSA-OAEP only in a random job', async () => {
+    const how = { name: 'RSA-OAEP', ...RSA }
+    const { publicKey } = await subtle.generateKey(how, true, ['encrypt', 'decrypt', 'wrapKey'])
+    const body = `const jwk = ${JSON.stringify(await subtle.exportKey('jwk', publicKey))}
+      const key = await subtle.importKey('jwk', jwk, ${literal(how)}, false, ['encrypt', 'wrapKey'])
+      const secret = await subtle.importKey('raw', new Uint8Array(16), 'AES-GCM', true, ['encrypt'])
+      const boxes = [subtle.encrypt('rsa-oaep', key, DATA), subtle.wrapKey('raw', secret, key, { name: 'RSA-OAEP' })]
+      return Promise.all(boxes.map((box) => box.then(({ byteLength }) => byteLength, ({ name }) => name)))`
+    expect(await job(body)).to.deep.equal(['NotAllowedError', 'NotAllowedError'])
+    expect(await job(body, RANDOM)).to.deep.equal([128, 128])
+  })
+
+  it('seeds Math.random anew for a random job, and leaves its clocks as they are', async () => {
+    const body = 'return [Math.random(), new Date().getFullYear(), performance.now() >= 0 && performance.now() < 1000]'
+    const [one, other] = [await job(body, RANDOM), await job(body, RANDOM)]
+    expect(one[0]).to.not.equal(other[0])
+    expect(one.slice(1)).to.deep.equal([2000, true])
+  })
+
+  it('lets a repeatable job of runtime 1 hash, sign, encrypt and derive', async () => {
+    for (const body of [
+      COMPUTATIONS.crypto,
+      `const bytes = new Uint8Array(16)
+      const key = await subtle.importKey('raw', bytes, { name: 'AES-GCM' }, false, ['encrypt'])
+      const word = await subtle.importKey('raw', bytes, { name: 'PBKDF2' }, false, ['deriveBits'])
+      return [list(await subtle.encrypt({ name: 'AES-GCM', iv: bytes.slice(4) }, key, DATA)),
+        list(await subtle.deriveBits({ name: 'PBKDF2', hash: 'SHA-256', salt: bytes, iterations: 2 }, word, 64))]`,
+    ])
+      expect(await earlierJob(body))
+        .to.be.an('array')
+        .that.deep.equals(await job(body))
   })
 
   it('refuses work that could not be interrupted in time, and charges no fuel for waiting', async () => {
@@ -125,7 +160,7 @@ inFull.describe('what a script asks of Node', () => {
   it('does no further work for a function or an agent whose time is up', async () => {
     let isOver = false
     const script = { main: 'a.js', files: { 'a.js': '', '<runtime>': '2' } }
-    const options = { script, memoryBytes: 2 ** 25, shouldStop: () => isOver, fillRandom: () => {} }
+    const options = { script, memoryBytes: 2 ** 25, shouldStop: () => isOver }
     for (const call of ['"a".localeCompare("b")', '(1).toLocaleString()', 'new Intl.Segmenter().segment("a")']) {
       isOver = false
       using vm = await createEngine(options)

@@ -36,11 +36,9 @@ inFull.describe('the web APIs of scripts', () => {
       expect(await step(body)).to.deep.equal(expected)
     })
 
-  it('repeats the random values of a job, but not those of an agent', async () => {
-    const body = 'return [crypto.randomUUID(), crypto.randomUUID()]'
-    const first = await job(body)
-    expect(new Set(first).size).to.equal(2)
-    expect(await job(body)).to.deep.equal(first)
+  it('gives random values to an agent, but not to a job that must be repeatable', async () => {
+    const body = 'return crypto.randomUUID()'
+    expect(await job(body)).to.match(/a\.ts:2: NotAllowedError: .* --random/)
     expect(await step(body)).to.not.deep.equal(await step(body))
   })
 
