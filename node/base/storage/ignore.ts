@@ -36,7 +36,6 @@ const CLASSES = new Map(
 )
 
 const NOTHING = (): boolean => false
-const asBytes = (text: string): string => Buffer.from(text).toString('latin1')
 
 export const isRuleCopy = (name: string): boolean => name.startsWith(`${IGNORE_FILE}.conflict-`)
 
@@ -58,22 +57,15 @@ export function ignoresOfAll(texts: readonly string[]): Ignores {
 }
 
 /**
- * Reads rules in the syntax of `.gitignore`. Callers do not enter ignored directories. Git compares bytes, so it misses a
- * name in another Unicode form. A path is therefore also ignored if its composed characters match.
+ * Reads rules in the syntax of `.gitignore`. Callers do not enter ignored directories. Git compares bytes, whereas these
+ * rules compare composed characters, so that the Unicode form of a rule or a name never decides.
  */
 export function parseIgnores(text: string): Ignores {
   const lines = text.replace(/^\uFEFF/, '').split('\n')
   const patterns = lines.map(trimmed).filter((line) => line !== '' && !line.startsWith('#'))
   if (patterns.length === 0) return NOTHING
-  const byBytes = patterns.map((line) => parseRule(asBytes(line)))
-  const byCharacters = patterns.map((line) => parseRule(line.normalize('NFC')))
-  return (path, isDirectory) => {
-    const bytes = asBytes(path)
-    return (
-      isIgnored(byBytes, bytes, isDirectory) ||
-      (bytes !== path && isIgnored(byCharacters, path.normalize('NFC'), isDirectory))
-    )
-  }
+  const rules = patterns.map((line) => parseRule(line.normalize('NFC')))
+  return (path, isDirectory) => isIgnored(rules, path.normalize('NFC'), isDirectory)
 }
 
 /** Drops the spaces at the end of a line, unless a backslash protects them. */

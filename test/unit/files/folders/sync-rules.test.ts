@@ -364,6 +364,24 @@ describe('ignore rules', () => {
     expect(ignores('d/build', true)).to.equal(true)
   })
 
+  it('treat both Unicode forms of a rule and of a name alike', () => {
+    for (const [rules, path, isIgnored] of [
+      ['/*\n!/Bücher', 'Bücher', false],
+      ['*\n!Bücher/', 'a/Bücher', false],
+      ['*\n!B?cher', 'Bücher', false],
+      ['*\n![äöü]', 'ö', false],
+      ['[!ä]*', 'ä', false],
+      ['[ä]*', 'ö', false],
+      ['Bu*', 'Bücher', false],
+      ['**/Bücher/*', 'a/Bücher/b', true],
+      ['[à-ö]', 'é', true],
+      ['?', '한', true],
+    ])
+      for (const ofRules of ['NFC', 'NFD'])
+        for (const ofPath of ['NFC', 'NFD'])
+          expect(parseIgnores(rules.normalize(ofRules))(path.normalize(ofPath), true), rules).to.equal(isIgnored)
+  })
+
   it('finish on a rule with many stars', () => {
     expect(parseIgnores(`${'*a'.repeat(60)}b`)('a'.repeat(250), false)).to.equal(false)
   })
