@@ -6,6 +6,7 @@ import type { Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { examples, longFlag } from '../../base/cli/program.ts'
 import { counted, printable, someOf } from '../../base/cli/text.ts'
+import { zonedTimeArgument } from '../../base/cli/time-argument.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { timeText, whereText } from './past/text.ts'
 import { eraseReadings, listSeries } from './read-routes.ts'
@@ -31,6 +32,7 @@ export function registerSeries(signal: Command, io: Io): void {
 export function registerErase(signal: Command, io: Io): void {
   const command = selectionFlags(
     signal.command('erase').description('remove kept readings of a span or a series for good'),
+    zonedTimeArgument,
   )
     .option('-y, --yes', 'do not ask')
     .action(async (name: string, { yes, ...flags }: Flags & { yes?: true }) => {

@@ -13,21 +13,17 @@ export interface SpanFlags {
   partial?: true
 }
 
-export function selectionFlags(command: Command): Command {
+export function selectionFlags(command: Command, parseTime: (text: string) => unknown = timeArgument): Command {
   return command
     .argument('<name>', 'the signal')
-    .option(
-      '--from <time>',
-      'start at this time, or this long ago; by default at the oldest kept reading',
-      timeArgument,
-    )
-    .option('--to <time>', 'end before this time, or this long ago', timeArgument)
+    .option('--from <time>', 'start at this time, or this long ago; by default at the oldest kept reading', parseTime)
+    .option('--to <time>', 'end before this time, or this long ago', parseTime)
     .option('--site <site>', 'only this site; by default all sites')
     .option('--where <tag=value>', 'only the series with this tag; repeat it for other tags', pairArgument)
 }
 
-export function spanFlags(command: Command): Command {
-  return selectionFlags(command).option(
+export function spanFlags(command: Command, parseTime?: (text: string) => unknown): Command {
+  return selectionFlags(command, parseTime).option(
     '--partial',
     'go on with a warning if a site is away, or if readings have expired',
   )

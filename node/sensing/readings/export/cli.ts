@@ -6,6 +6,8 @@ import type { Io } from '../../../base/cli/io.ts'
 import { STDOUT, writeOutput } from '../../../base/cli/output.ts'
 import { examples, limitArgument } from '../../../base/cli/program.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
+import { readTime } from '../../../base/cli/time-argument.ts'
+import { Zone } from '../../../base/host/time-zone.ts'
 import { gapText, showSignal } from '../../signals/index.ts'
 import { EXPORT_TYPES, exportReadings, type ExportFormat } from '../read-routes.ts'
 import { SpanBytes, spanFlags, type SpanFlags } from '../span-flags.ts'
@@ -33,7 +35,16 @@ export function formatOf(output: string, given: ExportFormat | undefined): Expor
   })
 }
 
-type Flags = SpanFlags & { output?: string; format?: ExportFormat; step?: number; zone?: string; onlyLocked?: true }
+/** The times are read once `--zone` is known. */
+type Flags = Omit<SpanFlags, 'from' | 'to'> & {
+  from?: string
+  to?: string
+  output?: string
+  format?: ExportFormat
+  step?: number
+  zone?: string
+  onlyLocked?: true
+}
 
 /** Only a site knows the gaps at its broker, and a token may lack the right to see them. */
 async function warnOfGaps(io: Io, name: string, { from = 0, to = Infinity, site }: SpanFlags): Promise<void> {
@@ -47,13 +58,21 @@ async function warnOfGaps(io: Io, name: string, { from = 0, to = Infinity, site 
 }
 
 export function registerExport(signal: Command, io: Io): void {
-  const command = spanFlags(signal.command('export').description('write the kept readings of all sites to a file'))
+  const command = spanFlags(
+    signal.command('export').description('write the kept readings of all sites to a file'),
+    (text) => (readTime(text), text),
+  )
     .option('-o, --output <file>', 'a new file; by default stdout')
     .addOption(formatOption())
     .option('--step <duration>', 'write the mean, the least and the greatest of each step instead', limitArgument)
-    .option('--zone <zone>', 'the time zone whose days the steps follow, such as Europe/Berlin; by default UTC')
+    .option(
+      '--zone <zone>',
+      'the time zone of the steps’ days, and of times that name none, such as Europe/Berlin; by default UTC',
+    )
     .option('--only-locked', 'leave out the times at which a site was not phase-locked to the others')
-    .action(async (name: string, { output = STDOUT, step, ...flags }: Flags) => {
+    .action(async (name: string, { output = STDOUT, step, from, to, ...others }: Flags) => {
+      const zone = others.zone === undefined ? undefined : new Zone(others.zone)
+      const flags = { ...others, ...(from && { from: readTime(from, zone) }), ...(to && { to: readTime(to, zone) }) }
       const format = formatOf(output, flags.format ?? (output === STDOUT && io.flags.json ? 'ndjson' : undefined))
       const answer = new SpanBytes()
       const ask = ({ partial, strict }: { partial?: true; strict?: true }) =>
