@@ -101,6 +101,21 @@ function namesChannel(word: string, value: string, item: object, isOld = false):
   return word === 'phase' && /^(?:L[123]|[ABC])$/i.test(value)
 }
 
+/** Returns the fields of a message that could tell channels apart, unless the owner has said which do. */
+export function doubtfulIn(item: unknown, ids: Ids, naming: Naming): Record<string, string | number> {
+  if (naming.idFields !== undefined || naming.isOld || !isObject(item)) return {}
+  const { field = 'value', timeField } = naming
+  const paths = field.split('.').map((_, end, parts) => parts.slice(0, end))
+  const beside = paths.flatMap((path) =>
+    Object.entries((path.length === 0 ? item : valueAt(item, path.join('.'))) ?? {})
+      .filter(([key, value]) => isScalar(value) && !ids.has(key) && isDoubtful(plain(key)))
+      .map(([key, value]) => [[...path, key].join('.'), value]),
+  )
+  return Object.fromEntries(beside.filter(([path]) => path !== field && path !== timeField))
+}
+
+const isDoubtful = (word: string): boolean => word === 'serial' || word === 'sn' || MAYBE_CHANNEL.test(word)
+
 /** Tells whether a field could be an id. The values of a switch raise no doubt in a field that may be one. */
 export function mayBeId(field: string, value: unknown): boolean {
   if (typeof value !== 'string' && !Number.isInteger(value)) return false

@@ -6,7 +6,7 @@ const source = z.object({
   field: z.string().exactOptional(),
   device: z.string().exactOptional(),
   channel: z.string().exactOptional(),
-  isShared: z.literal(true).exactOptional(),
+  doubtful: z.record(z.string(), z.union([z.string(), z.number()])).exactOptional(),
   idNumbers: z.enum(['devices', 'messages']).exactOptional(),
 })
 

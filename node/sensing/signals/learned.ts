@@ -26,8 +26,6 @@ export interface Facts {
 export class Learned {
   /** Settles when the facts that were noted are on disk, or could not be written. */
   saved: Promise<unknown> = Promise.resolve()
-  /** Whether another source than that of the facts has been refused since the node started. */
-  hasRefused = false
   #facts: Facts
   readonly #save: () => Promise<void>
   readonly #pausesMs: number[]

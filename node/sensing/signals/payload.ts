@@ -1,8 +1,8 @@
 import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
-import { anotherSource, countsMessages, sourceWith, readBound, type Bound, type Source } from './binding.ts'
+import { anotherSource, isOwnDevice, readBound, type Bound, type Source } from './binding.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
-import { hasTags, idsAlong, idsOf, mayBeId, type Ids, type Naming } from './devices.ts'
+import { doubtfulIn, hasTags, idsAlong, idsOf, mayBeId, type Ids, type Naming } from './devices.ts'
 import { isObject, jsonOf, numberOf, valueAt } from './json.ts'
 import { quoted } from './line-protocol.ts'
 import type { NamedSignal } from './own-signal.ts'
@@ -125,29 +125,27 @@ function readItem(item: unknown, selection: Selection, topic: string, parsed: Pa
     ...(device.size > 0 && { device: seriesKey(device) }),
     ...(channel !== '' && { channel }),
   }
-  let { source = own } = parsed
-  const isAuto = (selection.idFields?.join() ?? 'auto') === 'auto'
-  const isOtherChannel = (): boolean => channel !== '' && ![undefined, '', channel].includes(source.channel)
-  if (source.series === topic && source.device === own.device && isOtherChannel() && countsMessages(source, channel))
-    source = { ...source, channel: '' }
-  const isSure = source === own || (!hasNumber && own.device === undefined)
-  const known = isAuto ? source : { ...source, idNumbers: 'devices' as const }
-  const isOther = source.series !== topic || isOtherChannel()
-  const learned = isOther ? undefined : isSure ? source : sourceWith(known, own.device)
-  if (learned === undefined) {
+  const { source = own } = parsed
+  const isOtherChannel = channel !== '' && ![undefined, '', channel].includes(source.channel)
+  const isOtherDevice = (hasNumber || own.device !== undefined) && !isOwnDevice(source, own.device)
+  if (source.series !== topic || isOtherChannel || isOtherDevice) {
     if (hasNumber) parsed.problems.push(anotherOrigin(own, source))
-    parsed.hasOthers ||= hasNumber
     return void (parsed.miss = `messages arrive, but none from ${source.device ?? source.series} has a reading`)
+  }
+  const doubtful = doubtfulIn(item, ids, selection)
+  for (const [key, value] of Object.entries(doubtful)) {
+    const first = source.doubtful?.[key] ?? value
+    if (String(first) !== String(value) && (mayBeId(key, first) || mayBeId(key, value)))
+      return void parsed.problems.push(changedField(key, first, value))
   }
   const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
   if (typeof time === 'string') return void parsed.problems.push(`the field ${quoted(timeField!)} ${time}`)
   if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
     return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field}.0`)
-  if (hasNumber) parsed.source = learned === known ? source : learned
-  if (hasNumber && channel !== '' && source.channel === undefined) parsed.source = { ...parsed.source!, channel }
-  if (selection.idFields === undefined && selection.tag === undefined && !selection.isOld && isObject(item))
-    for (const [key, value] of Object.entries(item))
-      if (key !== field && !ids.has(key) && mayBeId(key, value)) parsed.doubt = describeDoubt(key)
+  if (hasNumber) parsed.source = source
+  if (hasNumber && channel !== '' && source.channel === undefined) parsed.source = { ...source, channel }
+  if (hasNumber && source.doubtful === undefined && Object.keys(doubtful).length > 0)
+    parsed.source = { ...parsed.source!, doubtful }
   for (const [k, sample] of samples.entries()) {
     if (typeof read === 'string') parsed.problems.push(read)
     else if (Number.isNaN(values[k]) && sample !== null)
@@ -162,13 +160,18 @@ function joinPath(topic: string, field: string): string {
   return field === 'value' ? topic : `${topic}/${field}`
 }
 
-function describeDoubt(field: string, where = ''): string {
+function describeDoubt(field: string, where: string): string {
   return `the field ${quoted(field)}${where} may tell channels apart; if it does, give --id-fields auto,FIELD, and otherwise --id-fields auto`
+}
+
+function changedField(field: string, first: unknown, value: unknown): string {
+  const [name, before, now] = [field, first, value].map((one) => quoted(String(one)))
+  return `a message with ${now} instead of ${before} in the field ${name} is refused, because it may come from another channel; in \`kairos signal set\`, choose one with --tag, or give --id-fields auto if it is the same sensor`
 }
 
 function anotherOrigin(refused: Source, read: Source): string {
   if (refused.series !== read.series) return anotherSource('topic', refused.series, read.series, '--mqtt')
-  const choice = '--tag, say with --id-fields what names a device'
+  const choice = '--tag, give --id-fields none if these are one device'
   const listIds = ({ device, channel }: Source): string => [device, channel].filter(Boolean).join()
   return anotherSource('device', listIds(refused), listIds(read), choice)
 }

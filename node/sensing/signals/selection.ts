@@ -79,9 +79,7 @@ function readPoint(parsed: ParsedLines, point: Point, field: string, clock: Push
   const text = textOf(point, field)
   if (text === undefined)
     return refuse(parsed, point, 'the line has several fields and none is called value; add the signal with --field')
-  const isOther = source !== undefined && source.series !== series.key
-  parsed.hasOthers ||= isOther
-  if (isOther)
+  if (source !== undefined && source.series !== series.key)
     return refuse(parsed, point, anotherSource('series', series.key, source.series, '--measurement or --tag'), false)
   if (source !== undefined && source.field !== field)
     return refuse(parsed, point, anotherSource('field', field, source.field ?? '', '--field'), false)

@@ -16,21 +16,19 @@ export interface Choice {
 /**
  * Finds the phasor that a signal reads. By default that is the first voltage of the first station.
  *
- * @param known - what the signal has read so far, to which it keeps when a new configuration has another order
+ * @param known - what the signal has read so far, to which it keeps whatever a new configuration says
  * @throws {CodedError} E_INVALID_INPUT
  */
 export function choosePhasor({ stations, rateHz }: Configuration, settings: SignalSettings, known?: Source): Choice {
-  // A lone station may be renamed, but another station of a concentrator is another place.
-  const isShared = stations.length > 1 || known?.isShared === true
   const ids = stations.map(({ id }) => id)
-  const wanted = settings.station ?? (isShared ? known?.series : undefined)
+  const wanted = settings.station ?? known?.series
   const station = wanted === undefined ? stations[0]! : findNamed('station', stations, ids, wanted)
   const { channels, nominalHz } = station
-  const voltages = channels.filter(({ isVoltage }) => isVoltage)
   const numbers = channels.map((_, at) => at + 1)
   const channel =
     settings.channel === undefined
-      ? chooseVoltage(voltages, known)
+      ? (channels.find(({ name, isVoltage }) => isVoltage && name === known?.field) ??
+        channels.find(({ isVoltage }) => isVoltage))
       : findNamed('channel', channels, numbers, settings.channel)
   if (channel === undefined)
     refuse(`the station ${station.name} sends no voltage`, 'give --channel or another --station')
@@ -40,16 +38,12 @@ export function choosePhasor({ stations, rateHz }: Configuration, settings: Sign
     refuse(`the PMU sends fewer than ${MIN_RATE_HZ} frames a second`, 'raise its reporting rate')
   const isNamed = station.name !== '' && filterByName(stations, station.name).length === 1
   const series = isNamed ? station.name : String(station.id)
-  const names = voltages.slice(0, MAX_LISTED).map(({ name }) => name)
-  return { station, channel, source: { series, field: channel.name, voltages: names, ...(isShared && { isShared }) } }
-}
-
-/** A channel may be renamed, but a move to another phase would be signed as a jump. */
-function chooseVoltage(voltages: Channel[], known: Source | undefined): Channel | undefined {
-  const channel = voltages.find(({ name }) => name === known?.field) ?? voltages[0]
-  if (channel !== undefined && channel.name !== known?.field && known?.voltages?.includes(channel.name))
-    refuse(`the PMU no longer sends the channel ${known.field}`, 'choose another with --channel')
-  return channel
+  if (known !== undefined && (channel.name !== known.field || ![series, String(station.id)].includes(known.series)))
+    refuse(
+      `the PMU no longer sends the channel ${known.field} of ${known.series} there`,
+      'choose again with --station and --channel',
+    )
+  return { station, channel, source: { series, field: channel.name } }
 }
 
 function filterByName<T extends { name: string }>(all: readonly T[], wanted: string): T[] {

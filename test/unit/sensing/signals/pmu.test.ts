@@ -125,12 +125,12 @@ describe('a stream of IEEE C37.118.2', () => {
     expect(readRms(open().receive(Buffer.concat(frames)))).to.have.length(3)
   })
 
-  it('follows a renamed channel, but does not move to another phase', () => {
-    const session = open()
-    session.receive(makeConfiguration([{ ...STATION, channels: ['V1', 'V2'] }]))
-    expect(() => session.receive(makeConfiguration([{ ...STATION, channels: ['V2'] }]))).to.throw(
-      'no longer sends the channel V1',
-    )
+  it('moves neither to another channel nor to another lone station', () => {
+    for (const channels of [['V1', 'V2'], ['VB']])
+      expect(() => open().receive(makeConfiguration([{ ...STATION, channels }]))).to.throw(
+        'no longer sends the channel VA',
+      )
+    expect(() => open().receive(makeConfiguration([SOUTH]))).to.throw('no station North')
   })
 
   it('keeps to its station when a concentrator adds another before it', () => {

@@ -145,18 +145,26 @@ describe('devices that share a topic', () => {
     expect([kept, input.reads, input.bad]).to.deep.equal([['1', '1'], 'x Device=a Endpoint=1', 1])
   })
 
-  it('are not seen in a serial number that counts the messages', () => {
-    const count = (key: string, period = 100) =>
-      keptOf(
-        Array.from({ length: 100 }, (_, k) => ({ [key]: k % period, value: 1 })),
-        { series: false },
-      ).kept.length
-    expect([count('msg_serial'), count('serialNo'), count('serialNo', 10)]).to.deep.equal([100, 37, 10])
+  it('are not seen in a field that counts the messages by its name', () => {
+    const messages = [1, 2, 3].map((k) => ({ msg_serial: k, value: 1 }))
+    expect(keptOf(messages, { series: false }).kept).to.have.length(3)
   })
 
-  it('raise a question if a field may be a channel or a reading', () => {
-    for (const series of [true, false])
-      for (const ch of [0, 'A']) expect(keptOf([{ ch, value: 1 }], { series }).input.problem).to.contain('"ch"')
+  it('are not merged if a field that may be a channel changes', () => {
+    const channels = [1, 2, 1].map((phase) => ({ phase, value: phase }))
+    const { kept, input } = keptOf(channels, { series: false })
+    expect([kept, input.bad]).to.deep.equal([['1', '1'], 1])
+    expect(input.problem).to.match(/"2" instead of "1" in the field "phase".*--id-fields auto/)
+    const nested = channels.map((ac) => ({ ac }))
+    expect(keptOf(nested, { series: false, field: 'ac.value' }).kept).to.deep.equal(['1', '1'])
+    expect(keptOf(channels, { series: false, idFields: ['auto'] }).kept).to.have.length(3)
+    expect(keptOf(channels, { series: false, tag: { phase: '2' } }).kept).to.deep.equal(['2'])
+    const switched = ['ON', 'OFF'].map((relay) => ({ relay, value: 1 }))
+    expect(keptOf(switched, { series: false }).kept).to.have.length(2)
+  })
+
+  it('raise a question if a field of series may be a channel or a reading', () => {
+    for (const ch of [0, 'A']) expect(keptOf([{ ch, value: 1 }]).input.problem).to.contain('"ch"')
     const messages = [{ id: 'a', ac: { phase: 2, w: 5 } }]
     expect(keptOf(messages).input.problem).to.match(/"ac.phase".*--id-fields auto,/)
     expect(keptOf(messages, { idFields: ['auto'] }).input.problem).to.equal(null)
@@ -164,21 +172,18 @@ describe('devices that share a topic', () => {
       expect(keptOf(messages, { idFields: ['auto', field] }).kept).to.deep.equal(['field=ac.w,id=a,phase=2 5'])
   })
 
-  it('are told from numbered messages by an id that returns', () => {
-    const taken = (ids: unknown[], given = {}) =>
+  it('are never taken for numbered messages, however many there are', () => {
+    const taken = (key: string, ids: unknown[], init = {}) =>
       keptOf(
-        ids.map((id, value) => ({ id, value })),
-        { series: false, ...given },
+        ids.map((id, value) => ({ [key]: id, value })),
+        { series: false },
+        init,
       ).kept.join()
-    const wrapping = Array.from({ length: 300 }, (_, at) => at % 256)
-    expect(taken(wrapping).split(',')).to.have.length(300)
-    expect(taken([randomUUID(), randomUUID()])).to.equal('0,1')
-    expect(taken([1, 2, 1, 2, 1])).to.equal('0,1,2,4')
-    expect(taken([1, 2, 2, 3, 4])).to.equal('0,1,2,3,4')
-    expect(taken([1, ...Array.from({ length: 100 }, () => 2), 3, 1, 2])).to.equal('0,1,2,102')
-    expect(taken([1, 1, 2])).to.equal('0,1')
-    expect(taken([1, 2, 1], { idFields: ['id'] })).to.equal('0,2')
-    expect(taken(['kitchen', 'freezer'])).to.equal('0')
+    const many = Array.from({ length: 300 }, (_, at) => at % 256)
+    for (const key of ['id', 'serialNo']) expect(taken(key, many)).to.equal('0,256')
+    expect(taken('id', [randomUUID(), randomUUID()])).to.equal('0')
+    const learned = new Learned({ source: { series: 'x', device: 'id=7', idNumbers: 'messages' } })
+    expect(taken('id', [1, 2], { learned })).to.equal('0,1')
   })
 
   it('are not confused with numbered messages, in an old signal or with --id-fields none', () => {
@@ -241,15 +246,11 @@ describe('a signal whose sensor is replaced', () => {
     return signal.input.readings
   }
 
-  it('follows the new one after it has stalled, if it keeps nothing or is old', () => {
-    const topics = 'aabbbbb'
+  it('stalls, and never takes the new one', () => {
+    const topics = 'aabbbbbbbbbb'
     expect([takenOf(topics, { keepS: undefined }), takenOf(topics, {}, true), takenOf(topics, {})]).to.deep.equal([
-      4, 4, 2,
+      2, 2, 2,
     ])
-  })
-
-  it('never takes a sensor that has sent beside its own', () => {
-    expect(takenOf('aababbbbbbbbbbbb', { keepS: undefined })).to.equal(3)
   })
 })
 
