@@ -15,7 +15,7 @@ import type {
   Ticket,
   TpmEvidence,
 } from './types.ts'
-import { ANY_ROOT, checkChain, expiryOf, type IsGranted } from './verify-chain.ts'
+import { ANY_ROOT, checkChain, expiryOf } from './verify-chain.ts'
 
 export interface JoinHostInit {
   /** From `parseTicket`. */
@@ -89,13 +89,11 @@ function checkWelcome(
   const genesis = parseGenesis(hello.welcome.genesis)
   if (meshIdOf(genesis) !== ticket.mesh) throw refuse('E_MESH_MISMATCH', 'the genesis is not the one of the ticket')
   const chain = hello.chain ?? []
-  // The joiner cannot know the cell's grants. It believes the nodes that its user or the ticket named.
+  // The joiner cannot know the cell's grants. It believes the node that its user or the ticket named, which could sign itself.
   const member = checkChain(genesis, chain, remote, now, ANY_ROOT)
-  const isGranted: IsGranted = (peerId) =>
-    [member.peerId, chain[0]?.issuer, ticket.issuer, ticket.chain[0]?.issuer].includes(peerId) && 'found'
   if (!redeems(member, ticket, genesis, now)) throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
   checkChainVersion(hello, member.name)
-  const given = checkChain(genesis, hello.welcome.certificate, self, now, isGranted)
+  const given = checkChain(genesis, hello.welcome.certificate, self, now, ANY_ROOT)
   // A founder that joins again is what the genesis says, whatever the ticket gives.
   if (founderOf(genesis, given.peerId) === undefined && !isGrantOf(ticket, given))
     throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')

@@ -52,10 +52,7 @@ describe('kairos recover in a household that shares its mesh with a friend', fun
     expect((await mesh.json('friend', 'recover', '--accept', line, '--yes')).done).to.deep.equal([])
   })
 
-  it('gets the right to invite operators back by a second line', async () => {
-    await mesh.signers('laptop', ['laptop', 'friend'])
-    const { line } = await mesh.json('laptop', 'recover', '--yes')
-    await mesh.did('friend', 'recover', '--accept', line, '--yes')
+  it('has the right to invite operators without a further line', async () => {
     await eventually('it has the right', async () => (await mesh.json('laptop', 'id')).rights.includes('found'))
   })
 

@@ -75,8 +75,8 @@ export const grantRight = defineRoute({
   path: '/api/v1/members/grant',
   policy: 'admin',
   waitsFor: 'the cell to agree',
-  summary: 'Gives a member the right to invite nodes into the cell, until the member is removed.',
-  params: z.strictObject({ peer, right: z.enum(['issue']).describe('Only `issue`: a cell cannot grant `found`') }),
+  summary: 'Gives a member without a vote the right to invite nodes into the cell, until the member is removed.',
+  params: z.strictObject({ peer, right: z.enum(['issue']).describe('Only `issue`') }),
   answers: { document: grantDocument },
 })
 

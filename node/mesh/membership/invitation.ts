@@ -42,7 +42,11 @@ export function readable(text: string): string {
 }
 
 export function mayNotInvite(name: string): CodedError {
-  return new CodedError('E_TICKET_RIGHTS', 'this node may not invite, because it does not have the right `issue`', {
-    hint: `have the cell grant it with \`kairos member grant ${shellWord(name)} issue\`, or invite from a node that has the right`,
-  })
+  return new CodedError(
+    'E_TICKET_RIGHTS',
+    'this node may not invite, because it is no voter and lacks the right `issue`',
+    {
+      hint: `invite from a voter, or have the cell grant the right with \`kairos member grant ${shellWord(name)} issue\``,
+    },
+  )
 }

@@ -327,6 +327,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   async #prepareToGive(grant: Grant): Promise<Uint8Array> {
     const record = this.#cell && (await soon(this.#cell).catch(() => undefined))
     const mark = (await record?.ticketMark()) ?? new Uint8Array()
+    if (brokenBy(this.genesis, { ...this.self, rights: this.rights }, grant) !== undefined)
+      await this.verifier.roster?.tend()
     const isGrantable = brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined
     if (isGrantable && this.self.role === 'full' && !this.rights.includes('issue')) throw mayNotInvite(this.self.name)
     // This node has the right, but its chain cannot take another link. With a grant, its joiners' chains start from it.

@@ -49,7 +49,7 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
       request,
     )
   if (request.backup !== undefined) throw leaderAnswers(cell.leader.name)
-  return removalPlan(facts, cell, request) ?? rivalPlan(facts, cell, request) ?? grantPlan(facts, cell)
+  return removalPlan(facts, cell, request) ?? rivalPlan(facts, cell, request)
 }
 
 function votersOf({ members }: StoredCell): Member[] {
@@ -314,15 +314,5 @@ function removalPlan(facts: RunningFacts, cell: CellFacts, request: Request): Pl
       ...describeGuests(cell, stolen),
       suggest`To add a machine, run ${command('invite', ['--role', 'full'], { if: 'chosen' })}.`,
     ],
-  })
-}
-
-/** A cell that never had the right to invite has lost nothing. */
-function grantPlan({ self }: RunningFacts, { members }: CellFacts): Plan | undefined {
-  const issuers = members.filter(({ rights }) => rights.includes('issue'))
-  if (issuers.length === 0 || issuers.some(({ status }) => status === 'active')) return undefined
-  return planOf({
-    problems: ['No member of the cell may invite.'],
-    steps: [{ kind: 'grant', peerId: self.peerId, text: 'Give this node the right to invite.' }],
   })
 }

@@ -326,16 +326,9 @@ function votingSteps(wanted: readonly Wanted[], { motions }: ChainFacts): Step[]
 
 /** The chain runs, so the operators decide by motions. */
 function motionsPlan(facts: RunningFacts, request: Request): Plan {
-  const { chain, self, cell } = facts
+  const { chain } = facts
   requireAbsent(chain, request.without)
-  const founders = cell!.members.filter(({ rights }) => rights.includes('found'))
-  const { found: given, members } = chain.operators.find((one) => one.cell === self.cell)!
-  const hasFound = cell!.members.some(
-    (one) => one.status === 'active' && (founders.includes(one) || one.peerId === given),
-  )
-  const heir = (members.find(({ isSelf }) => isSelf) ?? members.find(({ isConnected }) => isConnected))?.peerId
-  const found = founders.length > 0 && !hasFound && chain.unaccepted === null ? heir : undefined
-  const terms = { ...termsOf(facts, request.without), found }
+  const terms = termsOf(facts, request.without)
   const wanted = wantedBy(terms, chain)
   if (wanted.length === 0) return planOf({})
   if (!canCarryMotions(facts))

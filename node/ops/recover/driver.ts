@@ -28,7 +28,7 @@ import { carryOut, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
 /** A leader that has just gone is missed within this time. */
 const UNTIL_MISSED_MS = 3_000
 const TIMEOUT_MS = 45_000
-/** No accident takes more plans than this: four stores, the clock, the cell, the right to invite, the chain and the motions. */
+/** No accident takes more plans than this: four stores, the clock, the cell, the chain and the motions. */
 const MAX_PLANS = 10
 const NOTHING = 'There is nothing to recover.'
 /** A node of another role does not see its cell, whose full nodes may all be lost. */

@@ -83,7 +83,7 @@ export type Store = 'db' | 'journal' | 'chain' | 'wal' | 'mesh'
 
 type Action =
   | { kind: 'remove'; peerId: string; isStolen: boolean }
-  | { kind: 'grant' | 'promote' | 'cancel-replacement'; peerId: string }
+  | { kind: 'promote' | 'cancel-replacement'; peerId: string }
   /** If a leader answers, the rest of the plan is dropped. Otherwise the node gets its stores back. */
   | {
       kind: 'rejoin'

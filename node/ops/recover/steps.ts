@@ -12,7 +12,6 @@ import { forgetStores } from '../../base/storage/store-marks.ts'
 import {
   beginTrial,
   endTrial,
-  grantRight,
   isAdmittedOnTrial,
   markAlwaysOn,
   recoverCell,
@@ -110,7 +109,6 @@ async function ask(io: Io, step: Step): Promise<string[]> {
   if (step.kind === 'withdraw') await client.ask(cancelRecovery)
   if (step.kind === 'trust-time') await client.ask(trustClock)
   if (step.kind === 'reset-time') return (await client.ask(resetClock)).done
-  if (step.kind === 'grant') await client.ask(grantRight, { peer: step.peerId, right: 'issue' })
   if (step.kind === 'recover-chain') await client.ask(recoverChain, { without: step.without, accept: step.accept })
   if (step.kind === 'promote') await client.ask(markAlwaysOn, { peer: step.peerId })
   if (step.kind === 'cancel-replacement') await client.ask(cancelReplacement, { peer: step.peerId })

@@ -10,21 +10,12 @@ describe('a cell whose founder is lost', () => {
   before(async () => void (cell = await RealCell.of(3)))
   after(() => cell.close())
 
-  it('invites again after its majority has granted a member the right, and never grants found', async () => {
+  it('goes on inviting nodes and operators from every voter', async () => {
     await cell.end('a')
     await rm(cell.stage.path('a'), { recursive: true })
     await cell.leader()
     await cell.stage.did('b', ['members', 'rm', 'a'])
-    expect((await cell.stage.kairos('b', ['invite'])).stderr).to.include('member grant b issue')
-    expect((await cell.stage.kairos('c', ['members', 'grant', 'b', 'found'])).code).to.equal(128)
-    await cell.stage.did('c', ['members', 'grant', 'b', 'issue'])
-    const rows = await cell.members('b')
-    expect(Object.fromEntries(rows.map(({ name, mayInvite }) => [name, mayInvite]))).to.eql({ b: true, c: false })
-    for (const more of [
-      ['--rights', 'found'],
-      ['--cell', 'other'],
-    ])
-      expect((await cell.stage.kairos('b', ['invite', ...more])).stderr).to.include('E_TICKET_RIGHTS')
+    await cell.stage.did('c', ['invite', '--cell', 'other', '--rights', 'issue', 'found'])
     await cell.join('d', 'b')
     await cell.voters(3)
     await cell.acquainted()
@@ -52,8 +43,7 @@ describe('grants and generations in a mesh of two operators', () => {
   })
   after(() => mesh.close())
 
-  it('another cell accepts a light node that a grantee has admitted', async () => {
-    await did('two', 'members', 'grant', 'two', 'issue')
+  it('another cell accepts a light node that a voter has admitted by its grant', async () => {
     await mesh.join('lamp', 'two', 'light')
     await mesh.run('lamp')
     await did('lamp', 'peers', 'connect', await addressOf('beta'))
@@ -61,7 +51,7 @@ describe('grants and generations in a mesh of two operators', () => {
     await mesh.end('lamp')
   })
 
-  it('a stolen node that recovers on its own stops nobody, and whom it admits is refused', async () => {
+  it('a stolen node that recovers on its own stops nobody, and whom it admits is refused once it is removed', async () => {
     await mesh.end('three')
     await did('three', 'cell', 'recover', '--yes')
     await mesh.run('three')
@@ -69,11 +59,14 @@ describe('grants and generations in a mesh of two operators', () => {
       (await mesh.stage.kairos('two', ['doctor', '--all'])).stdout.includes('three runs a later generation'),
     )
     await mesh.join('friend', 'three', 'light')
+    await mesh.end('three')
+    await did('alpha', 'member', 'rm', 'three')
     await mesh.run('friend')
-    for (const name of ['beta', 'two']) {
-      const { stderr } = await mesh.stage.kairos('friend', ['peers', 'connect', await addressOf(name)])
-      expect(stderr, name).to.include('E_CERT_NOT_FROM_GENESIS')
-    }
+    for (const name of ['beta', 'two'])
+      await eventually(`${name} refuses the new node`, async () => {
+        const { stderr } = await mesh.stage.kairos('friend', ['peers', 'connect', await addressOf(name)])
+        return /E_CERT_(REVOKED|NOT_FROM_GENESIS)/.test(stderr)
+      })
     expect(await cellOf('alpha')).to.include({ generation: 0 })
   })
 })

@@ -31,14 +31,15 @@ describe('a cell that has removed its founder', function () {
     await mesh.run('new')
   })
 
-  it('gets the right found back by the motion that doctor prints', async () => {
-    await mesh.succeeds('new', 'members')
-    expect((await mesh.kairos('new', 'invite', '--cell', 'beta', '--rights', 'issue')).code).not.to.equal(0)
-    const [, motion] = /`kairos (validator move found \w+)`/.exec((await mesh.kairos('new', 'doctor', '--json')).stdout)
-    expect(await mesh.did('new', ...motion.split(' ')))
-      .to.include('may invite new operators')
-      .and.not.include('kairos get')
-    await eventually('it has the right', async () => (await mesh.json('new', 'id')).rights.includes('found'))
+  it('lets a sleeper invite only after a grant, and no operators', async () => {
+    await mesh.succeeds('laptop', 'members')
+    expect((await mesh.kairos('laptop', 'invite')).stderr).to.include('member grant laptop issue')
+    await mesh.did('laptop', 'member', 'grant', 'laptop', 'issue')
+    await mesh.did('laptop', 'invite')
+    expect((await mesh.kairos('laptop', 'invite', '--cell', 'beta')).stderr).to.include('E_TICKET_RIGHTS')
+  })
+
+  it('admits an operator through its voter', async () => {
     await mesh.join('beta', 'new', '--cell', 'beta', '--rights', 'issue', 'found')
     await mesh.admit('beta', 'new')
     await mesh.connect('laptop', 'beta')
@@ -48,6 +49,9 @@ describe('a cell that has removed its founder', function () {
     await mesh.succeeds('beta', 'members')
     const { code, stderr } = await mesh.kairos('beta', 'invite', '--cell', 'gamma')
     expect(code).to.equal(8)
-    expect(stderr).to.include('validator move found')
+    const [, motion] = /`kairos \S+ \S+ (validator move found \w+)`/.exec(stderr)
+    expect(await mesh.did('new', ...motion.split(' ')))
+      .to.include('may invite new operators')
+      .and.not.include('kairos get')
   })
 })

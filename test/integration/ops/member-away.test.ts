@@ -21,7 +21,7 @@ describe('a cell of three whose founder is away', () => {
 
   it('does not count on the founder when it says what the loss of another machine would cost', async () => {
     const risks = (await doctor('b')).split('If this machine died now')[1]
-    for (const check of ['right to invite', 'cell quorum', 'chain quorum'])
+    for (const check of ['cell quorum', 'chain quorum'])
       expect(risks).to.match(new RegExp(`^WARN +${check}: .* away: a$`, 'm'))
   })
 

@@ -21,13 +21,13 @@ describe('kairos doctor on what would be lost with this machine', () => {
   after(() => stage.close())
 
   it('names everything that a lone node holds alone, and is still healthy', async () => {
-    const all = ['right to invite', 'right to found', 'cell quorum', 'chain quorum', 'single copies', 'backup']
+    const all = ['cell quorum', 'chain quorum', 'single copies', 'backup']
     expect(await warned('one')).to.have.members(all)
     expect(await stage.did('one', ['doctor', '--all'])).to.match(/If this machine died now:\n[^]*such as diary/)
   })
 
   it('drops each warning when its remedy is followed', async () => {
-    const ticket = (await stage.did('one', ['invite', '--role', 'full', '--rights', 'issue', 'found', '-q'])).trim()
+    const ticket = (await stage.did('one', ['invite', '--role', 'full', '-q'])).trim()
     await stage.did('two', ['join', ticket, '--name', 'two', ...PROFILE])
     await stage.run('two')
     await eventually('both vote', async () => (await document(stage.path('one'), 'cell'))?.voters.length === 2)

@@ -39,7 +39,10 @@ export const MUTANTS: Record<string, Mutant> = {
     check: /an acknowledged write is lost|a store breaks on a sound disk/,
   },
   'right-leaves-with-founder': {
-    changes: [['consensus/cell-state/roster-commands.ts', "of ['found', 'issue'] as const", "of ['issue'] as const"]],
+    changes: [
+      ['consensus/cell-state/roster-commands.ts', "of ['found', 'issue'] as const", "of ['issue'] as const"],
+      ['node/mesh/cell/members/roster.ts', 'holders().length > 0', 'false'],
+    ],
     check: /a cell has lost a right/,
   },
   'operator-revokes-another': {

@@ -9,7 +9,9 @@ import {
   LEFT,
   memberByRaftId,
   memberChangedBy,
+  memberGrantMore,
   memberOf,
+  members,
   requestOf,
   revocationOf,
   roster,
@@ -21,7 +23,7 @@ import {
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import type { MeshState } from '../../../../consensus/chain/types.ts'
-import { TICKET_NONCE_BYTES, type Certificate } from '../../../../protocols/admission/index.ts'
+import { TICKET_NONCE_BYTES, type Certificate, type Right } from '../../../../protocols/admission/index.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -59,6 +61,8 @@ export class CellRoster implements OwnRoster {
   /** The chain's revocations, and the list with which the state was last compared. */
   #onChain: MeshState['revoked'] = []
   #compared: MeshState['revoked'] | undefined
+  /** The last entry of the state in which this node has looked for rights to claim. */
+  #claimedAt = 0
   #tending: Promise<void> | undefined
 
   constructor(init: CellRosterInit) {
@@ -155,12 +159,29 @@ export class CellRoster implements OwnRoster {
       await this.#commit(certificate)
       this.#adopting.delete(peerId)
     }
+    await this.#claimRights()
     if (!state.isLeader) return
     await this.#repeatRevocations()
     // The founder of a new cell must be its member first.
     if (!this.#isCurrentMember(self.peerId)) return
     await this.start()
     if (this.#lacksFound) await state.submit(requestOf(rosterGrant, { peerId: this.#givenFound!, by: self.peerId }))
+  }
+
+  /**
+   * A voter takes the right to invite, and `found` if any member has ever had it, so that no right is lost with one
+   * machine. That gives a thief nothing new, because every full node can write to the state.
+   */
+  async #claimRights(): Promise<void> {
+    const { state, membership } = this.#init
+    const [{ peerId }, tree] = [membership.self, this.#tree]
+    if (this.#claimedAt === state.applied || memberOf(tree, peerId)?.status !== 'voter' || !isRosterWhole(tree)) return
+    const [at, has] = [state.applied, (one: string, right: Right) => this.entry(one)?.rights.includes(right) === true]
+    const holders = () => [...this.origin.founders, ...members(tree)].filter((one) => has(one.peerId, 'found'))
+    if (!has(peerId, 'found') && holders().length > 0)
+      await state.submit(requestOf(rosterGrant, { peerId, by: peerId }))
+    else if (!has(peerId, 'issue')) await state.submit(requestOf(memberGrantMore, { peerId, by: peerId }))
+    this.#claimedAt = at
   }
 
   /** A restore or a recovery may have lost revocations that the cell had told the chain. */

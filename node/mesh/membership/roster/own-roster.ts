@@ -11,6 +11,8 @@ export interface OwnRoster {
   readonly origin: Origin
   /** Has the cell store its roster, unless it does so already. */
   start(): Promise<void>
+  /** Proposes what the roster lacks, such as the rights of a node that has become a voter. It never rejects. */
+  tend(): Promise<void>
   isRevoked(peerId: string): boolean
   /** A member that has left counts as active while it still votes, and while the cell does not store its roster. */
   entry(peerId: string): RosterEntry | undefined

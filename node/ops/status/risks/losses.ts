@@ -1,45 +1,8 @@
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
-import { shellWord, someOf } from '../../../base/cli/text.ts'
+import { someOf } from '../../../base/cli/text.ts'
 import { advice, good, warning, type Finding } from '../../../base/host/findings.ts'
 
-const [LET_INVITE, ADD_NODES] = ['let a second node invite', 'run three full nodes']
 const BRING_BACK = 'Start the members that are away, or replace them.'
-
-/** @param others - the other members that may invite */
-export function invitations(
-  mayInvite: boolean,
-  others: readonly { name: string; isAway: boolean }[],
-  hasOtherMembers: boolean,
-  mayFound = true,
-): Finding {
-  const check = 'right to invite'
-  const names = (some: typeof others): string => some.map(({ name }) => name).join(', ')
-  const present = others.filter(({ isAway }) => !isAway)
-  if (present.length > 0) return good(check, `${names(present)} can still invite`)
-  const remedy = hasOtherMembers
-    ? suggest`Let another member invite too: ${command('member grant', ['NAME', 'issue'], { if: 'chosen' })}.`
-    : `Invite the next full node with that right: \`kairos invite --role full --rights issue${mayFound ? ' found' : ''}\`.`
-  if (others.length > 0) return warning(check, `the other members that may invite are away: ${names(others)}`, remedy)
-  const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
-  const message = `${who}, so nobody could join until the cell grants the right`
-  return advice(check, message, remedy, hasOtherMembers ? LET_INVITE : undefined)
-}
-
-/**
- * @param holders - the names of the nodes that are known to have the right `found`
- * @param next - a member of this cell that could get it
- */
-export function founding(holders: readonly string[], next: string | undefined): Finding {
-  const check = 'right to found'
-  if (holders.length > 1) return good(check, `${someOf(holders)} can invite new operators`)
-  const who = holders.length === 0 ? 'no node is known to have' : `only ${holders[0]} has`
-  const remedy =
-    next === undefined
-      ? 'Invite the next full node with that right: `kairos invite --role full --rights issue found`.'
-      : `Have the operators give it to a member: run \`kairos validator move found ${shellWord(next)}\` on a validator.`
-  return advice(check, `${who} the right found, which is needed to invite a new operator`, remedy)
-}
 
 /**
  * @param voters - how many the cell has, this node included if `isVoter`
@@ -77,7 +40,7 @@ export function quorum(voters: number, isVoter: boolean, hasSleeper = false, awa
     check,
     'this is the only voter, so pins and names could only come back from a backup',
     remedy,
-    ADD_NODES,
+    'run three full nodes',
   )
 }
 

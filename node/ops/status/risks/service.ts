@@ -1,10 +1,8 @@
-import { rosterEntry, seats, type Tree } from '../../../../consensus/cell-state/index.ts'
-import type { Right } from '../../../../protocols/admission/index.ts'
-import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { seats, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { asRisk, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { isAway, namesOf, originOf } from '../../../mesh/cell/index.ts'
+import { isAway, namesOf } from '../../../mesh/cell/index.ts'
 import * as loss from './losses.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -28,44 +26,10 @@ async function findings(node: NodeContext): Promise<Finding[]> {
   ])
   const away = voters.filter((peerId) => isAway(node, peerId)).map(namesOf(node))
   return [
-    invitations(node, cellState.tree),
-    founding(node, cellState.tree),
     loss.quorum(voters.length, voters.includes(self), sleepers !== undefined, away),
     ...(validators === undefined ? [] : [loss.chain(validators, membership.self.cell)]),
     loss.content(single),
   ]
-}
-
-function hasRight({ membership }: NodeContext, tree: Tree, peerId: string, right: Right): boolean {
-  return rosterEntry(tree, originOf(membership), peerId)?.rights.includes(right) === true
-}
-
-/** Of other cells, this node knows only the rights that the genesis or a certificate gives. */
-function founding(node: NodeContext, tree: Tree): Finding {
-  const { membership, chain } = node
-  const { self } = membership
-  const own = seats(tree).map(({ peerId, sleeps }) => ({ peerId, sleeps, has: hasRight(node, tree, peerId, 'found') }))
-  const foreign = chain.state.operators
-    .flatMap(({ cell, members }) => (cell === self.cell ? [] : members.map(peerIdOf)))
-    .filter((peerId) => membership.member(peerId)?.rights.includes('found'))
-  const holders = [...own.filter(({ has }) => has).map(({ peerId }) => peerId), ...foreign]
-  const next = own.find(({ has, sleeps }) => !has && !sleeps)?.peerId
-  return loss.founding(holders.map(namesOf(node)), next && namesOf(node)(next))
-}
-
-function invitations(node: NodeContext, tree: Tree): Finding {
-  const { self } = node.membership
-  const mayInvite = (peerId: string): boolean => hasRight(node, tree, peerId, 'issue')
-  const others = seats(tree).flatMap(({ peerId }) => (peerId === self.peerId ? [] : [peerId]))
-  const issuers = others
-    .filter(mayInvite)
-    .map((peerId) => ({ name: namesOf(node)(peerId), isAway: isAway(node, peerId) }))
-  return loss.invitations(
-    mayInvite(self.peerId),
-    issuers,
-    others.length > 0,
-    hasRight(node, tree, self.peerId, 'found'),
-  )
 }
 
 async function singleCopies({ pins }: NodeContext, tree: Tree): Promise<loss.SingleCopies> {

@@ -20,8 +20,6 @@ export function createFeature(world: World): Feature {
   const generations = new Map<Cell, number>()
   /** The lines that operators have sent each other since the last checks. */
   const lines = new Map<Cell, string>()
-  /** The cells that have lost a member without a hand-over since the last checks. */
-  const bereft = new Set<Cell>()
   /** The highest generation of each cell that another operator has accepted, and what each node first saw on the chain. */
   const [accepted, firstSeen] = [new Map<string, number>(), new Map<string, number>()]
   /** The cells that have had a leader since the faults ended. */
@@ -207,15 +205,12 @@ export function createFeature(world: World): Feature {
     return lost.length > 0 ? ['--lost', ...lost] : []
   }
 
-  /** Each cell must be able to invite nodes, and the first cell operators, at the latest after `recover`. */
+  /** Each cell must be able to invite nodes, and the first cell operators. */
   async function checkRights(cell: Cell): Promise<void> {
     const wanted = cell === world.cells[0] ? ['issue', 'found'] : ['issue']
     await world.expectWithin(90, 'a cell has lost a right', async () => {
       const ids = await Promise.all(world.fullNodes(cell).map((node) => world.get(node, 'id')))
       const missing = wanted.find((right) => !ids.some((id) => id?.rights.includes(right)))
-      // A member that leaves or is replaced passes its rights on.
-      const voter = world.fullNodes(cell).find(({ kind }) => kind === 'voter')
-      if (missing && voter && bereft.has(cell)) await recover(voter, ...(await nameLostMembers(voter)))
       return missing && `no member of ${cell.name} has the right ${missing}`
     })
   }
@@ -348,7 +343,6 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    onLoss: ({ cell }) => bereft.add(cell),
     /** A cell without a full node has nobody who could print advice, so its operator follows the manual. */
     async endFaults() {
       commands = new Map()
@@ -380,13 +374,11 @@ export function createFeature(world: World): Feature {
             `${cell.name} is in generation ${generation}`,
           )
         generations.set(cell, generation)
-        if (cell.isRecovered) bereft.add(cell)
         await checkRights(cell)
       }
       lines.clear()
       working.clear()
       for (const node of world.nodes) node.lacksState = false
-      bereft.clear()
     },
   }
 }

@@ -92,15 +92,11 @@ describe('the diagnosis of kairos recover', () => {
     expect(adviceIn(plan)).to.include('three').and.include('--lost')
   })
 
-  it('removes a lost founder that halts the chain, and then gets both of its rights back', () => {
+  it('removes a lost founder that halts the chain, and needs no further step', () => {
     const lost = household({ away: ['one'], cell: { leader: named('two') } })
     expect(actions(planFor(lost))).to.deep.equal([{ kind: 'remove', peerId: 'one', isStolen: false }])
     expect(planFor(lost, {}, true).steps).to.deep.equal([])
-    const after = (rights) => household({ away: ['one'], powers: { two: 1 }, members: { one: GONE, two: { rights } } })
-    expect(actions(planFor(after([])))).to.deep.equal([{ kind: 'grant', peerId: TWO }])
-    const plan = planFor(after(['issue']))
-    expect(plan).to.include({ line: null, outlook: 'fine' })
-    expect(plan.steps[0].change).to.include({ type: 'resolution', name: 'found.home' })
+    expect(planFor(household({ away: ['one'], powers: { two: 1 }, members: { one: GONE } })).steps).to.deep.equal([])
   })
 
   it('expects no vote from a connected voter that has lost its log', () => {
