@@ -122,10 +122,13 @@ function publishedText({ name, version, from, allow, whenLocked }: route.Version
 
 function registerDeploy(parent: Command, io: Io): void {
   const deploy = settingFlags(parent.command('deploy'))
-    .description('publish a new version on every full node; rights, variables and secrets stay unless they are given')
+    .description(
+      'publish a new version on every full node; rights, variables, secrets and assets stay unless they are given',
+    )
     .argument('<name>', 'lower-case letters, digits and hyphens')
     .argument('<file>', FILE_HELP)
     .addOption(new Option('--no-allow', 'take all rights away'))
+    .addOption(new Option('--no-assets', 'remove the static files'))
     .option('--when-locked <signal>', 'answer only while the chain signs a lock of this signal, or of clocks')
     .addOption(new Option('--no-when-locked', 'remove that gate'))
     .option('--unset <key>', 'remove a variable, a secret or a namespace; may be repeated', repeatedArgument)
@@ -142,7 +145,7 @@ function registerDeploy(parent: Command, io: Io): void {
           cpu,
           unset = [],
           whenLocked,
-        }: Flags & { unset?: string[]; whenLocked?: string | false },
+        }: Omit<Flags, 'assets'> & { assets?: string | false; unset?: string[]; whenLocked?: string | false },
       ) => {
         const { packScript } = await import('../sandbox/index.ts')
         const { readAssets } = await import('./cli-assets.ts')
@@ -152,7 +155,7 @@ function registerDeploy(parent: Command, io: Io): void {
           ...(kv && { kv }),
           ...(whenLocked !== undefined && { whenLocked: whenLocked === false ? null : whenLocked }),
           ...(cpu !== undefined && { cpuMs: cpu }),
-          ...(assets !== undefined && { assets: readAssets(assets) }),
+          ...(assets !== undefined && { assets: assets === false ? null : readAssets(assets) }),
           ...(allow !== undefined && { allow: allow || [] }),
         })
         await io.document(version, () => publishedText(version))

@@ -53,7 +53,10 @@ export const deployFunction = defineRoute({
     script: z
       .strictObject({ main: z.string().max(256), files: z.record(z.string().max(1024), z.string()) })
       .describe('JavaScript modules by name, and the name of the one whose default export has `fetch`'),
-    assets: assetFiles.exactOptional().describe('Static files by path; a version has only those that it is given'),
+    assets: assetFiles
+      .nullable()
+      .exactOptional()
+      .describe('Static files by path, which replace the earlier ones; null removes them'),
     allow: allow.exactOptional().describe('Its rights; by default those of the current version'),
     env: z.record(key, z.string().max(16_384)).exactOptional().describe('Variables to add or replace'),
     secrets: z.record(key, z.string().min(1).max(16_384)).exactOptional().describe('Secrets to add or replace'),

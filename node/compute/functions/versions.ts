@@ -52,7 +52,13 @@ function merged(
   const spaces = { ...(allow?.length !== 0 && kept(before?.kv)), ...kv }
   const cpuMs = givenMs ?? before?.cpuMs ?? CPU_MS
   const options = { ...(Object.keys(spaces).length > 0 && { kv: spaces }), ...(cpuMs > CPU_MS && { cpuMs }) }
-  return { script, assets, ...values, ...options, decodes: true }
+  return {
+    script,
+    assets: assets === null ? undefined : (assets ?? before?.assets),
+    ...values,
+    ...options,
+    decodes: true,
+  }
 }
 
 export class Versions {
