@@ -8,6 +8,7 @@ import type {
   ValidatorsDocument,
 } from '../../../node/app/start/operations.ts'
 import { Checkout } from '../../helpers/checkout.ts'
+import { command } from '../../helpers/compute/wasm-text.ts'
 import { document, eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { LAST_RELEASE } from '../../helpers/releases.ts'
 
@@ -125,6 +126,28 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
         ['old', undefined],
       ])
     }
+  })
+
+  it('confirm the results of jobs that the old node has stored, and take no random job', async () => {
+    const how = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
+    const { privateKey } = await crypto.subtle.generateKey(how, true, ['sign'])
+    const programs = {
+      'dice.wasm': command('(drop (call $random (i32.const 100) (i32.const 16))) (call $print (i32.const 16))'),
+      'sign.js': `const how = ${JSON.stringify(how)}, jwk = ${JSON.stringify(await crypto.subtle.exportKey('jwk', privateKey))}
+        const key = await crypto.subtle.importKey('jwk', jwk, how, false, ['sign'])
+        export default async () => [Math.random(), ...new Uint8Array(await crypto.subtle.sign(how, key, Uint8Array.of(7)))]`,
+    }
+    for (const node of ['old', 'new']) await did('old', 'members', 'label', node, `is=${node}`)
+    for (const [name, program] of Object.entries(programs)) {
+      await writeFile(stage.path(name), program)
+      const run = (...flags: string[]) => read<{ result: string }>('new', 'job', 'run', stage.path(name), ...flags)
+      const { result } = await run('--label', 'is=old')
+      expect(await run()).to.include({ result, isRemembered: true })
+      for (let count = 0; count < 2; count++)
+        expect(await run('--label', 'is=new', '--rerun')).to.include({ result, state: 'done', node: 'new' })
+    }
+    const { stderr } = await stage.kairos('new', ['job', 'run', stage.path('sign.js'), '--random'])
+    expect(stderr).to.include('E_MEMBER_OUTDATED')
   })
 
   it('decide epochs in a quiet chain whose validator is the old node', async () => {
