@@ -12,6 +12,7 @@ import { validateParams } from '../../base/http/params.ts'
 import { demand } from '../../base/http/rights.ts'
 import { FETCH, urlResource } from '../../base/http/url-right.ts'
 import { AddressRanges, scopeOfHost } from '../../mesh/network/index.ts'
+import { decoded } from './decode.ts'
 
 const MAX_REDIRECTS = 10
 const MAX_SKILL_BYTES = 1_048_576
@@ -184,12 +185,15 @@ export function outboundOf(params: Record<string, unknown>): Outbound {
 /** Performs the skill `fetch`. A body that is not text arrives as base64. */
 export async function fetchWhole(fetcher: Fetcher, caller: Caller, request: Outbound, signal: AbortSignal) {
   const limited = anySignal([signal, AbortSignal.timeout(SKILL_TIMEOUT_MS)])
-  const { body, headers: _, ...head } = await fetcher.fetch(caller, request, limited)
-  const bytes = await readUpTo(body, MAX_SKILL_BYTES).catch((error: unknown) => {
+  const fetched = await fetcher.fetch(caller, request, limited)
+  const { body, headers: _, ...head } = fetched
+  const plain = decoded(fetched)
+  const bytes = await readUpTo(plain.body, MAX_SKILL_BYTES).catch((error: unknown) => {
     throw failure(`the answer of ${new URL(head.url).origin} is incomplete: ${reasonOf(error)}`)
   })
   if (bytes.length > MAX_SKILL_BYTES)
     throw new CodedError('E_AGENT_TOO_LARGE', 'the result of a skill may have at most 1 MiB')
   const content = isUtf8(bytes) ? { body: bytes.toString() } : { body: bytes.toString('base64'), encoding: 'base64' }
-  return { ...head, headers: { ...body.headers }, ...content }
+  const headers = Object.entries(body.headers).filter(([name]) => plain.headers.some(([one]) => one === name))
+  return { ...head, headers: Object.fromEntries(headers), ...content }
 }

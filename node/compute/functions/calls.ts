@@ -3,9 +3,8 @@ import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import type { Fetcher, Skills } from '../agents/index.ts'
+import { decoded, type Fetcher, type Skills } from '../agents/index.ts'
 import type { Assets } from './assets.ts'
-import { decoded } from './decode.ts'
 import type { Ask, Program } from './messages.ts'
 
 const AT_ONCE = 6

@@ -2,9 +2,11 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { covers, parseRights } from '../../../../node/base/http/right-list.ts'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
+import { fetchWhole, outboundOf } from '../../../../node/compute/agents/fetch.ts'
 import { createSkills, Fetcher } from '../../../../node/compute/agents/index.ts'
 import '../../../../node/features.ts'
 import { inFull } from '../../../helpers/in-full.ts'
@@ -17,6 +19,8 @@ describe('the right fetch', () => {
   const server = createServer(async (incoming, outgoing) => {
     const { method, url, headers } = incoming
     received.push({ method, url, host: headers.host, key: headers['x-key'], body: await text(incoming) })
+    if (url.endsWith('packed'))
+      return outgoing.writeHead(200, { connection: 'close', 'content-encoding': 'gzip' }).end(gzipSync('answer'))
     const location = new URL(url, 'http://a').searchParams.get('to')
     outgoing.writeHead(location === null ? 200 : 302, { connection: 'close', ...(location && { location }) })
     outgoing.end(url.endsWith('bytes') ? Buffer.of(255, 0) : 'answer')
@@ -45,6 +49,13 @@ describe('the right fetch', () => {
   before(() => once(server.listen(0, '127.0.0.1'), 'listening'))
   beforeEach(() => void ([resolved, dialled, received] = [[], [], []]))
   after(() => (fetcher.stop(), server.close().closeAllConnections()))
+
+  it('gives an agent a compressed answer as its text', async () => {
+    const request = outboundOf({ url: 'http://a.example/packed' })
+    const { body, headers } = await fetchWhole(fetcher, callerOf('http://a.example/'), request, signal)
+    expect(body).to.equal('answer')
+    expect(headers).to.include({ connection: 'close' }).and.not.have.property('content-encoding')
+  })
 
   it('needs one origin as its prefix', () => {
     for (const right of [

@@ -2,9 +2,9 @@
 import { pipeline, Readable, type Transform } from 'node:stream'
 import * as zlib from 'node:zlib'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import type { Fetched } from '../agents/index.ts'
-import { MAX_BODY_BYTES } from './limits.ts'
+import type { Fetched } from './fetch.ts'
 
+const MAX_DECODED_BYTES = 16 * 2 ** 20
 const MAX_CODINGS = 5
 const chunkSize = 65_536
 const gunzip = (): Transform => zlib.createGunzip({ chunkSize })
@@ -32,7 +32,7 @@ async function* decode(source: AsyncIterable<Buffer>, coding: string): AsyncGene
   let size = 0
   try {
     for await (const chunk of decoder as AsyncIterable<Buffer>) {
-      if ((size += chunk.length) > MAX_BODY_BYTES) throw new RangeError('it is larger than 16 MiB')
+      if ((size += chunk.length) > MAX_DECODED_BYTES) throw new RangeError('it is larger than 16 MiB')
       yield chunk
     }
   } catch (cause) {
