@@ -1,17 +1,29 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
+import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
+import { CHECKED_BYTES, isAsListed, LIST_FILE, readFileList, type FileList } from './file-list.ts'
 import { writeFileDurable } from './files.ts'
-import { lastSequenceOf, readLog } from './log-check.ts'
+import { firstSequenceOf, lastSequenceOf, readLog } from './log-check.ts'
 import { readManifest, type Manifest } from './manifest.ts'
 import { readMark, type Marked } from './sync-mark.ts'
-import { isWholeTable } from './table-file.ts'
+import { hasBounds, isWholeTable } from './table-file.ts'
 
-/** A start reads the tables that were changed last, up to this size; reading all of a large database would take minutes. */
-const CHECKED_BYTES = 4_194_304
 const SMALL_FILE_BYTES = 262_144
+const FOREIGN =
+  'is not the file that this database wrote: it was changed, or comes from another database or an earlier one'
 const MANIFEST = /^MANIFEST-\d+$/
+
+interface Found {
+  directory: string
+  names: string[]
+  manifest: Manifest
+  list: FileList | undefined
+  /** Nobody has opened the database since the list was written. */
+  isAsClosed: boolean
+}
 
 interface CheckOptions {
   /** How much of the newest tables is compared with its checksums. */
@@ -21,8 +33,8 @@ interface CheckOptions {
 }
 
 /**
- * Checks the files of a database before LevelDB opens them. LevelDB would skip what it cannot read, and delete the
- * tables that a damaged manifest no longer names. The only file that is ever rewritten here is CURRENT.
+ * Checks the files of a database before LevelDB opens them. LevelDB would skip what it cannot read, believe a file of another
+ * database, and delete the tables that a damaged manifest no longer names. The only file that is ever rewritten here is CURRENT.
  *
  * @returns LevelDB's number of the last write that is there
  * @throws {CodedError} E_STORAGE_CORRUPT naming the file
@@ -32,17 +44,26 @@ export async function checkFiles(directory: string, options: CheckOptions = {}):
   const mark = await readMark(directory)
   const names = readdirSync(directory).sort()
   const hasData = names.some((name) => /^\d+\.(log|ldb)$/.test(name)) || (mark?.sequence ?? 0) > 0
-  if (!hasData && !names.includes('CURRENT')) return 0
+  if (!hasData && !names.includes('CURRENT')) {
+    if (!isReadOnly && names.includes(LIST_FILE)) await rm(join(directory, LIST_FILE))
+    return 0
+  }
   const current = names.includes('CURRENT') ? readFileSync(join(directory, 'CURRENT'), 'latin1') : ''
   const manifests = names.filter((name) => MANIFEST.test(name))
   const named = manifests.find((name) => current === `${name}\n`)
   // CURRENT holds nothing but the name of the manifest, and there is only one unless LevelDB was killed while it opened.
   const name = named ?? (manifests.length === 1 ? manifests[0] : undefined)
   if (name === undefined) throw damage(directory, 'has lost its manifest, or the file CURRENT that names it')
-  const manifest = readManifest(await readWhole(join(directory, name)))
+  const [content, list] = [await readWhole(join(directory, name)), readFileList(directory)]
+  const manifest = readManifest(content)
   if (manifest === undefined) throw damage(join(directory, name), 'is cut short or damaged')
-  await checkTables(directory, manifest, mark?.isSuspect === true ? Infinity : checkedBytes)
-  const sequence = await checkLogs(directory, names, manifest, mark)
+  // LevelDB deletes the listed manifest when it has begun the next one, before any further write.
+  const isNext = list !== undefined && name !== list.manifest && manifests.includes(list.manifest)
+  if (!isAsListed(list, name, content) || (isNext && manifest.opened.lastSequence !== list.sequence))
+    throw damage(join(directory, name), FOREIGN)
+  const found = { directory, names, manifest, list, isAsClosed: manifests.join() === list?.manifest }
+  await checkTables(found, mark?.isSuspect === true ? Infinity : checkedBytes)
+  const sequence = await checkLogs(found, mark)
   if (named === undefined && !isReadOnly) await writeFileDurable(join(directory, 'CURRENT'), `${name}\n`)
   return sequence
 }
@@ -55,39 +76,58 @@ export function findStrayTables(directory: string): string[] {
   return names.filter((name) => /^\d+\.ldb$/.test(name) && manifest?.tables.has(Number.parseInt(name, 10)) === false)
 }
 
-async function checkTables(directory: string, { tables }: Manifest, budgetBytes: number): Promise<void> {
-  const found = Array.from(tables, ([number, size]) => {
-    const file = join(directory, fileName(number, 'ldb'))
+async function checkTables({ directory, manifest, list }: Found, budgetBytes: number): Promise<void> {
+  const found = Array.from(manifest.tables, ([number, { size, bounds }]) => {
+    const name = fileName(number, 'ldb')
+    const file = join(directory, name)
     // There may be thousands, and a round trip through the thread pool takes ten times as long as the call.
     const stats = statSync(file, { throwIfNoEntry: false })
     if (stats === undefined) throw damage(file, 'is missing')
     if (stats.size !== size) throw damage(file, `has ${stats.size} bytes, but ${size} were written`)
-    return { file, size, changedMs: stats.mtimeMs }
+    // A file that was copied back may have kept its old `mtime`.
+    return { name, file, size, bounds, changedMs: stats.ctimeMs }
   })
   let checkedBytes = 0
-  for (const { file, size } of found.sort((a, b) => b.changedMs - a.changedMs)) {
+  for (const { name, file, size, bounds } of found.sort((a, b) => b.changedMs - a.changedMs)) {
     if (checkedBytes >= budgetBytes) return
-    if (!isWholeTable(await readWhole(file))) throw damage(file, 'does not match its checksums')
+    const table = await readWhole(file)
+    if (!isWholeTable(table)) throw damage(file, 'does not match its checksums')
+    if (!(list?.files[name] ? isAsListed(list, name, table) : hasBounds(table, bounds))) throw damage(file, FOREIGN)
     checkedBytes += size
   }
 }
 
-async function checkLogs(directory: string, names: string[], manifest: Manifest, mark?: Marked): Promise<number> {
-  const { logNumber } = manifest
+async function checkLogs({ directory, names, manifest, list, isAsClosed }: Found, mark?: Marked): Promise<number> {
+  const { logNumber, lastSequence, opened } = manifest
   let file = join(directory, fileName(logNumber, 'log'))
   if (logNumber > 0 && !names.includes(fileName(logNumber, 'log'))) throw damage(file, 'is missing')
-  let [sequence, isTorn] = [manifest.lastSequence, false]
+  let [sequence, isTorn, unlisted] = [lastSequence, false, undefined as string | undefined]
+  // The numbers that the next write may have. A later edit of the manifest may already count writes of its log.
+  let [least, most] = [opened.lastSequence + 1, (logNumber === opened.logNumber ? opened : manifest).lastSequence + 1]
   for (const name of names.filter((one) => /^\d+\.log$/.test(one) && Number.parseInt(one, 10) >= logNumber)) {
     file = join(directory, name)
-    const log = readLog(await readWhole(file))
+    const content = await readWhole(file)
+    const log = readLog(content)
     if (log.damagedAt !== undefined) throw damage(file, `is damaged at byte ${log.damagedAt}`)
-    if (log.records.length > 0) sequence = Math.max(sequence, lastSequenceOf(log.records.at(-1)!))
+    if (!isAsListed(list, name, content)) unlisted = file
     isTorn = log.isTorn
+    if (log.records.length === 0) continue
+    const [first, last] = [firstSequenceOf(log.records[0]!), lastSequenceOf(log.records.at(-1)!)]
+    // A power cut can take the end of a log that was never synced, and spare the next log.
+    const mayFollowLoss = name !== fileName(logNumber, 'log') && first > most && isFromEarlierBoot(file)
+    if (first < least || (first > most && !mayFollowLoss) || (isAsClosed && list!.files[name] === undefined))
+      throw damage(file, FOREIGN)
+    least = most = last + 1
+    sequence = Math.max(sequence, last)
   }
   // A copy of a running node holds the database of an earlier moment, which is not damage.
-  if (mark === undefined || sequence >= mark.sequence || (mark.isLiveCopy && !isTorn)) return sequence
-  throw damage(file, `is cut short or overwritten: it ends at write ${sequence}, but ${mark.sequence} were synced`)
+  if (mark !== undefined && sequence < mark.sequence && !(mark.isLiveCopy && !isTorn))
+    throw damage(file, `is cut short or overwritten: it ends at write ${sequence}, but ${mark.sequence} were synced`)
+  if (unlisted !== undefined) throw damage(unlisted, FOREIGN)
+  return sequence
 }
+
+const isFromEarlierBoot = (file: string): boolean => statSync(file).ctimeMs < machineTime() - 1000 * uptime()
 
 /** A start reads dozens of small files, and `readFile` makes four round trips through the thread pool for each. */
 async function readWhole(file: string): Promise<Buffer> {

@@ -10,6 +10,7 @@ import { checkFiles } from './check-files.ts'
 import { unseal } from './checksum.ts'
 import { directorySize } from './directory-size.ts'
 import { spaceAt } from './disk-room.ts'
+import { writeFileList } from './file-list.ts'
 import { ensureDataDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
@@ -233,7 +234,10 @@ class LevelDatabase implements Database {
   async close(): Promise<void> {
     if (OPENED.get(this.#level.location) === this) OPENED.delete(this.#level.location)
     await this.#group.close()
+    const isOpen = this.#level.status === 'open'
     await this.#level.close()
+    // A full disk must not fail the stop, and the files of a database that has failed prove nothing.
+    if (isOpen && !this.#failed) await writeFileList(this.#level.location, this.#mark.written).catch(() => undefined)
     await this.#mark.close()
   }
 

@@ -58,9 +58,12 @@ export function readLog(log: Buffer): LogFile {
   return { ...file, isTorn: damaged !== undefined || at < log.length }
 }
 
-/** LevelDB numbers every put and delete. @returns the number of the last one in a record of the write-ahead log */
+/** LevelDB numbers every put and delete. @returns the number of the first one in a record of the write-ahead log */
+export const firstSequenceOf = (batch: Buffer): number =>
+  batch.length < BATCH_HEADER ? 0 : Number(batch.readBigUInt64LE(0))
+
 export function lastSequenceOf(batch: Buffer): number {
-  return batch.length < BATCH_HEADER ? 0 : Number(batch.readBigUInt64LE(0)) + batch.readUInt32LE(8) - 1
+  return batch.length < BATCH_HEADER ? 0 : firstSequenceOf(batch) + batch.readUInt32LE(8) - 1
 }
 
 /** The keys and values that a record of the write-ahead log puts. */

@@ -7,8 +7,16 @@ export interface Manifest {
   logNumber: number
   /** The number of the last write that the tables hold. */
   lastSequence: number
-  /** The size of each table in bytes, by its number. */
-  tables: Map<number, number>
+  /** The log that LevelDB began together with this manifest, and the number of the last write before it. */
+  opened: Pick<Manifest, 'logNumber' | 'lastSequence'>
+  /** By their numbers. */
+  tables: Map<number, Table>
+}
+
+export interface Table {
+  size: number
+  /** Its first and its last key, each with the number of its write. */
+  bounds: [Buffer, Buffer]
 }
 
 type Edited = Partial<Manifest> & Pick<Manifest, 'tables'>
@@ -21,13 +29,15 @@ export function readManifest(bytes: Buffer): Manifest | undefined {
   const { records, damagedAt } = readLog(bytes)
   const edited: Edited = { tables: new Map() }
   try {
-    for (const record of records) for (const reader = new ByteReader(record); !reader.isDone;) edit(edited, reader)
+    for (const record of records) {
+      for (const reader = new ByteReader(record); !reader.isDone;) edit(edited, reader)
+      const { logNumber, lastSequence } = edited
+      if (logNumber !== undefined && lastSequence !== undefined) edited.opened ??= { logNumber, lastSequence }
+    }
   } catch {
     return undefined
   }
-  const { logNumber, lastSequence, tables } = edited
-  if (damagedAt !== undefined || logNumber === undefined || lastSequence === undefined) return undefined
-  return { logNumber, lastSequence, tables }
+  return damagedAt === undefined && edited.opened !== undefined ? (edited as Manifest) : undefined
 }
 
 /** A record lists deleted tables before added ones, so a table that moves to another level stays. */
@@ -40,10 +50,7 @@ function edit(manifest: Edited, reader: ByteReader): void {
   else if (tag === TAG.sequence) manifest.lastSequence = number
   else if (tag === TAG.pointer) reader.string()
   else if (tag === TAG.deleted) manifest.tables.delete(reader.varint())
-  else if (tag === TAG.added) {
-    manifest.tables.set(reader.varint(), reader.varint())
-    // Its smallest and its largest key.
-    reader.string()
-    reader.string()
-  } else if (tag !== TAG.nextFile && tag !== TAG.previousLog) throw new RangeError(`unknown tag ${tag}`)
+  else if (tag === TAG.added)
+    manifest.tables.set(reader.varint(), { size: reader.varint(), bounds: [reader.string(), reader.string()] })
+  else if (tag !== TAG.nextFile && tag !== TAG.previousLog) throw new RangeError(`unknown tag ${tag}`)
 }

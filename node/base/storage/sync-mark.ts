@@ -74,6 +74,11 @@ export class SyncMark {
     return mark
   }
 
+  /** LevelDB's number of the last write, synced or not. */
+  get written(): number {
+    return this.#written
+  }
+
   /** Records that a batch with this many puts and deletes was written. */
   wrote(operations: number, isSynced: boolean): void {
     this.#written += operations

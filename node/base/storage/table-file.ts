@@ -26,6 +26,13 @@ export function isWholeTable(table: Buffer): boolean {
   return indexedBlocks(table)?.every((block) => isSound(table, block)) ?? false
 }
 
+/** Whether a whole table has this first and this last key. */
+export function hasBounds(table: Buffer, [first, last]: [Buffer, Buffer]): boolean {
+  const blocks = indexedBlocks(table)!
+  const keyAt = (end: number) => [...entriesOf(contentOf(table, blocks.at(end)!))].at(end)![0]
+  return first.equals(keyAt(0)) && last.equals(keyAt(-1))
+}
+
 /** The keys and values that can still be read from a damaged table. Nothing vouches for them: the caller checks each. */
 export function* readablePuts(table: Buffer): Generator<[key: Buffer, value: Buffer]> {
   for (const block of indexedBlocks(table) ?? scannedBlocks(table)) {

@@ -16,7 +16,7 @@ export const DATABASES = [
   'memory',
   'blocks/index',
 ]
-const IN_A_DATABASE = ['*.log', '*.ldb', 'MANIFEST-*', 'CURRENT', '(SYNCED|LOG|LOCK)']
+const IN_A_DATABASE = ['*.log', '*.ldb', 'MANIFEST-*', 'CURRENT', '(SYNCED|FILES|LOG|LOCK)']
 
 /** Each kind of file in the directory of a stopped node. */
 export const KINDS = [

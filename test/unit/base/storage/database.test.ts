@@ -198,6 +198,7 @@ describe('database', () => {
       await using((database) => database.sublevel('s').put('last', bytes('never synced'), { sync: false }))
       const file = await fileEndingIn('.log')
       await writeFile(file, (await readFile(file)).subarray(0, -5))
+      await rm(join(directory, 'FILES'))
       await using(async (database) => expect(await keysOf(database.sublevel('s'))).to.have.lengthOf(20))
     })
 
@@ -219,6 +220,7 @@ describe('database', () => {
         return readFile(mark)
       })
       await writeFile(mark, left)
+      await rm(join(directory, 'FILES'))
       await writeFile(await fileEndingIn('.log'), '')
       expect((await refused(open())).message).to.contain('is cut short')
       await cp(directory, copy, { recursive: true })
