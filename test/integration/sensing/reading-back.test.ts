@@ -75,6 +75,16 @@ describe('kept readings, read back in a mesh of two cells', function () {
     expect(rows[1]).to.deep.equal({ time: '2025-01-30T02:00:00.000000Z', site: 'beta', mean, min, max, count: 60 })
   })
 
+  it('reads the times of a span in UTC or in the given zone, as an import does', async () => {
+    for (const times of [
+      '--from 2025-01-30T01:00 --to 2025-01-30T02:00',
+      '--from 2025-01-30T02:00 --to 2025-01-30T03:00 --zone Europe/Berlin',
+    ])
+      expect(readingsIn(await did('beta', `signal export heat ${times}`), 'beta')).to.deep.equal(
+        HEAT.beta.slice(60, 120),
+      )
+  })
+
   it('says what is wrong with a request', async () => {
     const said = async (line) => (await tried('alpha', `signal export ${line}`)).stderr
     expect(await said('cold')).to.match(/no site keeps the readings of cold[^]*--keep/)

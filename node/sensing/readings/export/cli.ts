@@ -73,6 +73,8 @@ export function registerExport(signal: Command, io: Io): void {
     .action(async (name: string, { output = STDOUT, step, from, to, ...others }: Flags) => {
       const zone = others.zone === undefined ? undefined : new Zone(others.zone)
       const flags = { ...others, ...(from && { from: readTime(from, zone) }), ...(to && { to: readTime(to, zone) }) }
+      // The node needs the zone only for steps, and refuses one that has no effect.
+      if (step === undefined && (from ?? to) !== undefined) delete flags.zone
       const format = formatOf(output, flags.format ?? (output === STDOUT && io.flags.json ? 'ndjson' : undefined))
       const answer = new SpanBytes()
       const ask = ({ partial, strict }: { partial?: true; strict?: true }) =>
