@@ -3,6 +3,7 @@ import { alerts } from './ops/alerts/feature.ts'
 import { agents } from './compute/agents/feature.ts'
 import { attest } from './mesh/attest/feature.ts'
 import { backup } from './ops/backup/feature.ts'
+import { calls } from './mesh/calls/feature.ts'
 import { cell } from './mesh/cell/feature.ts'
 import { chain } from './mesh/chain/feature.ts'
 import { chaos } from './ops/chaos/feature.ts'
@@ -78,6 +79,7 @@ export const CORE: readonly Feature[] = [
   clockApi,
   monitoring,
   network,
+  calls,
   cell,
   query,
   content,

@@ -12,8 +12,12 @@ import { createProgram, globalFlags } from '../../node/base/cli/program.ts'
 import type { KeyInfo } from '../../node/base/config/keys.ts'
 import { variableOf } from '../../node/base/config/text.ts'
 import { EXIT, EXIT_MEANINGS } from '../../node/base/host/error-kinds.ts'
-import type { Route } from '../../node/base/http/route.ts'
-import { ERRORS } from '../../node/features.ts'
+import { EVERYBODY, type Need } from '../../node/base/host/member-limit.ts'
+import { humanSize } from '../../node/base/cli/text.ts'
+import { limitsOf } from '../../node/base/http/peer-route.ts'
+import { isRoute, type Route } from '../../node/base/http/route.ts'
+import { ERRORS, FEATURES } from '../../node/features.ts'
+import { needOf } from '../../node/mesh/calls/callers.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 /** The name of a metric and its help, as the arguments of `counter` and `gauge` or the fields of a histogram. */
@@ -25,6 +29,7 @@ export async function referencePages(): Promise<Record<string, string>> {
     'docs/reference/commands.md': await commandsPage(),
     'docs/reference/configuration.md': configurationPage(),
     'docs/reference/routes.md': await routesPage(),
+    'docs/reference/peers.md': await peersPage(),
     'docs/reference/errors.md': errorsPage(),
     'docs/reference/metrics.md': metricsPage(),
   }
@@ -103,6 +108,33 @@ async function routesPage(): Promise<string> {
       ]),
     ),
   ])
+}
+
+async function peersPage(): Promise<string> {
+  const routes = sortedBy(await loadPeerRoutes(), ({ path, method }) => `${path} ${method}`)
+  const needs = (need: Need) => (need === EVERYBODY ? 'any' : need.map(code).join(' or ') || 'none')
+  return page('Calls between peers', [
+    'A node refuses every route that is not listed here, and every caller that is revoked or no member. In the column “who may call”,\n' +
+      '`cell` means the full and light nodes of its own cell. A [limited member](../operate/joining.md#limited-members) also needs one of the listed\n' +
+      'rights. The limits are the size of a request and the calls of one peer at a time. The [specification](../../protocols/calls/spec.md) has the deadlines.',
+    table(
+      ['route', 'what it does', 'who may call', 'limited members that may call', 'that may answer', 'limits'],
+      routes.map((route) => [
+        code(`${route.method} ${route.path}`),
+        route.summary,
+        route.peers!.from,
+        needs(needOf(route)),
+        needs(route.peers!.needToAnswer ?? []),
+        `${humanSize(limitsOf(route).maxBytes)}, ${limitsOf(route).atOnce}`,
+      ]),
+    ),
+  ])
+}
+
+/** Every route that a peer may call. */
+export async function loadPeerRoutes(): Promise<Route[]> {
+  const modules = await Promise.all(FEATURES.map(async ({ peerRoutes }) => Object.values((await peerRoutes?.()) ?? {})))
+  return [...modules.flat().filter(isRoute), ...(await loadRoutes())].filter(({ peers }) => peers !== undefined)
 }
 
 function rightOf({ policy, action, isOpenToTokens }: Route): string {

@@ -22,7 +22,8 @@ const OUTSIDE_A_NODE = [
 ]
 
 /** These files compare with times that libp2p took from the machine, measure short intervals, or notice a suspend. */
-const ON_MACHINE_TIME = /^node\/(mesh\/(network\/|membership\/joiners\.ts)|sensing\/coherence\/service\.ts)/
+const ON_MACHINE_TIME =
+  /^node\/(mesh\/(network\/|membership\/joiners\.ts|cell\/state\/contact\.ts)|sensing\/coherence\/service\.ts)/
 
 describe('the sources of a running node', () => {
   it('read the time of day only from the clock of the node', () => {

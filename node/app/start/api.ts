@@ -1,5 +1,6 @@
 import { hasPath } from '../../base/host/on-demand.ts'
 import type { Secure, Takeovers } from '../../base/http/first-bytes.ts'
+import { PEER_PATH } from '../../base/http/peer-route.ts'
 import type { RouteGroup } from '../../base/http/route-table.ts'
 import { ApiHost } from '../../base/http/server.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
@@ -33,7 +34,7 @@ export class Api {
     const handlers = [...features.running.flatMap(({ handlers = [] }) => handlers), describeOwnApi]
     const api = await life.start('api', async () => {
       const routes = await loadRoutes(allFeatures().filter(({ onDemand, routePaths }) => !onDemand && !routePaths))
-      const served = { routes, handlers, groups: this.#groupsOnDemand() }
+      const served = { routes, handlers, groups: [...this.#groupsOnDemand(), ...this.#groupsOfPeers()] }
       const secure: Secure = async (socket) => (await features.wake(etcd)) && (await features.load(etcd)).secure(socket)
       return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers(), secure })
     })
@@ -55,6 +56,16 @@ export class Api {
       }
     }
     return takeovers
+  }
+
+  /** These groups have handlers but no routes, so HTTP cannot reach them. */
+  #groupsOfPeers(): RouteGroup[] {
+    const onDemand = allFeatures().filter(({ peerRoutes, onDemand }) => peerRoutes && onDemand)
+    return onDemand.map((feature) => {
+      const paths = [`${PEER_PATH}${feature.name}/`]
+      const load = async () => ({ routes: [], handlers: (await this.#runtime.features.wake(feature))?.handlers ?? [] })
+      return { has: (path) => hasPath({ paths }, path), load }
+    })
   }
 
   #groupsOnDemand(): RouteGroup[] {

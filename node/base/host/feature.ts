@@ -75,6 +75,8 @@ export interface Feature<Provided = unknown> {
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */
   routes?: Load<Readonly<Record<string, unknown>>>
+  /** A module whose exports are the routes that only peers can call. Their handlers are among the feature's `handlers`. */
+  peerRoutes?: Load<Readonly<Record<string, unknown>>>
   /**
    * For a feature that starts with the node: the paths of all routes that it has or serves begin with one of these. The first
    * request for such a path loads `routes`, whose schemas are slow to build, and calls `serveRoutes`.

@@ -1,7 +1,9 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Member } from '../../../protocols/admission/types.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Right } from './right-list.ts'
 import type { Resource } from './rights.ts'
 import type { Policy } from './route.ts'
 
@@ -17,6 +19,10 @@ export interface Caller {
   tokenName?: string
   /** The peer id of the member that issued or renewed that token. */
   tokenSigner?: string
+  /** The rights of that token, which a node passes on with a call that it forwards. */
+  rights?: readonly Right[]
+  /** The member that makes the call, if it has come from another node. */
+  peer?: Member
   /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */
   may?(action: string, resource: Resource): boolean
   /**

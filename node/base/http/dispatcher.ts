@@ -35,10 +35,13 @@ export interface CallWatcher {
 /** Decides on a call whose parameters are valid, and throws to refuse it. */
 export type Authorizer = (route: Route, call: Pick<Call, 'caller' | 'params'>) => void | Promise<void>
 
+/** Returns the handler that answers a call in place of this node's own, or else that one. */
+export type Reroute = (call: Exchange<unknown> & Call, handler: Handler | undefined) => Handler | undefined
+
 /** Answers `Caller.owns` for the resources of one feature. */
 export type Ownership = (caller: Caller, action: string, resource?: string) => boolean
 
-/** One call as a transport carries it. There are two transports: HTTP and calls within the process. */
+/** One call as a transport carries it. There are two transports: HTTP, and calls within the process, which include those of peers. */
 export abstract class Exchange<Response> {
   readonly route: Route
   readonly caller: Caller
@@ -87,6 +90,7 @@ export class Dispatcher {
   explainRole = (): RoleExplanation => ({ role: 'different', hint: 'ask a full node of the mesh' })
   nameOf: NameOf | undefined
   watcher: CallWatcher | undefined
+  reroute: Reroute = (_call, handler) => handler
   readonly #uploads = new Uploads()
   readonly #token: string
 
@@ -109,9 +113,9 @@ export class Dispatcher {
    * handler and records the call. A call that fails one of the first two steps is not recorded,
    * so that readers cannot make the journal grow.
    *
-   * @param handler - undefined if this node's role does not run the route
+   * @param own - undefined if this node's role does not run the route
    */
-  async dispatch<Response>(handler: Handler | undefined, call: Exchange<Response> & Call): Promise<Response> {
+  async dispatch<Response>(own: Handler | undefined, call: Exchange<Response> & Call): Promise<Response> {
     const { route } = call
     // A token may have no right to know the names of nodes.
     if (call.caller.may === undefined) call.nameOf = this.nameOf
@@ -123,6 +127,7 @@ export class Dispatcher {
     try {
       checkResources(call.caller, route, call.params)
       for (const authorize of this.authorizers) await authorize(route, call)
+      const handler = this.reroute(call, own)
       if (handler === undefined) throw notInRole(route, this.explainRole())
       this.#watchUpload(call)
       const answer = route.method === 'GET' ? handler.answer(call) : trackingChanges(() => handler.answer(call))

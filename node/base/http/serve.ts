@@ -58,7 +58,7 @@ export class Upgrade {
 }
 
 /** What the route declares: a document, rows, bytes or an upgrade. A `Reply` chooses its own status and headers. */
-type Answer<R extends Route> =
+export type Answer<R extends Route> =
   | DocumentOf<R>
   | AsyncIterable<RowOf<R>>
   | (R['answers'] extends { bytes: readonly string[] } ? AsyncIterable<Uint8Array> | TypedBytes : never)

@@ -45,6 +45,8 @@ export interface FeatureApi {
   namePeers(nameOf: NameOf): void
   /** Lets tokens use resources that they have made themselves, although their rights do not cover these. */
   recognizeOwners(ownership: Ownership): void
+  /** Registers what passes calls on to other nodes. */
+  reroute(reroute: Dispatcher['reroute']): void
   /** Words the refusal of a route that this node's role does not serve. */
   explainRole(explain: Dispatcher['explainRole']): void
   /**
@@ -106,6 +108,7 @@ export class ApiHost {
         watchCalls: (watcher) => void (dispatcher.watcher = watcher),
         namePeers: (nameOf) => void (dispatcher.nameOf = nameOf),
         recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
+        reroute: (reroute) => void (dispatcher.reroute = reroute),
         explainRole: (explain) => void (dispatcher.explainRole = explain),
         accept: (socket) => (this.#listener === undefined ? void socket.destroy() : this.#listener.accept(socket)),
         stopping: this.#stopping.signal,

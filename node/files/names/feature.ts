@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 
@@ -24,6 +23,5 @@ export const names = defineFeature({
   service: () => import('./service.ts'),
   limits: {
     actions: { 'name.read': {}, 'name.set': { takesPrefix: true } },
-    streams: { '/kairos/names/1.0.0': served(['name.set']) },
   },
 })

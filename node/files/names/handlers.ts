@@ -14,7 +14,7 @@ import {
   timeOf,
 } from '../pins/index.ts'
 import type { Version } from './commands.ts'
-import { changingAsLightClient, lightClientOf } from './light-clients.ts'
+import { changingAsLightClient } from './light-clients.ts'
 import type { Ipns } from './ipns/service.ts'
 import { requireModelRights } from './model-names.ts'
 import type { OwnNames } from './own-names.ts'
@@ -38,11 +38,11 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 
 /** Routes of names. */
 export function createHandlers(route: typeof routes, node: NodeContext, names: Names): Handler[] {
-  const asLightClient = node.membership.self.role === 'light' ? changingAsLightClient(route, node) : []
-  const own = changing(route, node, names).filter(
-    (handler) => !asLightClient.some((one) => one.route === handler.route),
-  )
-  return [...reading(route, names), ...own, ...asLightClient]
+  const own = changing(route, node, names)
+  if (node.membership.self.role !== 'light') return [...reading(route, names), ...own]
+  // The other changes go to the cell as they are.
+  const imports = own.filter((handler) => handler.route.peers === undefined)
+  return [...reading(route, names), ...imports, ...changingAsLightClient(route, node)]
 }
 
 function reading(route: typeof routes, { own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
@@ -85,7 +85,7 @@ function changing(route: typeof routes, node: NodeContext, { own, ipns, nameOf, 
   const { peerId: self } = membership.self
   return [
     serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
-      const by = lightClientOf(caller) ?? self
+      const by = caller.peer?.peerId ?? self
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
@@ -107,7 +107,7 @@ function changing(route: typeof routes, node: NodeContext, { own, ipns, nameOf, 
     }),
     serve(route.removeName, async ({ params: { name, was }, caller }) => {
       const version = await own().remove(name, was && cidIn(was))
-      events.publish('name', { change: 'removed', name, was: version[0], by: lightClientOf(caller) ?? self })
+      events.publish('name', { change: 'removed', name, was: version[0], by: caller.peer?.peerId ?? self })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
     }),
     serve(route.importNames, async ({ params: { rows }, caller, signal }) => {

@@ -71,6 +71,7 @@ export const setName = defineRoute({
   policy: 'admin',
   action: 'name.set',
   resources: ({ name }) => [name],
+  peers: { from: 'cell' },
   summary: 'Points a name at content. If two changes conflict, the second is refused.',
   params: z.strictObject({
     name: givenName,
@@ -86,6 +87,7 @@ export const removeName = defineRoute({
   policy: 'admin',
   action: 'name.set',
   resources: ({ name }) => [name],
+  peers: { from: 'cell' },
   summary: 'Removes a name; the content stays.',
   params: z.strictObject({ name: givenName, was: was.describe('Remove the name only if it has this CID now') }),
   answers: { document: nameDocument },

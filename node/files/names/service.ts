@@ -1,4 +1,3 @@
-import { NAMES } from '../../../protocols/names/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import type { NameResolver } from '../content/index.ts'
@@ -7,7 +6,6 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { acceptsStale, callerOf } from '../../base/http/call-signals.ts'
 import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
-import { serveLightClients } from './light-clients.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
@@ -57,7 +55,6 @@ export function create(node: NodeContext): RunningFeature<Names> {
     }
   }
   const following = createFollowing(node, resolver, ipns.lookup)
-  const stopped = new AbortController()
   let end = (): void => undefined
   return {
     provides: {
@@ -71,12 +68,9 @@ export function create(node: NodeContext): RunningFeature<Names> {
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
-      if (known !== undefined) await serveLightClients(node, stopped.signal)
     },
     async stop() {
       end()
-      stopped.abort()
-      if (known !== undefined) await node.network.libp2p.unhandle(NAMES.id)
     },
     onRewind: async (generation) => ipns.onRewind?.(generation),
     checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],

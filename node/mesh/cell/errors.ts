@@ -14,7 +14,7 @@ import {
 export const ERRORS: ErrorTable = {
   E_NO_QUORUM: unhealthy('The cell has no leader with a quorum; nothing was changed or read.'),
   E_OUTCOME_UNKNOWN: kind(EXIT.unhealthy, 504)('A write timed out or lost its connection; it may have been applied.'),
-  E_CELL_BUSY: unhealthy('The cell has too many pending commands.'),
+  E_CELL_BUSY: unhealthy('The cell has too many pending commands, or a node has too many calls at once.'),
   E_CELL_CLOCK: unhealthy('This node’s clock is ahead of the other members’ clocks; nothing was changed.'),
   E_CELL_SPLIT: unhealthy('The cell has two histories, and takes no writes until a person keeps one.'),
   E_CELL_NOT_LEADER: refused('Only the leader of the cell can do this.'),

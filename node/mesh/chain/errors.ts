@@ -54,7 +54,7 @@ export const ERRORS: ErrorTable = {
   E_COMMAND_ID: invalid('Another command already has this number in its session.'),
   E_CERT_REVOKED: denied('The key was revoked: its certificate is invalid, and it cannot get a new one.'),
   E_MEMBER_UNKNOWN: refused('The cell has no such member.', 404),
-  E_MEMBER_OUTDATED: refused('A member of the cell runs a release that does not know the command.'),
+  E_MEMBER_OUTDATED: refused('A member runs a release that does not know the command or the call.'),
   E_MEMBER_JOINING: refused('The configuration of the cell does not count the member as a voter yet.'),
   E_MEMBER_REMOVED: refused('This incarnation of the member was removed; it must join again as a new one.'),
   E_MEMBER_LAST: refused('The last voter of a cell cannot leave it.'),

@@ -26,6 +26,7 @@ export function limitedCaller(init: CallerInit): Caller {
   const caller: Caller = {
     name,
     subject,
+    rights,
     right: 'admin',
     ...(init.expires !== undefined && { expiresAtMs: init.expires }),
     ...(init.tokenName !== undefined && { tokenName: init.tokenName }),

@@ -2,6 +2,7 @@ import { admissionCodecs } from '../../../protocols/admission/index.ts'
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { auditCodecs } from '../../../protocols/audit/index.ts'
 import { bftCodecs } from '../../../protocols/bft/index.ts'
+import { callCodecs } from '../../../protocols/calls/index.ts'
 import { blocksCodecs } from '../../../protocols/blocks/index.ts'
 import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
 import { directSyncCodecs } from '../../../protocols/direct-sync/index.ts'
@@ -14,7 +15,6 @@ import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { learnCodecs } from '../../../protocols/learn/index.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
-import { NAMES } from '../../../protocols/names/index.ts'
 import { clockReportCodec } from '../../../protocols/clocks/index.ts'
 import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
 import { phaseCodecs } from '../../../protocols/phase/index.ts'
@@ -50,6 +50,7 @@ export const DECODERS: readonly Decoder[] = [
   ...auditCodecs,
   ...bftCodecs,
   ...blocksCodecs,
+  ...callCodecs,
   COPIES.requests,
   copiesAnswerCodec,
   drainedAnswerCodec,
@@ -65,7 +66,6 @@ export const DECODERS: readonly Decoder[] = [
   ...learnCodecs,
   ...linksCodecs,
   ...modelsCodecs,
-  NAMES.requests,
   ...phaseCodecs,
   ...pinsCodecs,
   PUSH.requests,

@@ -1,7 +1,7 @@
 import { DIRECT_SYNC, pageCodec } from '../../../protocols/direct-sync/index.ts'
 import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
-import { NAMES } from '../../../protocols/names/exchange.ts'
+import { errorCodec, headCodec } from '../../../protocols/calls/wire.ts'
 import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
 import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 
@@ -62,5 +62,6 @@ export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
     subscription: { endpoint: 'https://push.example/x', p256dh: 'B'.repeat(87), auth: 'A'.repeat(22) },
   }),
   'push answer': pushAnswerCodec.encode({ key: 'B'.repeat(87), channel: 'push.ann', getsAlerts: true }),
-  'name change': NAMES.requests.encode({ name: 'site', cid, was: cid }),
+  'call head': headCodec.encode({ route: 'POST /api/v1/names/set', token: { subject: 'shop', rights: ['name.set'] } }),
+  'call error': errorCodec.encode({ type: 'error', code: 'E_FORBIDDEN', message: 'no', hint: 'ask' }),
 }
