@@ -156,7 +156,7 @@ describe('the replacement of a member', function () {
     expect(await readFile(mesh.stage.path('saved', 'dog.txt'), 'utf8')).to.equal('a dog')
   })
 
-  it('does the same when the only owner has left, and doctor names the folder', async () => {
+  it('does the same when the only owner has left by force, and doctor names the folder', async () => {
     const [notes, key] = [mesh.stage.path('notes'), mesh.stage.path('notes.key')]
     await mkdir(notes)
     await writeFile(`${notes}/todo.txt`, 'move house')
@@ -165,13 +165,29 @@ describe('the replacement of a member', function () {
     await mesh.did('tablet', 'folder', 'add', notes, '--key-file', key)
     await mesh.succeeds('tablet', 'folder', 'status', 'notes', '--wait')
     const { id } = await mesh.json('tablet', 'folder', 'status', 'notes')
-    await mesh.did('tablet', 'leave', '--yes')
+    const { stderr } = await mesh.kairos('tablet', 'leave', '--yes')
+    expect(stderr).to.include('E_FOLDER_LAST_OWNER').and.include(id.slice(0, 12))
+    await eventually('another node has the folder', async () =>
+      /complete on [2-9] nodes/.test(await mesh.did('tablet', 'folder', 'status', 'notes')),
+    )
+    await mesh.did('tablet', 'leave', '--yes', '--no-drain')
     const finding = `no owner of folder ${id.slice(0, 12)}`
     await eventually('doctor names it', async () =>
       (await mesh.kairos('two', 'doctor', '--all')).stdout.includes(finding),
     )
     await mesh.succeeds('two', 'folder', 'recover', `${notes}-saved`, '--key-file', key)
     expect(await readFile(`${notes}-saved/todo.txt`, 'utf8')).to.equal('move house')
+  })
+
+  it('lets an owner leave once another device owns the folder too', async () => {
+    await mkdir(mesh.stage.path('plans'))
+    await mesh.join('pad', 'two', '--sleeps')
+    await mesh.succeeds('pad', 'members')
+    await mesh.did('pad', 'folder', 'add', mesh.stage.path('plans'))
+    await mesh.succeeds('pad', 'folder', 'share', 'plans', 'two', '--as', 'writer')
+    expect((await mesh.kairos('pad', 'leave', '--yes')).stderr).to.include('E_FOLDER_LAST_OWNER')
+    await mesh.did('pad', 'folder', 'share', 'plans', 'two', '--as', 'owner')
+    await mesh.did('pad', 'leave', '--yes')
   })
 
   it('points to a recovery when the cell has no quorum', async () => {

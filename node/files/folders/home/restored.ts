@@ -1,6 +1,7 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
 import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { command, phrase } from '../../../../protocols/shared/advice.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -22,8 +23,15 @@ const adviceWhileMerging = (id: string): string =>
   `the missing ones into the folder. If the host still refuses, run ` +
   `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
-/** Returns the folders whose owners have all left, are revoked, or are gone since a restore. */
-export function orphansOf({ cellState, membership }: NodeContext): { id: string; version: string; at: number }[] {
+/**
+ * Returns the folders whose owners have all left, are revoked, or are gone since a restore.
+ *
+ * @param leaver - an owner that counts as gone, so that the result has the folders that would lose their last owner
+ */
+export function orphansOf(
+  { cellState, membership }: NodeContext,
+  leaver?: string,
+): { id: string; version: string; at: number }[] {
   if (cellState === undefined) return []
   const { tree } = cellState
   const isRestored = generationOf(tree) !== undefined
@@ -32,11 +40,23 @@ export function orphansOf({ cellState, membership }: NodeContext): { id: string;
     (membership.isRevoked(peerId, undefined) ||
       rosterEntry(tree, originOf(membership), peerId)?.status === 'left' ||
       (isRestored && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))))
+  const isOrphan = (owners?: readonly string[]): boolean =>
+    (leaver === undefined || owners?.includes(leaver) === true) &&
+    owners?.every((peerId) => peerId === leaver || isGone(peerId)) === true
   return folders
     .entries(tree)
-    .filter(([id, { isRemoved }]) => !isRemoved && folderRoles.get(tree, id)?.owner.every(isGone) === true)
+    .filter(([id, { isRemoved }]) => !isRemoved && isOrphan(folderRoles.get(tree, id)?.owner))
     .map(([id, { version, at }]) => ({ id, version, at }))
     .toArray()
+}
+
+/** Only a person can choose who gets a folder's key, so a node that leaves does not pass it on by itself. */
+export function requireOtherOwners(node: NodeContext): void {
+  const ids = orphansOf(node, node.membership.self.peerId).map(({ id }) => id.slice(0, 12))
+  if (ids.length === 0) return
+  throw new CodedError('E_FOLDER_LAST_OWNER', `this node is the last owner of these folders: ${ids.join(', ')}`, {
+    hint: `make another device an owner with \`kairos folder share ${ids[0]} NODE --as owner\`, or end the folder with \`kairos folder rm ${ids[0]} --everywhere\`. After \`kairos leave --no-drain\`, nobody can share it again`,
+  })
 }
 
 export const adviceOnOrphan = (id: string): string =>

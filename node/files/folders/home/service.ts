@@ -13,7 +13,7 @@ import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
 import { Pruning } from './pruning.ts'
 import { foldersOf } from './records.ts'
-import { checkOrphans } from './restored.ts'
+import { checkOrphans, requireOtherOwners } from './restored.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
 import type { FolderHome } from './types.ts'
@@ -29,10 +29,14 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
   }
 }
 
+const ownParts = (node: NodeContext, versions: HostedVersions): Pick<FolderHome, 'hosted' | 'requireOtherOwners'> => ({
+  hosted: (keys, signal) => versions.find(keys, undefined, signal),
+  requireOtherOwners: () => requireOtherOwners(node),
+})
+
 function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHome> {
   const { network, membership } = node
   const versions = new HostedVersions(node)
-  const hosted: FolderHome['hosted'] = (keys, signal) => versions.find(keys, undefined, signal)
   const stopped = new AbortController()
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
@@ -50,7 +54,7 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
     }
   }
   return {
-    provides: { ...createClient(node, server), hosted, isSharedWith, pruning, links },
+    provides: { ...createClient(node, server), ...ownParts(node, versions), isSharedWith, pruning, links },
     async start() {
       await serveCalls(
         network.libp2p,

@@ -23,7 +23,10 @@ export const register: Register = (program, io) => {
   const command = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
     .description('leave the cell: move this node’s pins to other members, give up its vote, and stop it')
     .option('-y, --yes', 'do not ask')
-    .option('--no-drain', 'leave immediately, and give up the content and the readings that only this node has')
+    .option(
+      '--no-drain',
+      'leave immediately, and give up the content, the readings and the folders that only this node has',
+    )
     .option('--drain-timeout <duration>', 'give up if no copy has moved for this long (10m)', limitArgument)
     .addOption(
       new Option(

@@ -15,6 +15,8 @@ const readings = optionalService<{ handInAndLeave(leave: () => Promise<void>, si
 
 const journal = optionalService<{ handOver(signal: AbortSignal): Promise<boolean> }>('journal')
 
+const folderHome = optionalService<{ requireOtherOwners(): void }>('folder-home')
+
 /** @see CellOperations.leave */
 export async function* leaveCell(
   parts: LeaveParts,
@@ -26,6 +28,7 @@ export async function* leaveCell(
   if (drain && parts.pins?.drain !== undefined) {
     // A drain moves copies for good, so a refusal must come before it.
     await cell.requireMayLeave()
+    parts.ifRunning(folderHome)?.requireOtherOwners()
     const isRepairing = (): Promise<boolean> => leaderRepairs(parts, cell)
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
     const drainThen = (leave: () => Promise<void>) => parts.pins!.drain!({ isRepairing, leave, ...stall }, signal)
@@ -34,6 +37,8 @@ export async function* leaveCell(
       for await (const _ of drainThen(() => cell.leave())) signal.throwIfAborted()
     }
     const leave = async (): Promise<void> => {
+      // Another owner may have left during the drain.
+      parts.ifRunning(folderHome)?.requireOtherOwners()
       keepsJournals = (await parts.ifRunning(journal)?.handOver(signal)) === false
       await (parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave())
     }

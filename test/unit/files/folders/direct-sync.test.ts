@@ -408,6 +408,28 @@ describe('direct sync', () => {
       expect(bay.files).to.include({ 'done/report': 'only on two laptops' })
     })
 
+  it('takes a rename, but no deletion, of a handed file while other changes of its device wait', async () => {
+    await edit(ash, { draft: 'renamed', notes: 'deleted' })
+    for (const path of ['doc', 'notes']) ash.remove(path)
+    ash.disk.move('/f/draft', '/f/report')
+    await home.settle()
+    expect(bay.files).to.deep.equal({ doc: 'first', notes: 'deleted', report: 'renamed' })
+    await returnOnly(ash, bay)
+    expect([bay.files, home.versions.contents()]).to.deep.equal([{ report: 'renamed' }, { report: 'renamed' }])
+  })
+
+  inFull.it('keeps each file of a renamed directory whose new names exceed the limit', async function () {
+    this.timeout(240_000)
+    const count = MAX_HANDED / 2 + 100
+    await edit(ash, Object.fromEntries(Array.from({ length: count }, (_, at) => [`old/d${at % 100}/n${at}`, `${at}`])))
+    ash.disk.move('/f/old', '/f/new')
+    await home.settle()
+    expect(new Set(Object.values(bay.files))).to.deep.equal(new Set(Object.values(ash.files)))
+    await returnOnly(ash, bay)
+    expect([bay.files, home.versions.contents()]).to.deep.equal([ash.files, ash.files])
+    expect(Object.keys(ash.files).filter((path) => path.startsWith('old'))).to.deep.equal([])
+  })
+
   it('removes the old name of a handed file only after the new one has been written', async () => {
     await edit(ash, { draft: 'text' })
     ash.disk.move('/f/draft', '/f/report')

@@ -114,6 +114,8 @@ export class DirectSync {
     const edits = found.filter(({ path }) => this.#isHanded(path) || !lasting.has(path))
     const verdict = await this.#judge(edits, false, signal)
     if (verdict !== undefined) return verdict === 'undecided' ? 'mass change' : verdict
+    // Another device must learn that new names wait no later than it learns of the deletions.
+    this.meetings.waiting = Math.max(this.meetings.waiting, found.length - edits.length)
     await this.#edits.record(edits, this.#init.neighbours.self)
     this.meetings.isReady = true
     return undefined
@@ -126,7 +128,7 @@ export class DirectSync {
     const { index } = this.#folder
     // The rounds without the home cell have not kept account of the stored version.
     if (meetings.isAway) this.#folder.unsettleAll()
-    Object.assign(meetings, { isAway: false, waiting: 0 })
+    meetings.isAway = false
     this.#waiting.clear()
     if (head.sharing !== undefined) await meetings.noteSharing(head.sharing)
     await this.#return.noteCommits()
@@ -156,6 +158,7 @@ export class DirectSync {
     await this.#return.expire()
     if (!isLast) return
     this.#judged.clear()
+    meetings.waiting = 0
     if (meetings.hasNewOffers) await meetings.meet(signal)
   }
 
@@ -246,12 +249,13 @@ export class DirectSync {
       this.#judged = new Map(edits.map((one) => [one.path, keyOf(one.content)]))
     const before = { get: (path: string) => this.#replaced(path) }
     busy?.withoutDelayed(due.flatMap(stepsOf), { remote: before })
+    meetings.waiting = this.#waiting.size
     await this.#edits.record(
       due.filter(({ path }) => busy?.delayed.has(path) !== true),
       neighbours.self,
     )
     busy?.noteSent({ base: before })
-    Object.assign(meetings, { isReady: true, waiting: this.#waiting.size })
+    meetings.isReady = true
     return undefined
   }
 }

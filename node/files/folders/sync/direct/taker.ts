@@ -10,7 +10,7 @@ import type { LocalStep } from '../plan.ts'
 import { folded } from '../pull.ts'
 import { faultOfPath } from '../remote.ts'
 import { batches, bytesOf, Transfer, type Parts } from '../transfer.ts'
-import { nameOf, parentOf, type BaseEntry } from '../tree.ts'
+import { nameOf, parentOf, upFrom, type BaseEntry } from '../tree.ts'
 import { isSeen, type Edits } from './edits.ts'
 import { MAX_HANDED, NOT_HANDED, type Handed, type HandedUpdates } from './handed.ts'
 import type { Meetings } from './meetings.ts'
@@ -120,6 +120,7 @@ export class Taker {
     }
     if (joined.size > 0) await index.save({ handed: [...joined] })
     this.#holdOldNames(offers, chosen)
+    this.#holdDoubtfulRemovals(chosen, room < 0)
     return chosen
   }
 
@@ -139,6 +140,29 @@ export class Taker {
         if (chosen.has(path)) chosen.get(path)!.from = from
       }
       leaving.delete(keyOf(content))
+    }
+  }
+
+  /**
+   * The new name may be among the changes that the other device could not hand over, or for which this one has no room.
+   * A file then goes only if its content stays on this disk under another name.
+   */
+  #holdDoubtfulRemovals(chosen: Map<string, Choice>, isFull: boolean): void {
+    const { local, options } = this.#parts.folder
+    const doubtful = [...chosen].filter(
+      ([path, { peerId, revision }]) =>
+        revision.content.kind === 'absent' &&
+        local.get(path)?.kind === 'file' &&
+        (isFull || this.#meetings.views.get(peerId)!.state.waiting > 0),
+    )
+    if (doubtful.length === 0) return
+    const staying = new Set(local.entries().flatMap(([path, entry]) => (chosen.has(path) ? [] : [keyOf(entry)])))
+    for (const [path, { peerId }] of doubtful.filter(([one]) => !staying.has(keyOf(local.get(one))))) {
+      this.left.set(
+        path,
+        `${options.neighbours!.nameOf(peerId)} has deleted it, or given it a name that has not arrived`,
+      )
+      for (const above of upFrom(path)) if (chosen.get(above)?.revision.content.kind === 'absent') chosen.delete(above)
     }
   }
 
