@@ -4,6 +4,7 @@ import { request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { refuseDeepNesting } from '../../../protocols/shared/nesting.ts'
 import { resolvePaths } from '../config/paths.ts'
 import { FRAMES_HEADER } from '../http/frames.ts'
 import { fillPath } from '../http/path-template.ts'
@@ -76,6 +77,7 @@ async function openSocket(io: Io): Promise<{ client: Client; release: () => void
 
 function clientOf(io: Io, known: Promise<Access> | undefined): Client {
   const open = async (route: Endpoint, given: object = {}): Promise<IncomingMessage> => {
+    refuseDeepNesting(given)
     const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
     const takesJson = route.accepts.includes(JSON_TYPE)
     const { path, remaining } = fillPath(route.path, params)

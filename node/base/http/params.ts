@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import { CodedError, type ErrorDetails } from '../../../protocols/shared/errors.ts'
+import { refuseDeepNesting } from '../../../protocols/shared/nesting.ts'
 import { parserOf } from '../../../protocols/shared/schema-parser.ts'
 import { API_DOCUMENT } from './route.ts'
 
@@ -7,6 +8,7 @@ const parsers = new WeakMap<z.ZodObject, ReturnType<typeof parserOf<Record<strin
 
 /** Returns the parameters with their defaults filled in. @throws {CodedError} E_PARAMETER */
 export function validateParams(schema: z.ZodObject, input: unknown): Record<string, unknown> {
+  refuseDeepNesting(input)
   if (!parsers.has(schema)) parsers.set(schema, parserOf(schema))
   const parsed = parsers.get(schema)!(input)
   if (parsed.success) return parsed.data

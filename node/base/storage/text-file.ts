@@ -1,8 +1,8 @@
-import { readFile } from 'node:fs/promises'
-import { buffer } from 'node:stream/consumers'
-import { isHeldOpen, streamInput } from '../system/owner.ts'
+import { streamInput } from '../system/owner.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { encodingOf } from './encoding.ts'
+
+const MAX_TEXT_BYTES = 16_777_216
 
 /**
  * Decodes text from any editor: UTF-8, or UTF-16 as PowerShell writes it. Old Mac line endings are converted, or the
@@ -23,9 +23,16 @@ export function textOf(bytes: Uint8Array, file: string, code = 'E_INVALID_INPUT'
   }
 }
 
-/** Reads a file and decodes it with `textOf`. */
-export async function readText(file: string, code?: string): Promise<string> {
-  return textOf(await (isHeldOpen(file) ? buffer(streamInput(file)) : readFile(file)), file, code)
+/** Reads a file and decodes it with `textOf`. A pipe or a device has no size, so the bytes are counted as they come. */
+export async function readText(file: string, code = 'E_INVALID_INPUT', maxBytes = MAX_TEXT_BYTES): Promise<string> {
+  const chunks: Buffer[] = []
+  let length = 0
+  for await (const chunk of streamInput(file) as AsyncIterable<Buffer>) {
+    chunks.push(chunk)
+    if ((length += chunk.length) > maxBytes)
+      throw new CodedError(code, `${file} is larger than the limit of ${maxBytes} bytes`)
+  }
+  return textOf(Buffer.concat(chunks), file, code)
 }
 
 /** Finds the first byte that is not UTF-8. Everything before it decodes, except perhaps a partial character. */

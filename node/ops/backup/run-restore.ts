@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
-import { stat } from 'node:fs/promises'
+import { open, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
-import { createTemporary, writeNew } from '../../base/cli/output.ts'
+import { createTemporary } from '../../base/cli/output.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
@@ -44,8 +44,8 @@ export async function runRestore(io: Io, file: string, flags: RestoreFlags): Pro
   const scratch = new ScratchTree(() => createTemporary(temporaryParent(root, { isLarge: true })))
   try {
     const source = temporary === undefined ? file : join(temporary.path, 'backup')
-    if (isPipe) await writeNew(source, file === '-' ? io.stdin : chunksOfFile(file, io.signal), 0o600)
-    const backup = await verifyBackup(chunksOfFile(source, io.signal), (subtrees) => scratch.store(subtrees))
+    const given = file === '-' ? io.stdin : chunksOfFile(file, io.signal)
+    const backup = await verifyBackup(isPipe ? keptIn(source, given) : given, (subtrees) => scratch.store(subtrees))
     await atWorkplace(io, (place) => restoreAt(io, place, { backup, scratch, source, flags }))
   } finally {
     await scratch.remove()
@@ -110,5 +110,18 @@ async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise
     return await work(anySignal([io.signal, terminated.signal]))
   } finally {
     process.off('SIGTERM', abort).off('SIGHUP', abort)
+  }
+}
+
+/** A pipe is verified while it is copied, so that endless input that is no backup does not fill the disk. */
+async function* keptIn(file: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const copy = await open(file, 'wx', 0o600)
+  try {
+    for await (const chunk of chunks) {
+      await copy.appendFile(chunk)
+      yield chunk
+    }
+  } finally {
+    await copy.close()
   }
 }

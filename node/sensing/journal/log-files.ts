@@ -28,8 +28,9 @@ export function filesIn(directory: string): ReadFile {
   return async (path) => {
     const file = join(directory, path)
     try {
-      // A larger file cannot belong to a log, so it is not read.
-      return (await stat(file)).size > MAX_FILE_BYTES ? NO_FILE : await readFile(file)
+      // A larger file, or a pipe or a device that may never end, cannot belong to a log.
+      const stats = await stat(file)
+      return stats.isFile() && stats.size <= MAX_FILE_BYTES ? await readFile(file) : NO_FILE
     } catch (error) {
       if (isMissing(error)) return undefined
       throw error

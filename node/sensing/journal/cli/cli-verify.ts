@@ -161,9 +161,7 @@ async function verifyFile(io: Io, file: string, { witness, epoch, ...flags }: Pr
 /** Reads a proof or a checkpoint, even if an editor has given it Windows line endings. */
 async function textIn(file: string): Promise<string> {
   const { readText } = await import('../../../base/storage/text-file.ts')
-  if ((await stat(file)).size <= MAX_TEXT_BYTES)
-    return (await readText(file, 'E_JOURNAL_PROOF')).replaceAll('\r\n', '\n')
-  throw new CodedError('E_JOURNAL_PROOF', `${file}: this is far longer than a proof or a checkpoint`)
+  return (await readText(file, 'E_JOURNAL_PROOF', MAX_TEXT_BYTES)).replaceAll('\r\n', '\n')
 }
 
 function fixedText({ height, time, power, total }: Fixed): string {
