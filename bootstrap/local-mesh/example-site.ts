@@ -16,7 +16,7 @@ const PAGE = `<!DOCTYPE html>
 the address contains its CID. All other content of the mesh stays private.</p>
 <p>To publish a folder of your own, run these commands:</p>
 <pre>export KAIROS_PATH=.kairos/local-mesh/alpha-1
-npx kairos gateway url "$(npx kairos add -rQ FOLDER --pin --public)"</pre>
+npx kairos gateway url "$(npx kairos add -rQ FOLDER --public)"</pre>
 </html>
 `
 

@@ -9,7 +9,7 @@ const MIB = 1_048_576
 
 async function add(host: Host, bytes: Buffer): Promise<string> {
   await writeFile(`${host.path}.file`, bytes)
-  return host.did(['add', '-Q', `${host.path}.file`])
+  return host.did(['add', '--no-pin', '-Q', `${host.path}.file`])
 }
 
 async function sentBytes(host: Host): Promise<number> {

@@ -43,7 +43,7 @@ async function scene(internet: Internet, home: Host, laptop: Host, { hasLibrary 
   await home.start()
   await eventually('home has a relay', async () => (await home.api('id'))?.addresses.join().includes('p2p-circuit'))
   await writeFile(`${home.path}.file`, FILE)
-  const cid = await home.did(['add', '-Q', `${home.path}.file`])
+  const cid = await home.did(['add', '--no-pin', '-Q', `${home.path}.file`])
   const page = await joinedPage(server, laptop)
   async function expectFile(): Promise<void> {
     await page.getByLabel('CID of a file').fill(cid)

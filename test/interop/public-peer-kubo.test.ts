@@ -6,6 +6,7 @@ import { startKubo } from '../helpers/content/kubo-daemon.ts'
 import { startPublicPeer } from '../helpers/content/public-peer.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
+import { pinnedOnlyIfAsked } from '../helpers/content/add-flags.ts'
 
 const LARGE = randomBytes(6_000_000)
 /** More blocks than the peer queues for one connection. */
@@ -14,7 +15,8 @@ const MANY = Object.fromEntries(Array.from({ length: 1500 }, (_, at) => [`many/$
 for (const serve of ['public', 'all'])
   describe(`the public peer and Kubo, with gateway.serve: ${serve}`, () => {
     let stage, dht, kubo, node, port, site, secret, secretName
-    const add = async (text, ...flags) => (await stage.did('one', ['add', '-Q', '-', ...flags], { input: text })).trim()
+    const add = async (text, ...flags) =>
+      (await stage.did('one', ['add', '-Q', '-', ...pinnedOnlyIfAsked(flags)], { input: text })).trim()
     const providersOf = (cid) => dht.ipfs('routing', 'findprovs', '-n1', cid)
 
     /** Kubo waits for ever for a block that nobody gives it, so the peer's count shows that the request has arrived. */

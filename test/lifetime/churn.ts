@@ -21,7 +21,7 @@ export async function churn(world: World): Promise<void> {
     await settles('access changes', () => did('folder', round % 2 === 0 ? 'share' : 'unshare', 'docs', peerId))
     await writeFile(world.stage.path(name), JSON.stringify({ type: 'object', title: name }))
     await did('schema', 'add', 'order', world.stage.path(name))
-    await did('name', 'set', 'site', await did('add', '-Q', world.stage.path(name)))
+    await did('name', 'set', 'site', await did('add', '--no-pin', '-Q', world.stage.path(name)))
     if (round > 0) continue
     world.promise('a revoked token and a deleted register stay away', Infinity, async () => {
       expect((await world.stage.kairos('alpha', ['kv', 'get', 'newest', '--token', token])).stderr).to.include(

@@ -139,7 +139,7 @@ export async function blackout(world: World, days: number): Promise<void> {
 
 /** The host is off for weeks and boots with an old date. Its guest releases a copy before the clock is set. */
 export async function hostBootsInThePast(world: World, daysOff: number): Promise<void> {
-  const cid = (await world.stage.did('alpha', ['add', '-Q', '-'], { input: world.unique('photo') })).trim()
+  const cid = (await world.stage.did('alpha', ['add', '--no-pin', '-Q', '-'], { input: world.unique('photo') })).trim()
   await world.did('alpha', 'pin', 'add', cid, '--with', 'beta', '--wait')
   const works = await tokenOf(world, 'beta', 1)
   await world.pass(2)

@@ -64,7 +64,7 @@ describe('jobs', () => {
 
   it('runs on the node that holds the input, and remembers the result', async () => {
     await writeFile(path('far'), 'held by b alone')
-    const cid = (await mesh.stage.did('b', ['add', '-Q', path('far')])).trim()
+    const cid = (await mesh.stage.did('b', ['add', '--no-pin', '-Q', path('far')])).trim()
     await mesh.stage.did('b', ['pin', 'add', cid, '--rmin', '1', '--rmax', '1', '--allocations', 'b'])
     expect((await job('plan', path('count.ts'), '-i', `book=${cid}`)).node).to.equal('b')
     const first = await run('count', '-i', `book=${cid}`)

@@ -9,6 +9,7 @@ import { BITSWAP_PROTOCOL } from '../../node/files/public-peer/messages.ts'
 import { readFrames, sendFrame } from '../../protocols/shared/frames.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../helpers/processes.ts'
+import { pinnedOnlyIfAsked } from '../helpers/content/add-flags.ts'
 
 const { BitswapMessage } = await import(new URL('pb/message.js', import.meta.resolve('@helia/bitswap')).href)
 const PROFILE = ['--profile', 'test', '-q']
@@ -21,7 +22,7 @@ describe('what a cell of two nodes tells another operator and a stranger', () =>
       .split('\n')
       .flatMap((row) => (row ? JSON.parse(row) : []))
   const add = async (input: string, ...flags: string[]): Promise<string> =>
-    (await stage.did('two', ['add', '-Q', '-', ...flags], { input })).trim()
+    (await stage.did('two', ['add', '-Q', '-', ...pinnedOnlyIfAsked(flags)], { input })).trim()
 
   before(async function () {
     this.timeout(3 * LONGEST_START_MS)

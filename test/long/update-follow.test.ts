@@ -24,7 +24,7 @@ describe('operators that follow a resolution', () => {
     const order = ['alpha', 'beta', 'a-light']
     const release = await makeRelease(await makeSigners(stage.path('keys')), '90.0.0')
     for (const name of order) await stage.did(name, ['update', 'trust', stage.path('keys/root.json')])
-    const cid = (await stage.did('beta', ['add', '-r', '-Q', release])).trim()
+    const cid = (await stage.did('beta', ['add', '--no-pin', '-r', '-Q', release])).trim()
 
     const moved = () => stage.kairos('beta', ['validators', 'move', 'resolution', cid, '--name', 'release', '--json'])
     const { id } = JSON.parse(await eventually('the motion', async () => (await moved()).stdout || undefined))

@@ -41,7 +41,7 @@ describe('a member that sleeps, in a mesh of two operators', () => {
     await mesh.reach((await mesh.chain('beta'))!.height + 8, ['alpha', 'beta'])
     expect(await stage.did('alpha', ['doctor', '--all'])).to.match(/counted the report/)
     await eventually('alpha is well', () => isWell('alpha'))
-    const cid = (await stage.did('alpha', ['add', '-r', '-Q', release])).trim()
+    const cid = (await stage.did('alpha', ['add', '--no-pin', '-r', '-Q', release])).trim()
     const applied = await stage.did('alpha', ['update', 'apply', cid], { timeoutMs: 4 * LONGEST_START_MS })
     expect(applied).to.match(/90\.0\.0 confirmed[^]*laptop +sleeps/)
 

@@ -1,5 +1,6 @@
 import { readdir, writeFile } from 'node:fs/promises'
 import { eventually, type Stage } from '../helpers/processes.ts'
+import { pinnedOnlyIfAsked } from '../helpers/content/add-flags.ts'
 
 /**
  * How one verb is tried. It runs twice, for text and with `--json`, each time with a scene of its own. The node `one` runs
@@ -67,7 +68,7 @@ export class Scene {
 
   /** @returns the CID of new content, which begins with `content` */
   async content(...flags: string[]): Promise<string> {
-    return this.did('add', '-Q', await this.file(`content ${this.name()}`), ...flags)
+    return this.did('add', '-Q', await this.file(`content ${this.name()}`), ...pinnedOnlyIfAsked(flags))
   }
 
   /** @returns the name of a new node that has founded a mesh of its own, and does not run */

@@ -14,7 +14,7 @@ const USUAL: Readonly<Record<string, string>> = {
     'Finds files, names, glyphs and journal events from a question or words. Each hit has a snippet and an address; cat reads those that begin with a CID or @.',
   ls: 'Lists a stored directory. The path is a CID, CID/sub/path or @NAME.',
   cat: 'Reads a stored file. The path is a CID, CID/sub/path or @NAME. Use offset and length for a large file.',
-  add: 'Stores a text as a file and returns its CID. Set pin to keep it; otherwise it may be garbage collected.',
+  add: 'Stores a text as a file, pins it, and returns its CID. With pin set to false, it may be garbage collected.',
   pins: 'Lists the pins, which are the CIDs that the cell keeps replicated. Use limit and after to page.',
   'pins.status': 'Shows which members hold the content of one pin, and any errors.',
   'pins.add': 'Pins a CID, so that the cell fetches its content and keeps it replicated.',

@@ -114,6 +114,8 @@ export interface Feature<Provided = unknown> {
   beforeOpen?(root: string): Promise<unknown>
   /** Returns an authenticator that every role runs, also before the feature is loaded. */
   authenticator?(load: () => Promise<Provided>): Admit
+  /** Refuses the removal of a member by throwing. It is not called for a member that is lost or stolen. */
+  beforeRemoval?(node: NodeContext, peerId: string, signal: AbortSignal): Promise<void>
   /** Withdraws what a member has issued. It is called on the node that has removed the member as stolen. */
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Returns what a person must still do about a member that was removed as stolen. */

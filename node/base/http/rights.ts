@@ -10,6 +10,8 @@ export type Resource = string | { prefix: string }
 export interface OtherNeed {
   action: string
   resource: Resource
+  /** Tells a caller who is refused how to do without this right. */
+  hint?: string
 }
 
 export const ALL_RESOURCES: Resource = Object.freeze({ prefix: '' })
@@ -21,9 +23,13 @@ export function mayAccess(caller: Caller, action: string, resource: Resource): b
 }
 
 /** For needs that only a handler can know. @throws {CodedError} E_FORBIDDEN, or E_UNAUTHORIZED if the token has ended */
-export function demand(caller: Caller, action: string, resource: Resource): void {
+export function demand(caller: Caller, action: string, resource: Resource, hint?: string): void {
   if (mayAccess(caller, action, resource)) return
-  throw caller.refusal?.(action, resource) ?? new CodedError('E_FORBIDDEN', `${caller.name} may not ${action} here`)
+  const refusal =
+    caller.refusal?.(action, resource) ?? new CodedError('E_FORBIDDEN', `${caller.name} may not ${action} here`)
+  throw hint === undefined || refusal.code !== 'E_FORBIDDEN'
+    ? refusal
+    : new CodedError(refusal.code, refusal.message, { hint })
 }
 
 /** The part of a token's check that needs no parameters. @throws {CodedError} E_FORBIDDEN, E_UNAUTHORIZED */
@@ -42,7 +48,7 @@ export function checkResources(caller: Caller, route: Route, params: Record<stri
   const { policy, action } = route
   if (caller.may === undefined || policy === 'none' || action === undefined) return
   for (const need of route.resources?.(params) ?? [ALL_RESOURCES]) {
-    if (typeof need === 'object' && 'action' in need) demand(caller, need.action, need.resource)
+    if (typeof need === 'object' && 'action' in need) demand(caller, need.action, need.resource, need.hint)
     else demand(caller, action, need)
   }
 }

@@ -58,7 +58,8 @@ export class Uploads {
 
   async #add(type: string, chunks: AsyncIterable<Uint8Array>): Promise<string> {
     let root = ''
-    for await (const row of this.#client.upload(addContent, {}, { type, chunks })) if ('size' in row) root = row.cid
+    for await (const row of this.#client.upload(addContent, { pin: false }, { type, chunks }))
+      if ('size' in row) root = row.cid
     this.cids.push(root)
     return root
   }

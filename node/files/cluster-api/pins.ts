@@ -87,7 +87,7 @@ async function addOne(node: NodeContext, call: Call<ParamsOf<typeof endpoint.pin
   const { expiresInSeconds, ...given } = pinOptionsOf(params, node.clock.latest(), /^Qm\w+$/.test(path))
   if (given.mode === 'direct') await refuseIfRecursive(node, path, signal)
   if (source !== '') await node.api.call(updatePin, { from: source, to: path, keep: true }, from(call))
-  const usual = source === '' && ({ mode: 'recursive', expiresInSeconds: 'never' } as const)
+  const usual = source === '' ? ({ mode: 'recursive' } as const) : { keepExpiry: true }
   const options = { ...usual, ...given, ...(typeof expiresInSeconds === 'number' && { expiresInSeconds }) }
   // An update has just copied the mode of its source, which the request may change.
   const guard = given.mode === 'direct' && source === '' && { keepRecursive: true }

@@ -5,6 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { traverse, type GetBlock, type Visit, type Visited, type Visitor } from './dag.ts'
 import { checkName, type ContentPath } from '../../../protocols/shared/content-path.ts'
 import { readFile } from './read.ts'
+import { checkDepth } from './tree-depth.ts'
 import { decodeNode, type UnixFsNode } from './unixfs-node.ts'
 
 export interface TreeOptions {
@@ -44,6 +45,7 @@ export async function resolvePath(path: ContentPath, options: TreeOptions): Prom
 export async function* walkTree(root: CID, options: TreeOptions, join = joinName): AsyncGenerator<WalkEntry> {
   const visit: Visitor<Place, WalkEntry> = (bytes, { cid, context }) => {
     const node = decodeNode(cid, bytes)
+    checkDepth(context.path.split('/').length, context.path)
     if (isLeaf(node))
       return { output: [{ ...leafEntry(cid, node, context, options), ...node.attributes }], children: [] }
     const entry: WalkEntry = { path: context.path, cid: cid.toString(), type: 'directory', size: 0, ...node.attributes }

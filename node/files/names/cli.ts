@@ -24,7 +24,7 @@ export const register: Register = (program, io) => {
     name: 'set',
     arguments: ['name', 'cid'],
     flags: { was: { value: 'cid' } },
-    description: 'point a name at a CID; a conflicting change is refused and shows the current value',
+    description: 'point a name at a CID, and pin it; a conflicting change is refused and shows the current value',
     examples: [`kairos name set site ${CID}`, `kairos name set site ${OTHER} --was ${CID}`],
     meant: async (given, client) => ({
       ...given,
@@ -51,7 +51,7 @@ export const register: Register = (program, io) => {
     name: 'rm',
     arguments: ['name'],
     flags: { was: { value: 'cid' } },
-    description: 'remove a name; the content stays',
+    description: 'remove a name and its claim on the content; other claims stay',
     examples: ['kairos name rm site', `kairos name rm site --was ${CID}`],
     meant: async (given) => ({ ...given, name: plainName(given.name) }),
     text: (document) => removedText(document),

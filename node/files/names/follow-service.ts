@@ -9,7 +9,10 @@ import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import {
+  byName,
   cellForMarks,
+  ClaimEdit,
+  claimOf,
   claimDocumentOf,
   claimsOn,
   dropEndedMarks,
@@ -107,7 +110,7 @@ function vetOfUnfollow({ pins, cellState }: NodeContext, caller: Caller, name: s
 
 async function follow(
   { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
-  { params: { name: asked, pin: options, ...given }, caller, signal }: Call<ParamsOf<typeof routes.followName>>,
+  { params: { name: asked, pin: wanted, ...given }, caller, signal }: Call<ParamsOf<typeof routes.followName>>,
 ) {
   const { peerId: self } = node.membership.self
   const marks = marksAskedBy(caller, given)
@@ -121,6 +124,9 @@ async function follow(
   const [[cid]] = await resolver.read(asked, { signal })
   const key = `@${name}`
   await dropEndedMarks(cell, key)
+  const held = follows.get(cell.tree, name)?.held
+  const expires = held !== undefined && claimOf(new ClaimEdit(cell.tree).get(held), byName(name))?.expires !== undefined
+  const options = expires ? { expiresInSeconds: 'never' as const, ...wanted } : wanted
   const setsTerms = options.mode !== undefined || options.expiresInSeconds !== undefined
   if (setsTerms && publicMarks.get(cell.tree, key) !== undefined) demand(caller, 'pin.public', ALL_RESOURCES)
   const isForeign = isForeignName(cell.tree, name)
@@ -131,8 +137,8 @@ async function follow(
   const wasWhole = publishesAll(cell.tree, key)
   if ((marks.public ?? wasWhole) && marks.outside !== true && marks.confirmPublic !== true && !isForeign) {
     // The version that the name still holds becomes public too.
-    const held = wasWhole ? cid : (follows.get(cell.tree, name)?.held ?? cid)
-    for (const version of new Set([cid, held])) await requirePublishable(node, version, signal)
+    for (const version of new Set([cid, wasWhole ? cid : (held ?? cid)]))
+      await requirePublishable(node, version, signal)
   }
   // A mark that ends or limits the publication goes first, because the name is about to claim an unchecked version.
   if (wasWhole && (marks.public === false || marks.outside === true))

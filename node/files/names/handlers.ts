@@ -17,6 +17,7 @@ import type { Version } from './commands.ts'
 import { changingAsLightClient } from './light-clients.ts'
 import type { Ipns } from './ipns/service.ts'
 import { requireModelRights } from './model-names.ts'
+import type { NameClaims } from './name-claims.ts'
 import type { OwnNames } from './own-names.ts'
 import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
@@ -26,6 +27,8 @@ import { plainName } from './plain-name.ts'
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */
   own: () => OwnNames
+  /** Present wherever `own` does not throw. */
+  claims: NameClaims | undefined
   proofs: NameProofs
   resolver: Resolver
   ipns: Pick<Ipns, 'about' | 'onSet'>
@@ -80,7 +83,7 @@ function reading(route: typeof routes, { own, proofs, resolver, ipns, nameOf }: 
 }
 
 /** Each change is an event, and so in the journal of this node. */
-function changing(route: typeof routes, node: NodeContext, { own, ipns, nameOf, resolver }: Names): Handler[] {
+function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, nameOf, resolver }: Names): Handler[] {
   const { cellState, clock, content, events, membership } = node
   const { peerId: self } = membership.self
   return [
@@ -96,8 +99,12 @@ function changing(route: typeof routes, node: NodeContext, { own, ipns, nameOf, 
         if (parsePath(plain).segments.length > 0) await requirePublishable(node, plain, signal)
         else heldBack = await publishingRisk(node, cid, signal)
       }
-      const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was), by)
-      await ipns.onSet(name)
+      const set = async (): Promise<string | null> => {
+        const replaced = await own().set(name, cid, was === 'none' ? null : was && cidIn(was), by)
+        await ipns.onSet(name)
+        return replaced
+      }
+      const before = await claims!.around(name, cid, set, signal)
       const version = own()
         .get(name)
         ?.find((one) => one[0] === cid) ?? [cid, by, clock.now()]
@@ -105,8 +112,9 @@ function changing(route: typeof routes, node: NodeContext, { own, ipns, nameOf, 
       const about = { ...ipns.about(name), ...(heldBack && { heldBack }) }
       return { ...rowOf(name, version), ...about, names: namesOf([version[1]], nameOf), was: before }
     }),
-    serve(route.removeName, async ({ params: { name, was }, caller }) => {
-      const version = await own().remove(name, was && cidIn(was))
+    serve(route.removeName, async ({ params: { name, was }, caller, signal }) => {
+      const names = own()
+      const version = await claims!.around(name, undefined, () => names.remove(name, was && cidIn(was)), signal)
       events.publish('name', { change: 'removed', name, was: version[0], by: caller.peer?.peerId ?? self })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
     }),

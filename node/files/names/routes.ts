@@ -72,7 +72,7 @@ export const setName = defineRoute({
   action: 'name.set',
   resources: ({ name }) => [name],
   peers: { from: 'cell' },
-  summary: 'Points a name at content. If two changes conflict, the second is refused.',
+  summary: 'Points a name at content, and pins that content. If two changes conflict, the second is refused.',
   params: z.strictObject({
     name: givenName,
     cid: cidPath.describe('The new value: CID, CID/path or another @NAME'),
@@ -88,7 +88,7 @@ export const removeName = defineRoute({
   action: 'name.set',
   resources: ({ name }) => [name],
   peers: { from: 'cell' },
-  summary: 'Removes a name; the content stays.',
+  summary: 'Removes a name, and ends its claim on the content unless a pin follows the name.',
   params: z.strictObject({ name: givenName, was: was.describe('Remove the name only if it has this CID now') }),
   answers: { document: nameDocument },
 })

@@ -11,6 +11,7 @@ import type { PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
+import { NameClaims } from './name-claims.ts'
 import { OwnNames } from './own-names.ts'
 import { NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
 import { Resolver } from './resolver.ts'
@@ -43,17 +44,9 @@ export function create(node: NodeContext): RunningFeature<Names> {
     if (known === undefined) throw notInCell(node)
     return known
   }
+  const claims = cellState && new NameClaims(node, cellState)
   const ipns = createIpns(node, known)
   const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
-  const resolvePath: NameResolver = async (path, signal) => {
-    demandNameIn(callerOf(signal), cell, path)
-    if (!acceptsStale(signal)) await cellState?.requireCurrent()?.catch((cause) => refuseCutOff(path, cause))
-    try {
-      return await resolver.path(path, signal)
-    } catch (error) {
-      return (await pinCalled(node.operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
-    }
-  }
   const following = createFollowing(node, resolver, ipns.lookup)
   let end = (): void => undefined
   return {
@@ -61,16 +54,18 @@ export function create(node: NodeContext): RunningFeature<Names> {
       proveEntry: (key, root) => states?.proveEntry(key, root) ?? [],
       pathIn: (question, signal) => proofs.path(question, signal),
       pathRows: (key, root) => partsOf(states?.proveEntry(key, rootIn(root)) ?? []),
-      resolvePath,
+      resolvePath: resolvingPaths(node, resolver),
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
     },
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
+      claims?.errands.start()
     },
     async stop() {
       end()
+      await claims?.errands.stop()
     },
     onRewind: async (generation) => ipns.onRewind?.(generation),
     checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],
@@ -82,7 +77,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
       },
     },
     serveRoutes: (route: typeof routes) => [
-      ...createHandlers(route, node, { own, proofs, resolver, ipns, nameOf }),
+      ...createHandlers(route, node, { own, claims, proofs, resolver, ipns, nameOf }),
       ...following.serveRoutes(route),
       ...ipns.serveRoutes(route),
     ],
@@ -93,6 +88,18 @@ function refuseCutOff(path: string, cause: unknown): never {
   throw new CodedError('E_NO_QUORUM', `${path} may have a newer version, because ${messageOf(cause)}`, {
     hint: 'start the voters that are away; `cat`, `get`, `ls` and `stat` read the last known version with --stale',
   })
+}
+
+function resolvingPaths({ membership, cellState, operations }: NodeContext, resolver: Resolver): NameResolver {
+  return async (path, signal) => {
+    demandNameIn(callerOf(signal), membership.self.cell, path)
+    if (!acceptsStale(signal)) await cellState?.requireCurrent()?.catch((cause) => refuseCutOff(path, cause))
+    try {
+      return await resolver.path(path, signal)
+    } catch (error) {
+      return (await pinCalled(operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
+    }
+  }
 }
 
 /** A pin may be called by its own name, and that may begin with @ too, as those of npm packages do. */

@@ -21,7 +21,7 @@ const LONGEST_IDLE_MS = 300_000
 export async function checkPins({ pins, cellState }: Pick<Parts, 'pins' | 'cellState'>): Promise<Finding[]> {
   if (pins === undefined) return []
   const health = await pins.health()
-  const own = [failed(health, cellState?.tree), queue(health), ...handover(health)]
+  const own = [failed(health, cellState?.tree), queue(health), ...handover(health), ...(await pins.deferred.findings())]
   const { cell } = health
   if (cell === undefined) return own
   return [

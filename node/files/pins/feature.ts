@@ -21,6 +21,7 @@ export const pins = defineFeature({
   events: ['pin'],
   eventRights: { pin: { action: 'pin.read' } },
   queries: QUERIES,
+  beforeRemoval: async (...asked) => (await import('./copies/only-copies.ts')).requireOtherCopies(...asked),
   service: () => import('./handlers.ts'),
   limits: {
     actions: { 'pin.read': {}, 'pin.write': {} },

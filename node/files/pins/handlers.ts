@@ -1,4 +1,4 @@
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
@@ -6,17 +6,19 @@ import { serve, type Call } from '../../base/http/serve.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
 import { requireOwnersRights } from './claims/owners.ts'
-import { claimedPinOf } from './documents.ts'
+import { claimedPinOf, pinCidOfText } from './documents.ts'
 import { marksAskedBy } from './marks/mark-rights.ts'
 import { markedPin, markedStatus } from './marks/marked-documents.ts'
 import { observePins } from './metrics.ts'
 import { requirePinnableHere } from './pinnable.ts'
 import { withSizes } from './sizes.ts'
 import type * as routes from './routes.ts'
-import type { PinDocument, PinImportRow } from './schemas.ts'
+import type { PinDocument, PinImportRow, PinListDocument } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 import { pinsOf } from './unavailable.ts'
 import { copiesOf } from './copies/hosted.ts'
+import { movePin } from './copies/until-held.ts'
+import { isCellAway } from './errands.ts'
 import { pinHosting } from './optional.ts'
 
 /** Serves the routes of the pins, which `start.ts` has opened. */
@@ -31,16 +33,20 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.listPins, async ({ params: { limit, after, order, local, stale, sizes, ...given }, signal }) => {
         const [filter, where] = [local ? { ...given, local } : given, pageOf({ limit, after, order })]
         const page = await reads(stale).list(filter, where, signal)
+        const deferred = local || stale ? await deferredPins(node, filter, page) : []
         const found = page.pins.map((pin) => markedPin(node, pin))
         const statuses = (waitMs: number, until: AbortSignal) =>
           reads(stale).statuses(filter, { ...where, local, waitMs }, until)
-        return { ...page, pins: sizes ? await withSizes(found, node.content.local, statuses) : found }
+        return {
+          ...page,
+          pins: [...(sizes ? await withSizes(found, node.content.local, statuses) : found), ...deferred],
+        }
       }),
       serve(route.getPin, async ({ params, signal }) =>
         markedPin(node, await reads(params.stale).get(params.path, signal)),
       ),
       serve(route.addPin, (call) => add(node, call)),
-      serve(route.removePin, ({ params: { path, ...which }, signal }) => pins.remove(path, signal, which)),
+      serve(route.removePin, (call) => remove(node, call)),
       serve(route.updatePin, (call) => update(node, call)),
       serve(route.showPinStatus, async ({ params: { path, local, stale }, signal }) =>
         markedStatus(node, await reads(stale).status(path, { local }, signal)),
@@ -57,6 +63,26 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: () => checkPins(node),
   }
+}
+
+/** The pins that the cell does not know yet come after the last page. */
+async function deferredPins({ pins }: NodeContext, filter: routes.PinFilter, { next }: PinListDocument) {
+  return next === null && pins !== undefined ? pins.deferred.list(filter) : []
+}
+
+async function remove(
+  node: NodeContext,
+  { params: { path, ...which }, signal }: Call<ParamsOf<typeof routes.removePin>>,
+) {
+  const deferred = await node.pins?.deferred.cancel(pinCidOfText(path))
+  return pinsOf(node)
+    .remove(path, signal, which)
+    .catch((error: unknown) => {
+      if (deferred !== undefined && codeOf(error) === 'E_PIN_UNKNOWN') return deferred
+      if (deferred === undefined || !isCellAway(error)) throw error
+      const message = `this node keeps ${deferred.cid} no longer, but its cell may have a pin of it: ${messageOf(error)}`
+      throw new CodedError(codeOf(error), message, { hint: 'run the command again when the cell is back' })
+    })
 }
 
 type AddCall = Call<ParamsOf<typeof routes.addPin>>
@@ -94,30 +120,20 @@ async function requireMayUnhost(node: NodeContext, { params, caller, signal }: A
 }
 
 /** The new pin gets the hosts of the old one. */
-async function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof routes.updatePin>>) {
-  const pins = pinsOf(node)
-  const hosts = await hostsOf(node, params.from, signal).catch((error: unknown) => {
-    // A light node can update a pin of its own, also while its cell is away.
-    if (node.cellState !== undefined) throw error
-    return []
-  })
-  const pin = await pins.update(params.from, params.to, { keep: params.keep }, signal)
-  if (hosts.length > 0) await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: [] }, signal)
-  return pin
-}
-
-async function hostsOf(node: NodeContext, path: string, signal: AbortSignal): Promise<string[]> {
+function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof routes.updatePin>>) {
   const [pins, cell] = [pinsOf(node), node.cellState]
-  const copies =
-    cell === undefined
-      ? (await pins.status(path, { local: false }, signal)).hosts
-      : await pins.get(path, signal).then(({ cid }) => copiesOf(cell.tree, cid))
-  return copies?.map(({ host }) => host) ?? []
+  return movePin(pins, [params.from, params.to, { keep: params.keep }], signal, async (from, to) => {
+    const copies =
+      cell === undefined ? (await pins.status(from, { local: false }, signal)).hosts : copiesOf(cell.tree, from)
+    const hosts = copies?.map(({ host }) => host) ?? []
+    if (hosts.length > 0) await (await node.load(pinHosting)).place(to, { add: hosts, end: [] }, signal)
+  })
 }
 
 async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCall, 'params' | 'caller' | 'signal'>) {
   const pins = pinsOf(node)
-  const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, ...options } = params
+  const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, keepExpiry, ...given } = params
+  const options = keepExpiry ? given : { expiresInSeconds: 'never' as const, ...given }
   const marks = marksAskedBy(caller, { public: isPublic, confirmPublic, outside, maxBytes })
   await requirePinnableHere(node.content, path, options.mode).catch(async (error: unknown) => {
     // The check of what may be published refuses such content too, and its cause matters more.

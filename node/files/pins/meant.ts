@@ -5,9 +5,9 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { askRole } from '../../base/cli/own-view.ts'
 import type { GivenParams } from '../../base/http/route.ts'
-import { FILE_NAME } from './marks/file-name.ts'
+import { FILE_NAME, furtherName, whenAddedAs } from './marks/file-name.ts'
 import { listPins } from './routes.ts'
-import type { PinDocument } from './schemas.ts'
+import type { PinDocument, PinListDocument } from './schemas.ts'
 
 /** The shortest accepted prefix of a CID. Most CIDs begin with the same seven characters. */
 const LEAST_OF_CID = 10
@@ -46,12 +46,16 @@ export async function contentMeant(client: Client, text: string): Promise<string
 /** Like `contentMeant`, for verbs that only read. Without a quorum, it goes by the pins that this node knows, and says so. */
 export async function contentToRead(client: Client, io: Io, text: string): Promise<string> {
   return contentMeant(client, text).catch(async (error: unknown) => {
-    if (codeOf((error as Error).cause) !== 'E_NO_QUORUM') throw error
-    const known = await pinMeant(createClient(Object.create(io, { isStale: { value: true } })), text).catch(
-      () => undefined,
-    )
+    const cause = codeOf((error as Error).cause)
+    if (cause !== 'E_NO_QUORUM' && cause !== 'E_PEER_UNREACHABLE') throw error
+    // A light node knows only the pins that it keeps itself.
+    const own = { ask: (_route: unknown, params: object) => client.ask(listPins, { ...params, local: true }) } as Client
+    const stale = createClient(Object.create(io, { isStale: { value: true } }))
+    const known = await pinMeant(cause === 'E_NO_QUORUM' ? stale : own, text).catch(() => undefined)
     if (known === undefined) throw error
-    io.note(`a newer version of ${printable(text)} may exist, because this node has no quorum`)
+    io.note(
+      `a newer version of ${printable(text)} may exist, because this node ${cause === 'E_NO_QUORUM' ? 'has no quorum' : 'reaches no full node'}`,
+    )
     return known
   })
 }
@@ -80,13 +84,26 @@ const mayName = (text: string): boolean => text.trim() !== '' && text.length <= 
 async function called(client: Client, text: string): Promise<string | undefined> {
   const pins = mayName(text) ? await pinsOf(client, { name: text, limit: 1000 }) : []
   const named = pins.filter(({ name }) => name === text)
+  // Pins that `add` has named are versions, like those that it has noted under the name of their file.
+  if (named.length > 0 && named.every((pin) => whenAddedAs(pin, text) !== undefined)) return addedAs(client, text)
   return onlyOne(named, `are called ${text}`)
 }
 
 async function addedAs(client: Client, text: string): Promise<string | undefined> {
-  const pins = mayName(text) ? await pinsOf(client, { metadata: { [FILE_NAME]: text }, limit: 1000 }) : []
-  const ofFile = pins.filter(({ name, fileName }) => name === '' && fileName === text)
-  return onlyOne(ofFile, `were added as ${text}`)
+  return (await versionsOf(client, text))[0]?.cid
+}
+
+/** Returns the pins that were added under a name, the newest first. */
+export async function versionsOf(client: Client, name: string): Promise<PinDocument[]> {
+  const found: PinDocument[] = []
+  for (const metadata of mayName(name) ? [{ [FILE_NAME]: name }, furtherName(name)] : [])
+    for (let after: string | null | undefined; after !== null;) {
+      const page: PinListDocument = await client.ask(listPins, { metadata, after, limit: 1000 })
+      found.push(...page.pins.filter((pin) => whenAddedAs(pin, name) !== undefined))
+      after = page.next
+    }
+  found.sort((a, b) => whenAddedAs(b, name)! - whenAddedAs(a, name)! || Date.parse(b.created) - Date.parse(a.created))
+  return Array.from(Map.groupBy(found, ({ cid }) => cid).values(), ([newest]) => newest!)
 }
 
 async function beginning(client: Client, start: string): Promise<string | undefined> {
@@ -100,7 +117,7 @@ async function pinsOf(client: Client, page: GivenParams<typeof listPins>): Promi
   return (await client.ask(listPins, page)).pins
 }
 
-/** Pins of one name are usually versions of one file, so the refusal names the newest, with their times. */
+/** The refusal names the newest, with their times. */
 function onlyOne(pins: PinDocument[], how: string): string | undefined {
   if (pins.length <= 1) return pins[0]?.cid
   const newest = pins.toSorted((a, b) => Date.parse(b.created) - Date.parse(a.created)).slice(0, MAX_NAMED)

@@ -20,6 +20,7 @@ import type { NodeLog } from '../../base/telemetry/log.ts'
 import type { WallClock } from '../../base/host/wall-clock.ts'
 import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
+import { DeferredPins } from './add/deferred.ts'
 import { boundedAsk } from './bounded-ask.ts'
 import { Removals } from './claims/removals.ts'
 import { askDrained, createCopiesHandler, hashAt, type CopyCheckInit } from './copies/copy-check.ts'
@@ -65,6 +66,7 @@ export interface PinsInit {
 /** The pins of a node, in whichever way its role has them. */
 export interface PinService extends Service {
   readonly operations: PinOperations
+  readonly deferred: DeferredPins
   /** Only on a full node. */
   readonly removals?: Removals
   /** How many pins of this node are in each status that is not final. */
@@ -92,11 +94,39 @@ export interface PinService extends Service {
 
 /** A full node agrees with its cell, a light node asks one and keeps its own, a witness keeps its own. */
 export function createPins(init: PinsInit): PinService {
+  const { content, database, scheduler, membership, clock } = init
+  const pins = pinsOfRole(init)
+  const [{ start, stop }, store] = [pins, database.sublevel('pin-deferred')]
+  const { self } = membership
+  const deferred = new DeferredPins({
+    pins: pins.operations,
+    local: content.local,
+    store,
+    scheduler,
+    self,
+    now: clock.now,
+  })
+  return Object.assign(pins, {
+    deferred,
+    async start() {
+      await start()
+      deferred.errands.start()
+    },
+    async stop() {
+      await deferred.errands.stop()
+      await stop()
+    },
+  })
+}
+
+type RolePins = Omit<PinService, 'deferred'>
+
+function pinsOfRole(init: PinsInit): RolePins {
   if (init.cell !== undefined) return cellPins(init, init.cell)
   return init.membership.self.role === 'light' ? lightClientPins(init) : ownPins(init)
 }
 
-function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<PinsInit['cell']>): PinService {
+function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<PinsInit['cell']>): RolePins {
   const { libp2p, content, database, config, membership } = init
   const { self } = membership
   const log = init.log.forComponent('kairos:pins')
@@ -180,7 +210,7 @@ interface CellPins {
 function cellPinService(
   { content, membership }: PinsInit,
   { pins, hidden, audit, removals, handlers }: CellPins,
-): PinService {
+): RolePins {
   return {
     name: 'pins',
     operations: pins,
@@ -230,7 +260,7 @@ function cellPinService(
   }
 }
 
-function lightClientPins(init: PinsInit): PinService {
+function lightClientPins(init: PinsInit): RolePins {
   const { libp2p, membership } = init
   const own = ownOf(init)
   const ask = askingFullNodes(init.node)
@@ -262,7 +292,7 @@ function lightClientPins(init: PinsInit): PinService {
   })
 }
 
-function ownPins(init: PinsInit): PinService {
+function ownPins(init: PinsInit): RolePins {
   const own = ownOf(init)
   return serviceOf(init, own, { operations: own, placement: () => [] })
 }
@@ -282,7 +312,7 @@ function ownOf(init: PinsInit): OwnPins {
   })
 }
 
-function serviceOf({ content }: PinsInit, own: OwnPins, how: Pick<PinService, 'operations' | 'placement'>): PinService {
+function serviceOf({ content }: PinsInit, own: OwnPins, how: Pick<PinService, 'operations' | 'placement'>): RolePins {
   return {
     name: 'pins',
     ...how,

@@ -60,7 +60,7 @@ export class AgreedPins {
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
     const period = beginPeriod(this.#clock)
-    const asked = { ...options, ...askedMetadata(options, await this.#metadataOf(cid, options)) }
+    const asked = { ...options, ...askedMetadata(options, await this.#metadataOf(cid, options), this.#clock.now()) }
     const request = pinRequestOf(asked, period.start, (member) => mesh.peerIdOf(member))
     const { follows, publishes = false, marksPublic, keepRecursive = false } = options
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
@@ -70,9 +70,12 @@ export class AgreedPins {
   }
 
   /** A file's name must not replace metadata that another member has just been given, so a follower catches up first. */
-  async #metadataOf(cid: string, { fileName, metadata }: PinOptions): Promise<AgreedPin['metadata'] | undefined> {
+  async #metadataOf(
+    cid: string,
+    { fileName, addedAt, metadata }: PinOptions,
+  ): Promise<AgreedPin['metadata'] | undefined> {
     const { cell } = this.#init
-    if (fileName !== undefined && metadata === undefined && !cell.isLeader) await cell.read()
+    if ((fileName ?? addedAt) !== undefined && metadata === undefined && !cell.isLeader) await cell.read()
     return pinOf(cell.tree, cid)?.metadata
   }
 

@@ -21,7 +21,7 @@ import type {
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinOperations, PinReads } from './types.ts'
-import { askedMetadata } from './marks/file-name.ts'
+import { askedMetadata, joinFileName } from './marks/file-name.ts'
 import { untilPinned } from './wait.ts'
 
 /** The limit on rows in one page that is requested from a full node. */
@@ -67,23 +67,14 @@ export class LightClientPins implements PinOperations {
 
   async add(path: string, { local, ...given }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, given, signal)
-    const { fileName, ...others } = given
-    const options =
-      fileName !== undefined && (await this.#isNew(path, signal))
-        ? { ...others, ...askedMetadata(given, undefined) }
-        : others
     const { now = machineTime } = this.#init
+    const { fileName, addedAt, ...others } = given
+    // The full node takes the names of files as metadata, which replaces what the pin has.
+    const known = (fileName ?? addedAt) === undefined ? undefined : await this.findInCell(path, signal)
+    const options = { ...others, ...askedMetadata(given, known && joinFileName(known), now()) }
     const request = pinRequestOf(options, now())
     await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
     return this.#askToPin(path, 'add', [path, options], signal)
-  }
-
-  /** Only a new pin gets a file's name, which would replace the metadata of another. */
-  #isNew(path: string, signal: AbortSignal): Promise<boolean> {
-    return this.#init.ask('get', [path], signal).then(
-      () => false,
-      (error: unknown) => codeOf(error) === 'E_PIN_UNKNOWN',
-    )
   }
 
   async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {

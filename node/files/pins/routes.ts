@@ -106,6 +106,7 @@ export const addPin = defineRoute({
       ...markOptions,
       ...hostOptions,
       keepRecursive,
+      keepExpiry: z.boolean().exactOptional().describe('Without `expiresInSeconds`, leave an expiry as it is'),
       wait: pinWait.exactOptional(),
     })
     .refine(...replicationOrder),
@@ -131,8 +132,8 @@ export const updatePin = defineRoute({
   path: '/api/v1/pins/update',
   policy: 'admin',
   action: 'pin.write',
-  waitsFor: 'the cell to pin it',
-  summary: 'Pins `to` as `from` is pinned, and unpins `from` in the same step unless `keep`.',
+  waitsFor: 'the cell to hold the new version',
+  summary: 'Pins `to` as `from` is pinned. Unless `keep` is set, it waits for the new copies and then unpins `from`.',
   params: z.strictObject({ from: path, to: path, keep: z.boolean().default(false) }),
   answers: { document: pinDocument },
 })

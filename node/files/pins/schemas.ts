@@ -24,7 +24,7 @@ const expiresInSeconds = z
   .union([z.number().int().min(1).max(3_155_760_000, 'is over 100 years'), z.literal('never')], {
     error: 'give a whole number of seconds, or never',
   })
-  .describe('From now, at most 100 years; `never` lifts an expiry')
+  .describe('From now, at most 100 years; `never`, the default, lifts an expiry')
 const waitCopies = z.number().int().min(1).max(64).describe('All allocations by default')
 const waitTimeoutMs = z.number().int().min(1).max(2_147_483_647)
 
@@ -99,6 +99,8 @@ export type PinOptions = z.output<typeof pinOptionsSchema> & {
   keepRecursive?: boolean
   /** The name of what `add` has stored. A light node turns it into metadata before it asks a full node. */
   fileName?: string
+  /** When `add` has stored it, in Unix milliseconds. It orders the pin among the versions of `fileName`, or else of `name`. */
+  addedAt?: number
   /** The command has checked that all of the content may be public, so it may widen a public claim. */
   publishes?: boolean
   /** The command sets the claim's public mark next. */
@@ -147,7 +149,7 @@ export type PinWait = z.output<typeof pinWait>
 
 /** How what is added is pinned, in the query of `add`. */
 export const addPinParams = {
-  pin: z.boolean().default(false).describe('Pin the content; the following parameters apply only if this is set'),
+  pin: z.boolean().default(true).describe('Pin the content; the following parameters apply only to a pin'),
   pinName: pinName.exactOptional(),
   public: z.boolean().exactOptional().describe('Let anybody read it from a gateway; needs the right pin.public'),
   ...replication,
@@ -165,6 +167,10 @@ export const pinDocument = z
     cid: z.string(),
     name: z.string(),
     fileName,
+    added: z
+      .record(z.string(), isoTime)
+      .exactOptional()
+      .describe('When it was last added under each name; for `fileName`, `created` stands in'),
     mode,
     replicationMin: z.number(),
     replicationMax: z.number(),
@@ -386,8 +392,12 @@ export const pinRewrite = z
   .refine(...replicationOrder)
 export type PinRewrite = z.output<typeof pinRewrite>
 
-/** What was agreed; or, with `wait`, each change of what is observed. */
+const pendingPin = z
+  .object({ cid: z.string(), reason: z.string() })
+  .describe('Only this node has the content. It keeps it until the cell has agreed on the pin and has a copy')
+
+/** A pin that has a copy, or one that has none yet; or, with `wait`, each change of what is observed. */
 export const addPinRow = z
-  .union([z.object({ pin: pinDocument }), z.object({ status: pinStatusDocument })])
+  .union([z.object({ pin: pinDocument }), z.object({ pending: pendingPin }), z.object({ status: pinStatusDocument })])
   .meta({ id: 'AddPinRow' })
 export type AddPinRow = z.output<typeof addPinRow>

@@ -7,6 +7,7 @@ import { callerWithin, requireRight, type Limit, type Need } from '../../base/ho
 import { trackingChanges } from '../../base/http/call-changes.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
+import { movePin } from './copies/until-held.ts'
 import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../../base/http/shapes.ts'
@@ -61,7 +62,7 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
     const [path, which] = ARGS.remove.parse(args)
     return pins.remove(path, signal, which)
   },
-  update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
+  update: (args, pins, signal) => movePin(pins, ARGS.update.parse(args), signal),
   stale(args, pins, signal) {
     const [op, given] = ARGS.stale.parse(args)
     return READS[op](given, readsOf(pins, true), signal)

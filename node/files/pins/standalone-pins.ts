@@ -138,7 +138,7 @@ export class OwnPins implements PinOperations, Service {
     const period = beginPeriod(this.#clock)
     const asked = pinRequestOf(options, period.start)
     const change = (before: ClaimedPin | undefined): ClaimedPin => {
-      const request = { ...asked, ...askedMetadata(options, before?.metadata) }
+      const request = { ...asked, ...askedMetadata(options, before?.metadata, this.#clock.now()) }
       if (options.keepRecursive) refuseWeakening(cid, before, request)
       return withClaim(before, claimantFor(cid, request), request)
     }

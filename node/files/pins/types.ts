@@ -39,7 +39,7 @@ export interface PinOperations {
   addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal): AsyncIterable<PinStatusDocument>
   /** Ends a claim, and unpins the content if it was the last. @throws {CodedError} E_PIN_UNKNOWN */
   remove(path: string, signal: AbortSignal, which?: PinRemoval): Promise<PinRemovalDocument>
-  /** Pins `to` with the options of `from`; from is unpinned in the same step unless `keep`. @throws E_PIN_UNKNOWN */
+  /** Pins `to` with the options of `from`; `from` is unpinned in the same step unless `keep`. People use `movePin`. @throws E_PIN_UNKNOWN */
   update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument>
   /** One page in the order that was asked for; never loads all. */
   list(filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument>

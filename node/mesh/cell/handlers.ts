@@ -48,8 +48,8 @@ export function create(node: NodeContext): RunningFeature {
         ),
         ...listOthers(node, route.MAX_OTHERS),
       })),
-      serve(route.removeMember, ({ params }) => remove(node, params)),
-      serve(route.removePeer, ({ params }) => remove(node, params)),
+      serve(route.removeMember, ({ params, signal }) => remove(node, params, signal)),
+      serve(route.removePeer, ({ params, signal }) => remove(node, params, signal)),
       serve(route.grantRight, ({ params }) => cell.grant(params.peer)),
       serve(route.labelMember, ({ params: { peer, key, value } }) => cell.label(peer, key, value)),
       serve(route.drainMember, ({ params }) => cell.drain(params.peer, true)),
@@ -82,8 +82,15 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 /** The member is removed first, so that it cannot issue further tokens. */
-async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof routes.removeMember>) {
-  const removal = await node.operations.cell.remove(peer, reason, stolen)
+async function remove(
+  node: NodeContext,
+  { peer, reason, lost, stolen }: ParamsOf<typeof routes.removeMember>,
+  signal: AbortSignal,
+) {
+  const check = async (peerId: string): Promise<void> => {
+    for (const feature of lost || stolen ? [] : allFeatures()) await feature.beforeRemoval?.(node, peerId, signal)
+  }
+  const removal = await node.operations.cell.remove(peer, reason, stolen, check)
   try {
     if (stolen === true) for (const feature of allFeatures()) await feature.onStolen?.(node, removal.peerId)
   } catch (error) {

@@ -23,17 +23,17 @@ export function createCellOperations(parts: CellParts): CellOperations {
   return {
     status: () => documentOf(cell(), nameOf),
     members: async ({ stale }) => listMembers(cell(), parts, stale),
-    async remove(member, reason, isStolen) {
+    async remove(member, reason, isStolen, check) {
       const peerId = await find(cell(), parts, member)
       if (peerId === parts.membership.self.peerId) throw itself()
+      await check?.(peerId)
       const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
-      const removal = { peerId, name, reason }
       const text = formatDeparture({
         reason: isStolen ? 'stolen' : reason === 'lost' ? reason : 'removed',
         note: reason,
       })
       await (isStolen ? cell().remove(peerId, text, 'stolen') : cell().remove(peerId, text))
-      return removal
+      return { peerId, name, reason }
     },
     async grant(member) {
       const peerId = await find(cell(), parts, member)

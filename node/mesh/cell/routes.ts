@@ -20,10 +20,11 @@ import { voterCount } from './members/voter-limit.ts'
 const removal = z.strictObject({
   peer,
   reason: lineOfText(256).default('removed by its operator').describe('Kept with the removal'),
+  lost: z.boolean().exactOptional().describe('Remove it even if it has the only copy of a pin, which is then lost'),
   stolen: z
     .boolean()
     .exactOptional()
-    .describe('Also end the capability tokens that the node issued, and remove it even if the chain needs it'),
+    .describe('Also end the capability tokens that the node issued, and remove it even if the chain or a pin needs it'),
 })
 
 export const MAX_OTHERS = 100

@@ -150,9 +150,15 @@ export interface CellOperations {
   /**
    * Removes the member and permanently revokes its certificate.
    *
+   * @param check - runs first, and may refuse the removal by throwing
    * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST; E_INVALID_INPUT for this node, which must use `leave`
    */
-  remove(member: string, reason: string, isStolen?: boolean): Promise<RemovalDocument>
+  remove(
+    member: string,
+    reason: string,
+    isStolen?: boolean,
+    check?: (peerId: string) => Promise<void>,
+  ): Promise<RemovalDocument>
   /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN */
   grant(member: string): Promise<GrantDocument>
   /** @param value - null drops the label */

@@ -20,7 +20,7 @@ import { journal } from '../../sensing/journal/index.ts'
 type Options = ParamsOf<typeof makeBackup>
 
 /** Revocations, bans, addresses of peers and the node's last reports. The rest of the main database is rebuilt. */
-const KEPT_SUBLEVELS = ['admission!', 'network!', 'phase!']
+const KEPT_SUBLEVELS = ['admission!', 'network!', 'phase!', 'pin-deferred!']
 const FEATURE_SUBLEVELS = 'feature-'
 
 /**

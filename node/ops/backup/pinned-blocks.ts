@@ -12,7 +12,8 @@ const REMEMBERED_BLOCKS = 100_000
 const NAMED_PINS = 20
 const LOST = new Uint8Array()
 
-type Source = Pick<NodeContext, 'content' | 'network'>
+type Source = Pick<NodeContext, 'content' | 'network' | 'pins'>
+type Pin = Pick<AgreedPin, 'cid' | 'mode' | 'allocations' | 'origins'>
 type Block = { cid: CID; bytes: Uint8Array }
 
 interface Walk {
@@ -34,7 +35,7 @@ export async function* pinnedBlocks(
   const written = new Set<string>()
   const members = seats(tree).map(({ peerId }) => peerId)
   const walk = { node, members, signal, search: { isUseful: node.network.libp2p.getPeers().length > 0 } }
-  for (const pin of pins(tree)) {
+  for await (const pin of allPins(node, tree)) {
     try {
       for await (const { cid, bytes } of blocksOf(walk, pin, written)) {
         if (written.has(nameOf(cid))) continue
@@ -51,8 +52,15 @@ export async function* pinnedBlocks(
   }
 }
 
+/** Content that was added without a quorum is not in the agreed state yet. */
+async function* allPins(node: Source, tree: Tree): AsyncGenerator<Pin> {
+  yield* pins(tree)
+  for await (const cid of node.pins?.deferred.roots() ?? [])
+    yield { cid, mode: 'recursive', allocations: [], origins: [] }
+}
+
 /** @throws when a block of the pin cannot be had */
-async function* blocksOf(walk: Walk, pin: AgreedPin, written: Set<string>): AsyncGenerator<Block> {
+async function* blocksOf(walk: Walk, pin: Pin, written: Set<string>): AsyncGenerator<Block> {
   const root = CID.parse(pin.cid)
   const held = await walk.node.content.local.get(root)
   // No walk reaches the blocks below a lost one, so what this node has of an incomplete pin is written first.
@@ -81,7 +89,7 @@ async function* heldBlocks({ content }: Source, root: CID, written: Set<string>)
  *
  * @throws at the end, if a block was lost
  */
-async function* walkedBlocks({ node, members, signal, search }: Walk, pin: AgreedPin): AsyncGenerator<Block> {
+async function* walkedBlocks({ node, members, signal, search }: Walk, pin: Pin): AsyncGenerator<Block> {
   const options = { members: [...pin.allocations, ...members], isReadOnly: true, maySearch: () => search.isUseful }
   const fetch = node.content.fetch(search.isUseful ? pin.origins : [], options)
   let isWhole = true

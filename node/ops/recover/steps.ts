@@ -97,7 +97,9 @@ async function ask(io: Io, step: Step): Promise<string[]> {
   const client = createClient(io)
   if (step.kind === 'remove') {
     const { peerId: peer, isStolen: stolen } = step
-    return (await client.ask(removeMember, { peer, stolen, reason: stolen ? 'stolen' : 'lost' })).advice ?? []
+    return (
+      (await client.ask(removeMember, { peer, stolen, lost: true, reason: stolen ? 'stolen' : 'lost' })).advice ?? []
+    )
   }
   if (step.kind === 'trust')
     await client.ask(trustKey, {

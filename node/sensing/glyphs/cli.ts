@@ -89,7 +89,7 @@ function refusalText(file: string, message: string): string {
 function adding(client: Client) {
   return async (name: string, chunks: AsyncIterable<Uint8Array>): Promise<string> => {
     let cid = ''
-    for await (const row of client.upload(addContent, { name }, { type: BYTES_TYPE, chunks }))
+    for await (const row of client.upload(addContent, { name, pin: false }, { type: BYTES_TYPE, chunks }))
       if ('cid' in row) cid = row.cid
     return cid
   }

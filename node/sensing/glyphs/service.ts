@@ -4,7 +4,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { followedLinks } from '../../files/content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { readsOf, type PinDocument } from '../../files/pins/index.ts'
+import { readsOf, releaseFor, waitForCopy, type PinDocument } from '../../files/pins/index.ts'
 import { serve } from '../../base/http/serve.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
 import { breathText } from './breath.ts'
@@ -70,10 +70,17 @@ export class Glyphs {
         hint: 'publish a new version with `kairos glyph update`, or remove its author and signature to add it as your own',
       })
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, draft.version ?? 1)
-    return this.#keep(glyph, (cid) => this.#pin(cid, glyph, {}, signal))
+    return this.#keep(glyph, async (cid) => {
+      await this.#pin(cid, glyph, {}, signal)
+      const reason = await waitForCopy(this.#node.operations.pins, cid, signal)
+      if (reason === undefined) return
+      throw new CodedError('E_TIMEOUT', `${glyph.name} is added, but no member holds it: ${reason}`, {
+        hint: `keep this node running until \`kairos pin status ${cid}\` shows a copy`,
+      })
+    })
   }
 
-  /** Pins the new glyph like the old one before it unpins that, so an interrupted update can be repeated. */
+  /** Unpins the old glyph only when the new one is held, so an interrupted update can be repeated. */
   async update(path: string, draft: GlyphDraft, signal: AbortSignal): Promise<GlyphDocument> {
     const { pins } = this.#node.operations
     const before = await pins.get(path, signal)
@@ -85,7 +92,7 @@ export class Glyphs {
       const which = before.claims?.some(({ kind }) => kind === 'glyph') === true ? { claim: 'glyph' as const } : {}
       await pins.update(before.cid, cid, { keep: true, ...which }, signal)
       await this.#pin(cid, glyph, before.metadata, signal)
-      await pins.remove(before.cid, signal, which)
+      await releaseFor(pins, { from: before.cid, to: cid, ...which }, signal)
     })
   }
 

@@ -64,7 +64,7 @@ export const memoryDocument = z
     note: z.string().exactOptional().describe('The note of a snapshot'),
     origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),
     cid: z.string().exactOptional().describe('The block of a new snapshot'),
-    isPinned: z.boolean().exactOptional().describe('Whether the cell has pinned that block'),
+    isPinned: z.boolean().exactOptional().describe('Whether a member of the cell holds a pinned copy of that block'),
     reason: z.string().exactOptional().describe('Why it is not pinned'),
   })
   .meta({ id: 'MemoryDocument' })

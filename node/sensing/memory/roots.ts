@@ -137,7 +137,11 @@ export function pinMemory(
   what: string,
   signal: AbortSignal,
 ): Promise<PinDocument> {
-  return operations.pins.add(`${cid}`, { name: `kairos-memory:${what}`, metadata: { kind: 'memory' } }, signal)
+  return operations.pins.add(`${cid}`, memoryPinOptions(what), signal)
+}
+
+export function memoryPinOptions(what: string): { name: string; metadata: Record<string, string> } {
+  return { name: `kairos-memory:${what}`, metadata: { kind: 'memory' } }
 }
 
 /** @param level - it must be higher than that of each root which this one replaces */

@@ -1,15 +1,16 @@
 import { CID } from 'multiformats/cid'
 import { cidOf } from '../../../consensus/chain/index.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
+import { isCellAway, waitForCopy } from '../../files/pins/index.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import { phaseEntry, readEntry, type PinnedMemory, type TakenSnapshot } from '../journal/index.ts'
 import { blockCodec, SNAPSHOT_DOMAIN } from './format.ts'
-import { pinMemory, withBlocks } from './roots.ts'
+import { memoryPinOptions, pinMemory, withBlocks } from './roots.ts'
 
 /** The node signs the block itself, because an inclusion proof would show the hashes of calls, which can be guessed. */
 export async function pinSnapshot(
@@ -30,10 +31,17 @@ export async function pinSnapshot(
     await withBlocks(node, async (put) => {
       await put(cid.code, bytes)
       demand(callerOf(signal), 'pin.write', ALL_RESOURCES)
-      requireCell(node)
-      await pinMemory(node, cid, 'snapshot', signal)
+      try {
+        requireCell(node)
+        await pinMemory(node, cid, 'snapshot', signal)
+      } catch (error) {
+        if (!isCellAway(error)) throw error
+        await node.pins?.deferred.keep(`${cid}`, memoryPinOptions('snapshot'), signal)
+        throw new CodedError(codeOf(error), `${messageOf(error)}; this node keeps the snapshot, and pins it later`)
+      }
     })
-    return { cid: `${cid}`, isPinned: true }
+    const reason = await waitForCopy(node.operations.pins, `${cid}`, signal)
+    return { cid: `${cid}`, isPinned: reason === undefined, ...(reason !== undefined && { reason }) }
   } catch (error) {
     return { cid: `${cid}`, isPinned: false, reason: messageOf(error) }
   }

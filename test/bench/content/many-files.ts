@@ -18,7 +18,7 @@ export async function benchManyFiles(): Promise<Figure[]> {
     for (let number = 0; number < FILES; number++)
       writeFileSync(join(folder, `file-${number}.txt`), `${number} `.padEnd(200, 'x'))
     const began = performance.now()
-    const commandMb = await peakOfCommand(['--path', cell.stage.path('a'), 'add', '-rQ', folder])
+    const commandMb = await peakOfCommand(['--path', cell.stage.path('a'), 'add', '--no-pin', '-rQ', folder])
     const seconds = (performance.now() - began) / 1000
     const what = `add of ${FILES.toLocaleString('en').replaceAll(',', ' ')} small files`
     return [

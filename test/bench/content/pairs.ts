@@ -26,7 +26,7 @@ async function startNodes(): Promise<Pair> {
   const headers = { authorization: `Bearer ${await read('api.token')}`, 'content-type': 'application/json' }
   const command = { bin: BIN, timeoutMs: 900_000 }
   return {
-    add: async (path) => (await cell.stage.did('a', ['add', '-rQ', path], command)).trim(),
+    add: async (path) => (await cell.stage.did('a', ['add', '--no-pin', '-rQ', path], command)).trim(),
     async pin(path) {
       const body = JSON.stringify({ path, replicationMin: 1, replicationMax: 1, allocations: ['b'], wait: {} })
       const text = await (await fetch(url, { method: 'POST', headers, body })).text()

@@ -137,7 +137,7 @@ async function addBlocks(cell: RealCell, seed: string, count: number): Promise<s
   const texts = Array.from({ length: count }, (_, n) => `${seed} ${n} `)
   await byClients(16, texts, async (text) => {
     const body = Buffer.alloc(PIN_BYTES, text)
-    const answer = await request(cell, 'add', { body, type: 'application/octet-stream' })
+    const answer = await request(cell, 'add?pin=false', { body, type: 'application/octet-stream' })
     cids.push((JSON.parse(answer.split('\n')[0]!) as { cid: string }).cid)
   })
   return cids

@@ -98,7 +98,7 @@ async function withLoss(pair: Pair): Promise<Figure[]> {
 
 async function fetchWhileWriting({ holder, fetcher }: Pair, writes: number[]): Promise<number> {
   const [file, copy] = [await newFile(holder), `${fetcher.path}.copy`]
-  const cid = await holder.did(['add', '-Q', file])
+  const cid = await holder.did(['add', '--no-pin', '-Q', file])
   const finish = await startWriter(holder, { ...(await labelWrite(holder)), everyMs: WRITE_EVERY_MS })
   const took = await seconds(() => fetcher.curl(`cat?path=${cid}`, ['-o', copy]))
   writes.push(...(await finish()))

@@ -21,7 +21,7 @@ export function slowPeers(): Promise<Report> {
     const directory = `${holder.path}.files`
     await mkdir(directory)
     for (let at = 0; at < PEERS; at++) await writeFile(`${directory}/${at}`, randomBytes(FILE_BYTES))
-    const root = await holder.did(['add', '-r', '-Q', directory])
+    const root = await holder.did(['add', '--no-pin', '-r', '-Q', directory])
     // Memory that the import has left behind would hide what serving needs.
     await holder.stop()
     await holder.start()

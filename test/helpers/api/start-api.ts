@@ -116,7 +116,11 @@ async function featuresOf(
         get: async () => ({ state: 'pinned', bytes: 5 }),
       },
     },
-    pins: { operations: node.operations.pins, counts: {} },
+    pins: {
+      operations: node.operations.pins,
+      counts: {},
+      deferred: { list: async () => [], cancel: async () => undefined },
+    },
     cellState: NAMED.cell,
     membership: {
       meshId: 'm'.repeat(59),

@@ -54,9 +54,9 @@ export class PinNodes {
     return (await this.rows<T>(node, route, body))[0]!
   }
 
-  /** @returns the CID */
+  /** Does not pin unless the query says so. @returns the CID */
   async add(node: string, bytes: Uint8Array, query: Query = {}): Promise<string> {
-    const rows = await this.rows<{ cid?: string }>(node, `add${inQuery(query)}`, bytes)
+    const rows = await this.rows<{ cid?: string }>(node, `add${inQuery({ pin: false, ...query })}`, bytes)
     return rows.findLast(({ cid }) => cid !== undefined)!.cid!
   }
 

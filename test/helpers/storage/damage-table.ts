@@ -242,7 +242,7 @@ export class DamagedCell {
     for (const [cid, input] of this.#pins) {
       const { stdout } = await this.#mesh.stage.kairos(this.#victim, ['pin', 'status', cid, '--json'])
       if (JSON.parse(stdout).pinned === 1) continue
-      await this.#mesh.stage.did(this.#victim, ['add', '-Q', '-'], { input })
+      await this.#mesh.stage.did(this.#victim, ['add', '--no-pin', '-Q', '-'], { input })
       await this.#did('pin', 'recover', cid)
     }
   }

@@ -175,13 +175,13 @@ describe('command line', () => {
       await writeFile(join(docs, 'deep', 'a.txt'), 'x'.repeat(2_000_000))
       await writeFile(join(docs, '.hidden'), 'y')
       await symlink('/etc/passwd', join(docs, 'link'))
-      const result = await kairosHere(['add', '-r', docs, '--path', path])
+      const result = await kairosHere(['add', '-r', '--no-pin', docs, '--path', path])
       expect([result.code, operations.calls]).to.deep.equal([
         0,
         ['add docs/ 0', 'add docs/deep/ 0', 'add docs/deep/a.txt 2000000', 'add docs/link -> /etc/passwd'],
       ])
       expect(result.stderr).to.contain('left out: 1 hidden')
-      const quiet = await kairosHere(['add', '-Q', '--name', 'n', '-', '--path', path], { input: 'hello' })
+      const quiet = await kairosHere(['add', '-Q', '--no-pin', '--name', 'n', '-', '--path', path], { input: 'hello' })
       expect([quiet.stdout, operations.calls.at(-1)]).to.deep.equal([`${FAKE_CID}\n`, 'add n 5'])
       expect(errorOf(await kairosHere(['add', docs, '--json', '--path', path])).error.code).to.equal('E_PATH_KIND')
       expect((await kairosHere(['add', join(path, 'nothing'), '--path', path])).code).to.equal(6)

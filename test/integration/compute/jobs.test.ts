@@ -2,6 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { command } from '../../helpers/compute/wasm-text.ts'
+import { pinnedOnlyIfAsked } from '../../helpers/content/add-flags.ts'
 
 // test/long/jobs.test.ts has the queue, idle jobs, lost nodes and checked results.
 describe('jobs in a cell', () => {
@@ -68,7 +69,7 @@ describe('jobs in a cell', () => {
 
   it('lets a token with a prefix run a job and read its own result, but nobody else’s', async () => {
     const add = async (input: string, ...flags: string[]) =>
-      (await cell.stage.did('a', ['add', '-Q', '-', ...flags], { input })).trim()
+      (await cell.stage.did('a', ['add', '-Q', '-', ...pinnedOnlyIfAsked(flags)], { input })).trim()
     const [book, secret] = [await add('a b c d e'), await add('private')]
     const [shop, other] = [await create('shop', `content.read:${book}`), await create('other', `content.read:${book}`)]
     const own = await run('count', '-i', `book=${book}`, '--token', shop)
@@ -79,7 +80,7 @@ describe('jobs in a cell', () => {
     expect(await did('a', 'job', 'ls', '--token', other)).to.equal('')
     // An archive names its root without proving that the sender has the content below it.
     await did('a', 'get', secret, '--car', '-o', path('secret.car'))
-    await did('a', 'add', '--car', path('secret.car'), '--token', other)
+    await did('a', 'add', '--no-pin', '--car', path('secret.car'), '--token', other)
     for (const args of [
       ['cat', `${own.result}/stdout`],
       ['cat', own.program],

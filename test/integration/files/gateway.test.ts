@@ -19,6 +19,7 @@ import {
 } from '../../helpers/content/gateway.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
+import { pinnedOnlyIfAsked } from '../../helpers/content/add-flags.ts'
 
 const LARGE = randomBytes(2.5 * 2 ** 20)
 const SITE = {
@@ -33,7 +34,8 @@ const SITE = {
 describe('the gateway of a cell', () => {
   let stage, liar, source, port, otherPort, other, site, unknown
   const did = async (...args) => (await stage.did('one', args)).trim()
-  const add = async (text, ...flags) => (await stage.did('one', ['add', '-Q', '-', ...flags], { input: text })).trim()
+  const add = async (text, ...flags) =>
+    (await stage.did('one', ['add', '-Q', '-', ...pinnedOnlyIfAsked(flags)], { input: text })).trim()
   const get = (path, headers, method) => ask(port, path, headers, method)
   const onSite = (path, label = `${site}.ipfs`) => get(path, { host: `${label}.localhost:${port}` })
   const runOther = () => stage.run('two', { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_GATEWAY_PORT: String(otherPort) })
@@ -310,7 +312,7 @@ describe('the gateway of a cell', () => {
 
   it('ends a publication with the owner’s claim, and lets no other claim or token extend it', async () => {
     const { post, run } = await withToken('laptop', 'pin.read', 'pin.write')
-    const root = await did('add', '-rQ', await writeTree(stage.path('top'), { a: 'below a direct pin' }))
+    const root = await did('add', '--no-pin', '-rQ', await writeTree(stage.path('top'), { a: 'below a direct pin' }))
     await did('pin', 'add', root, '--mode', 'direct', '--for', '1h', '--public')
     const request = await post('/pinning/pins', JSON.stringify({ cid: root }), { 'content-type': 'application/json' })
     expect(request.status).to.equal(202)
@@ -439,14 +441,16 @@ describe('the gateway of a cell', () => {
   })
 
   it('publishes what another member has built', async () => {
-    const root = (await stage.did('two', ['add', '-rQ', await writeTree(stage.path('far'), { a: 'far' })])).trim()
+    const root = (
+      await stage.did('two', ['add', '--no-pin', '-rQ', await writeTree(stage.path('far'), { a: 'far' })])
+    ).trim()
     await did('pin', 'add', root, '--public')
     expect((await get(`/ipfs/${root}/a`)).text).to.equal('far')
   })
 
   it('serves the same blocks after a restart, and counts a store without records as built', async () => {
     const old = await directory({ file: await block('odd name') })
-    await stage.did('two', ['add', '-Q', '-'], { input: old.bytes })
+    await stage.did('two', ['add', '--no-pin', '-Q', '-'], { input: old.bytes })
     await expectError(['pin', 'add', `${old.cid}`, '--public'], '', 'from bytes; publishing')
     await other.stop()
     await rm(stage.path('two', 'blocks', 'recorded'))

@@ -38,7 +38,7 @@ describe('copies at another operator, while the chain is halted', () => {
   }
   const added = async (bytes: Uint8Array, node = 'alpha'): Promise<string> => {
     await writeFile(mesh.stage.path('file'), bytes)
-    return did(node, 'add', '-Q', mesh.stage.path('file'))
+    return did(node, 'add', '--no-pin', '-Q', mesh.stage.path('file'))
   }
   const copyOf = async (cid: string) => (await json<PinStatusDocument>('alpha', 'pin', 'status', cid)).hosts?.[0]
   const usedBytes = async () => (await json<HostingDocument>('beta', 'host', 'ls')).guests[0]!.usedBytes

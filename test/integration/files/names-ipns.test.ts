@@ -9,7 +9,7 @@ describe('names that are published as IPNS names', () => {
   let mesh: Operators
   const did = async (node: string, ...args: string[]): Promise<string> => (await mesh.stage.did(node, args)).trim()
   const add = async (text: string): Promise<string> =>
-    (await mesh.stage.did('alpha', ['add', '-Q', '-'], { input: text })).trim()
+    (await mesh.stage.did('alpha', ['add', '--no-pin', '-Q', '-'], { input: text })).trim()
   let ipns: string
   let first: string
 

@@ -7,7 +7,7 @@ describe('names of a cell of two', () => {
   let cell: RealCell
   const did = async (node: string, ...args: string[]): Promise<string> => (await cell.stage.did(node, args)).trim()
   const add = async (node: string, text: string): Promise<string> =>
-    (await cell.stage.did(node, ['add', '-Q', '-'], { input: text })).trim()
+    (await cell.stage.did(node, ['add', '--no-pin', '-Q', '-'], { input: text })).trim()
 
   before(async () => {
     cell = await RealCell.of(2)
@@ -28,7 +28,7 @@ describe('names of a cell of two', () => {
   it('stand wherever a CID may, on each node', async () => {
     const site = cell.stage.path('index.html')
     await writeFile(site, 'hello')
-    await did('a', 'name', 'set', 'site', await did('a', 'add', '-Qw', site))
+    await did('a', 'name', 'set', 'site', await did('a', 'add', '--no-pin', '-Qw', site))
     expect(await did('b', 'cat', '@site/index.html')).to.equal('hello')
     expect(await did('b', 'ls', '@site')).to.include('index.html')
     expect(JSON.parse(await did('b', 'pin', 'add', '@site', '--json')).cid).to.equal(

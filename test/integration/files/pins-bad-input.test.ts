@@ -8,6 +8,7 @@ import { RealCell } from '../../helpers/cell/cell.ts'
 import { block, node, type Block } from '../../helpers/content/pin-fixtures.ts'
 import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { eventually } from '../../helpers/processes.ts'
+import { pinnedOnlyIfAsked } from '../../helpers/content/add-flags.ts'
 
 const MIB = 1_048_576
 const QUOTA = 12 * MIB
@@ -78,7 +79,7 @@ describe('bad input for pins, at real nodes', () => {
     const [file, pipe] = [cell.stage.path('a', 'handed'), cell.stage.path('a', 'pipe')]
     await writeFile(file, randomBytes(MIB + 1))
     execFileSync('mkfifo', [pipe])
-    const add = (...words: string[]) => cell.stage.kairos('a', ['add', '-Q', ...words])
+    const add = (...words: string[]) => cell.stage.kairos('a', ['add', '-Q', ...pinnedOnlyIfAsked(words)])
     const cid = await nodes.add('a', await readFile(file))
     expect((await add('--by-path', file)).stdout.trim()).to.equal(cid)
     for (const path of [pipe, '/dev/null'])

@@ -35,7 +35,7 @@ describe('a project that is added', () => {
       '--ignore',
       '!keep.log',
     ]
-    const { stdout, stderr } = await mesh.kairos('desk', 'add', '-r', project, ...rules)
+    const { stdout, stderr } = await mesh.kairos('desk', 'add', '-r', '--no-pin', project, ...rules)
     const paths = stdout
       .trim()
       .split('\n')

@@ -34,7 +34,7 @@ describe('the lane of a limited member', function () {
 
   it('closes in the middle of a transfer when the member is revoked', async () => {
     await writeFile(mesh.stage.path('file'), randomBytes(BYTES))
-    const cid = (await mesh.stage.did('home', ['add', mesh.stage.path('file'), '-q'])).trim()
+    const cid = (await mesh.stage.did('home', ['add', '--no-pin', mesh.stage.path('file'), '-q'])).trim()
     const getting = mesh.stage.kairos('reader', ['get', cid, '-o', mesh.stage.path('copy')])
     await hasLanes(1)
     await mesh.stage.did('home', ['peer', 'rm', 'reader'])

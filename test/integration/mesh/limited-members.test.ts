@@ -26,6 +26,7 @@ import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { MemorySublevel } from '../../helpers/storage/memory-sublevel.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
+import { pinnedOnlyIfAsked } from '../../helpers/content/add-flags.ts'
 
 const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }
 const SENSOR = ['signal.write:hall', 'kv.read:hall/', 'kv.write:hall/']
@@ -69,7 +70,7 @@ describe('limited members in a mesh of two cells', () => {
   }
   const added = async (node: string, text: string, ...flags: string[]) => {
     await writeFile(mesh.stage.path('file'), text)
-    return did(node, 'add', mesh.stage.path('file'), '-q', ...flags)
+    return did(node, 'add', mesh.stage.path('file'), '-q', ...pinnedOnlyIfAsked(flags))
   }
   const connect = async (node: string) =>
     peerIdFromString(await probe.connect((await mesh.stage.json(node, ['id'])).addresses[0], signal))

@@ -131,7 +131,7 @@ describe('registers, topics and schemas in a mesh', () => {
     const [fetched, imported] = [await directory({ fetched: secret }), await directory({ imported: secret })]
     source.offer(fetched)
     await did('beta', 'pin', 'add', `${fetched.cid}`, '--outside', '--wait')
-    await mesh.stage.kairos('guest', ['add', '--car', '-'], { input: carOf([imported]) })
+    await mesh.stage.kairos('guest', ['add', '--no-pin', '--car', '-'], { input: carOf([imported]) })
     for (const [{ cid }, node] of [
       [fetched, 'beta'],
       [imported, 'guest'],

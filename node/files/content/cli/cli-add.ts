@@ -4,7 +4,6 @@ import { Option } from 'commander'
 import {
   addContent,
   type AddPinRow,
-  type PinDocument,
   type PinStatusDocument,
   expiryFlag,
   replicationFlags,
@@ -29,6 +28,7 @@ import type { AddEntry } from '../types.ts'
 import { examples, type Register, repeatedArgument } from '../../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
+import { TreeSummary } from './tree-summary.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 
 /** A smaller file gains nothing from being handed over by its path. */
@@ -60,16 +60,19 @@ interface Flags extends WaitFlags {
   rawLeaves?: boolean
   chunker?: string
   name?: string
-  pin?: true
+  pin?: boolean
   public?: true
   rmin?: number
   rmax?: number
   for?: number | 'never'
 }
 
+/** The flags, and what the walk of the paths has found. */
+type Job = Flags & { summary: TreeSummary }
+
 export const register: Register = (program, io) => {
   const command = spelled(program.command('add <path...>'), { pinName: '--name', name: '--name' })
-    .description('add files and directories; - reads stdin')
+    .description('add files and directories, and pin them; - reads stdin')
     .option('-r, --recursive', 'add directories recursively')
     .option('-w, --wrap-with-directory', 'wrap the added files in a directory')
     .option('-Q, --quieter', 'print only the last CID')
@@ -88,35 +91,35 @@ export const register: Register = (program, io) => {
     .option('--raw-leaves', 'as in `ipfs add`: store the data of files in raw blocks')
     .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
     .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
-    .option('--name <name>', 'the name of a single file or of stdin; with --pin, also the name of the pin')
-    .option('--pin', 'pin the content as it is added; permanently, unless --for is given')
-    .option('--public', 'with --pin, let anybody read the content from a gateway of the cell')
+    .option('--name <name>', 'the name of a single file or of stdin, and the name of the pin')
+    .option('--pin', 'pin the content, permanently unless --for is given; this is the default')
+    .option('--no-pin', 'do not pin the content, so that garbage collection may remove it')
+    .option('--public', 'let anybody read the content from a gateway of the cell')
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,
     'kairos add hello.txt',
     'kairos add -r -w photos',
     'echo hello | kairos add -Q - --name hello.txt',
-    'kairos add hello.txt --pin --rmin 2 --wait',
-    'kairos add -r site --pin --public',
+    'kairos add hello.txt --rmin 2 --wait',
+    'kairos add -r site --public',
     'kairos add -r photos --cid-version 0',
     'kairos add -r photos --ignore "*.tmp" --preserve-mtime',
-    'kairos add --car photos.car --pin',
+    'kairos add --car photos.car',
   )
 }
 
 async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   checkFlags(paths, flags)
   const progress = createProgress(io, flags.onlyHash === undefined ? 'sent' : 'read')
-  const rows = flags.onlyHash === undefined ? sent(io, paths, flags, progress) : hashed(io, paths, flags)
+  const job = { ...flags, summary: new TreeSummary() }
+  const rows = flags.onlyHash === undefined ? sent(io, paths, job, progress) : hashed(io, paths, job)
   await showWaiting(io, showRows(io, rows, { progress, quieter: flags.quieter }), {
     asRow: (status) => ({ status }),
     isSilent: flags.quieter !== undefined,
   })
   progress.clear()
-  // In Kubo `add` pins.
-  const isSilent = flags.pin ?? flags.onlyHash ?? flags.quieter
-  if (isSilent === undefined) io.note('nothing was pinned: without --pin, garbage collection may remove the content')
+  job.summary.print(io, flags.onlyHash === undefined ? 'added' : 'hashed')
 }
 
 interface Shown {
@@ -141,6 +144,11 @@ async function* showRows(
     else await showLast()
     if ('pin' in row && row.pin.allocations.length === 0 && !io.flags.json)
       io.note('this node keeps the pin by itself, and its cell does not know it')
+    if ('pending' in row)
+      warn(
+        io,
+        `${row.pending.cid} is not pinned yet: ${row.pending.reason}. Only this node has it, and keeps it until its cell has a copy.`,
+      )
     if ('status' in row) yield row.status
     else if (quieter === undefined) await io.row(row, () => describe(row, io))
   }
@@ -156,16 +164,15 @@ function checkFlags(paths: string[], flags: Flags): void {
   if (name?.includes('\uFFFD') === true) throw notUtf8('the value of --name')
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
-  if (pin === undefined && [flags.rmin, flags.rmax, flags.for, flags.wait].some((flag) => flag !== undefined))
-    refuse('--rmin, --rmax, --for and --wait go with --pin')
+  const isOfPin = [flags.rmin, flags.rmax, flags.for, flags.wait, flags.public].some((flag) => flag !== undefined)
+  if (pin === false && isOfPin) refuse('--rmin, --rmax, --for, --wait and --public need a pin, so leave out --no-pin')
   if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
     refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
   if (flags.byPath !== undefined && keepsAttributes(flags)) refuse('--by-path stores no mode and no time')
   if (flags.recursive === undefined && (flags.ignore ?? flags.ignoreRulesPath) !== undefined)
     refuse('--ignore and --ignore-rules-path go with -r')
   if (paths[0] === '-' && keepsAttributes(flags)) refuse('stdin has no mode and no time to preserve')
-  if (pin === undefined && flags.public !== undefined) refuse('--public goes with --pin')
-  if (onlyHash !== undefined && (pin ?? car) !== undefined)
+  if (onlyHash !== undefined && (pin === true || isOfPin || car !== undefined))
     refuse('--only-hash stores nothing, so nothing can be pinned')
   if (car !== undefined && wrapWithDirectory !== undefined)
     refuse('--car stores blocks as they are, without a directory')
@@ -180,7 +187,7 @@ function layoutOptions({ cidVersion, rawLeaves, chunker, preserveMode, preserveM
 
 const keepsAttributes = (flags: Flags): boolean => (flags.preserveMode ?? flags.preserveMtime) === true
 
-async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
+async function* sent(io: Io, paths: string[], flags: Job, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
   let hasRows = false
   try {
     for await (const row of handedOver(io, paths, flags)) {
@@ -226,7 +233,7 @@ function paramsOf(flags: Flags) {
 }
 
 /** Computes the CIDs that the node would give, without a node and without storing anything. */
-async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<AddRow> {
+async function* hashed(io: Io, paths: string[], flags: Job): AsyncGenerator<AddRow> {
   const { addEntries } = await import('../add.ts')
   const layout = kuboLayout(layoutOptions(flags))
   const options = { wrapWithDirectory: flags.wrapWithDirectory === true, ...(layout && { layout }) }
@@ -240,8 +247,8 @@ async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<Ad
     yield row
 }
 
-function pinParams({ pin, name, rmin, rmax, for: lifetime, wait, waitLimit, waitTimeout }: Flags) {
-  if (pin === undefined) return {}
+function pinParams({ pin = true, name, rmin, rmax, for: lifetime, wait, waitLimit, waitTimeout }: Flags) {
+  if (!pin) return { pin }
   const waitTimeoutMs = waitTimeout === undefined ? undefined : Math.ceil(waitTimeout * 1000)
   return {
     pin,
@@ -262,7 +269,7 @@ interface Body {
 }
 
 /** The progress counts the bytes of the files, and not those of the archive around them. */
-async function bodyOf(io: Io, paths: string[], flags: Flags, { count }: Progress): Promise<Body> {
+async function bodyOf(io: Io, paths: string[], flags: Job, { count }: Progress): Promise<Body> {
   const stream = await streamOf(io, paths, flags)
   if (flags.car !== undefined)
     return { type: CAR_TYPE, query: {}, chunks: count(stream?.content ?? readInput(paths[0]!, io.signal)) }
@@ -302,7 +309,7 @@ async function readIgnores(io: Io, { ignore = [], ignoreRulesPath: file }: Flags
   }
 }
 
-async function* filesOf(io: Io, paths: string[], flags: Flags): AsyncIterable<TarEntry> {
+async function* filesOf(io: Io, paths: string[], flags: Job): AsyncIterable<TarEntry> {
   const { name, recursive, hidden, dereference, wrapWithDirectory } = flags
   const options: FilesOptions = {
     recursive: recursive === true,
@@ -312,10 +319,11 @@ async function* filesOf(io: Io, paths: string[], flags: Flags): AsyncIterable<Ta
     ignores: await readIgnores(io, flags),
     hasAttributes: keepsAttributes(flags),
     note: io.note,
+    leftOut: (text) => flags.summary.leftOut.push(text),
     warn: (text) => warn(io, text),
     signal: io.signal,
   }
-  const entries = localEntries(paths, options)
+  const entries = flags.summary.count(localEntries(paths, options))
   yield* name === undefined ? entries : renamed(entries, name)
 }
 
@@ -332,7 +340,8 @@ async function* renamed<T extends { path: string }>(entries: AsyncIterable<T>, n
   }
 }
 
-function describe(row: AddRow | { pin: PinDocument }, { flags }: Io): string {
+function describe(row: Exclude<AddRow | AddPinRow, { status: unknown }>, { flags }: Io): string {
+  if ('pending' in row) return ''
   if ('pin' in row) return flags.quiet === undefined ? `pinned ${row.pin.cid} ${printable(row.pin.name)}`.trimEnd() : ''
   const { cid, path } = row
   return flags.quiet === undefined ? `added ${cid} ${printable(path) || cid}` : cid

@@ -2,23 +2,30 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../../../protocols/blocks/index.ts'
-import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Content, AddEntry, AddOptions, AddRow } from '../../content/index.ts'
-import type { AddPinRow, PinOptions, PinWait } from '../schemas.ts'
+import type { AddPinRow, PinDocument, PinOptions, PinWait } from '../schemas.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { PinService } from '../open.ts'
 import { NO_PINS } from '../unavailable.ts'
+import { waitForCopy } from '../copies/until-held.ts'
+import { pinCidOfText } from '../documents.ts'
+import { isCellAway } from '../errands.ts'
+import { untilPinned } from '../wait.ts'
+import { WITHOUT_PIN } from './add-route.ts'
 import type { PinningAddOptions, PinningContentOperations } from '../types.ts'
 
-type PinningParts = Pick<Parts, 'content' | 'membership' | 'log'> & { pins: PinService }
+type PinningParts = Pick<Parts, 'content' | 'membership' | 'log' | 'clock'> & { pins: PinService }
 
 /** Whoever adds content wants all of it kept, even if an earlier pin of it was direct or had an expiry. */
 const WHOLE_AND_LASTING = { mode: 'recursive', expiresInSeconds: 'never' } as const
 
+type Root = [cid: string, options: PinOptions]
+
 /** Content whose `add` also pins. */
 export function pinningContent(
-  parts: Pick<Parts, 'content' | 'membership' | 'log' | 'pins'>,
+  parts: Pick<Parts, 'content' | 'membership' | 'log' | 'clock' | 'pins'>,
 ): PinningContentOperations {
   const { content, pins } = parts
   return {
@@ -56,16 +63,18 @@ async function* addPinned(
   try {
     await pushes.open(others, signal)
     const onBlock = (cid: CID, bytes: Uint8Array): Promise<void> => pushes.push(cid, bytes)
-    const roots = new Map<string, Pick<PinOptions, 'fileName'>>()
+    const roots = new Map<string, Root>()
     for await (const row of content.add(entries, options, signal, { lease, ...(others.length > 0 && { onBlock }) })) {
       const isNamed = notesNames && pin.name === undefined && !options.car && row.path !== ''
-      if (isRoot(row, options) && !roots.has(row.cid)) roots.set(row.cid, isNamed ? { fileName: row.path } : {})
+      if (isRoot(row, options))
+        roots.set(isNamed ? `${row.cid}/${row.path}` : row.cid, [row.cid, isNamed ? { fileName: row.path } : {}])
       yield row
     }
     await pushes.finish()
     const allocations = pin.allocations ?? pins.placement(pin).filter((peerId) => peerId === self || pushes.has(peerId))
-    const placed: PinOptions = { ...WHOLE_AND_LASTING, ...pin, ...(allocations.length > 0 && { allocations }) }
-    yield* pinAll(pins, roots, { pin: placed, wait }, signal)
+    const asked = { ...WHOLE_AND_LASTING, ...pin, ...(pin.name !== undefined && { addedAt: parts.clock.now() }) }
+    const all = Array.from(roots.values(), ([cid, named]): Root => [cid, { ...asked, ...named }])
+    yield* pinAll(parts, all, { allocations, wait }, signal)
   } finally {
     pushes.abort()
     // From the commit on, gc spares the blocks until their holders have them.
@@ -78,21 +87,49 @@ function isRoot({ path }: AddRow, { wrapWithDirectory }: AddOptions): boolean {
   return wrapWithDirectory ? path === '' : !path.includes('/')
 }
 
-/** Adds all pins before it waits for any of them. */
+/** Adds all pins before it waits for any of them. What the cell cannot agree on now is pinned later. */
 async function* pinAll(
-  { operations, beforePin }: PinService,
-  roots: ReadonlyMap<string, Pick<PinOptions, 'fileName'>>,
-  { pin, wait }: { pin: PinOptions; wait: PinWait | undefined },
+  { pins: { operations, beforePin, doneSignal, deferred }, membership }: PinningParts,
+  roots: readonly Root[],
+  { allocations, wait }: { allocations: string[]; wait: PinWait | undefined },
   signal: AbortSignal,
 ): AsyncGenerator<AddPinRow> {
-  for (const [root, named] of roots) {
-    await beforePin?.(root, pin, signal)
-    if (wait === undefined) yield { pin: await operations.add(root, { ...pin, ...named }, signal) }
-    else if (roots.size > 1) await operations.add(root, { ...pin, ...named }, signal)
+  const agreed: PinDocument[] = []
+  let away: unknown
+  for (const [root, options] of roots) {
+    if (away === undefined)
+      try {
+        await beforePin?.(root, options, signal)
+        agreed.push(await operations.add(root, { ...options, ...(allocations.length > 0 && { allocations }) }, signal))
+        continue
+      } catch (error) {
+        if (codeOf(error) === 'E_FORBIDDEN') throw withHint(error, WITHOUT_PIN)
+        // Content is published only while its owner waits for the answer.
+        if (!isCellAway(error) || options.marksPublic === true) throw error
+        away = error
+      }
+    await deferred.keep(pinCidOfText(root), options, signal)
+    yield { pending: { cid: pinCidOfText(root), reason: messageOf(away) } }
   }
-  if (wait === undefined) return
-  for (const [root, named] of roots)
-    for await (const status of operations.addAndWait(root, { ...pin, ...named }, wait, signal)) yield { status }
+  if (away !== undefined && wait !== undefined)
+    throw withHint(away, 'this node keeps the content, and pins it when the cell can agree again')
+  for (const pin of agreed) {
+    const { cid, allocations: holders } = pin
+    if (wait !== undefined) {
+      const look = () => operations.status(cid, { local: false }, signal)
+      for await (const status of untilPinned(look, wait, signal, doneSignal?.(cid))) yield { status }
+      continue
+    }
+    // If this node is a holder, the blocks that it has just synced are its copy.
+    const isHere = holders.length === 0 || holders.includes(membership.self.peerId)
+    const reason = isHere ? undefined : await waitForCopy(operations, cid, signal).catch(messageOf)
+    yield reason === undefined ? { pin } : { pending: { cid, reason } }
+  }
+}
+
+function withHint(error: unknown, hint: string): CodedError {
+  const known = error instanceof CodedError && error.hint !== undefined ? `${error.hint}; ` : ''
+  return new CodedError(codeOf(error), messageOf(error), { hint: known + hint, cause: error })
 }
 
 /** Copies of one `add` on their way to several members. */

@@ -10,7 +10,7 @@ export async function* addPublic(
   isPinned: boolean,
   add: () => AsyncIterable<AddRow | AddPinRow>,
 ): AsyncGenerator<AddRow | AddPinRow> {
-  if (!isPinned) throw new CodedError('E_PARAMETER', 'public: only a pin can be public, so set pin as well')
+  if (!isPinned) throw new CodedError('E_PARAMETER', 'public: only a pin can be public, so leave out pin=false')
   const proposer = { cell: cellForMarks(cellState), self: membership.self.peerId }
   const marked = new Set<string>()
   for await (const row of add()) {
@@ -18,9 +18,10 @@ export async function* addPublic(
       yield row
       continue
     }
-    const { cid } = 'pin' in row ? row.pin : row.status
+    const { cid } = 'pin' in row ? row.pin : 'status' in row ? row.status : row.pending
     if (!marked.has(cid)) await publishWhole(proposer, cid)
     marked.add(cid)
-    yield 'pin' in row ? { pin: { ...row.pin, public: true } } : { status: { ...row.status, public: true } }
+    if ('pending' in row) yield row
+    else yield 'pin' in row ? { pin: { ...row.pin, public: true } } : { status: { ...row.status, public: true } }
   }
 }

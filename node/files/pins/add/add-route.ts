@@ -5,7 +5,10 @@ import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE 
 import { markRights } from '../marks/mark-rights.ts'
 import { addPinParams, addPinRow, replicationOrder } from '../schemas.ts'
 
-/** If `pin` is set, the rows of the added files are followed by the outcome of each root's pin. */
+export const WITHOUT_PIN =
+  'to add content without pinning it, give --no-pin (`pin: false` in the API); garbage collection may then remove it'
+
+/** Unless `pin` is false, the rows of the added files are followed by the outcome of each root's pin. */
 export const addContent = defineRoute({
   method: 'POST',
   path: '/api/v1/add',
@@ -14,13 +17,13 @@ export const addContent = defineRoute({
   takesNoPrefix: true,
   resources: (params) => [
     ALL_RESOURCES,
-    ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : []),
+    ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES, hint: WITHOUT_PIN }] : []),
     ...markRights(params),
   ],
   waitsFor: 'the content to be stored',
   summary:
     'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar, or Kubo’s parts as ' +
-    'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it where `pin` is set. ' +
+    'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it unless `pin` is false. ' +
     'On the Unix socket, the owner can name a file instead of sending it (application/vnd.kairos.path+json).',
   params: z
     .strictObject({

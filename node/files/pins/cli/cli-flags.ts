@@ -44,8 +44,10 @@ export function replicationFlags(command: Command): Command {
 }
 
 export function expiryFlag(command: Command): Command {
-  command.option('--for <duration>', 'your claim expires after this long (12h, 30d); never lifts an expiry', (text) =>
-    text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text)),
+  command.option(
+    '--for <duration>',
+    'your claim expires after this long (12h, 30d); without it, the claim is permanent',
+    (text) => (text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text))),
   )
   return spelled(command, { expiresInSeconds: '--for' })
 }

@@ -37,9 +37,9 @@ import { advise, noteCut, widthOf, type Io } from '../../../base/cli/io.ts'
 import { pinText, pinsText, remainingText, statusText, planText } from '../text.ts'
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
-import { isNamed } from '../../../../protocols/shared/content-path.ts'
+import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../../names/index.ts'
-import { contentMeant } from '../meant.ts'
+import { contentMeant, versionsOf } from '../meant.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
@@ -176,6 +176,7 @@ async function remove(io: Io, text: string, allClaims: true | undefined, show: S
     if (io.flags.quiet !== undefined) return cid
     return stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining)}` : `unpinned ${cid}`
   })
+  await showEarlier(io, client, text, cid)
   if (remaining.length > 0 && io.flags.json === undefined)
     advise(io, `\`kairos pin rm ${cid} --all-claims\` ends these claims, too`)
 }
@@ -193,7 +194,7 @@ async function unfollowed(client: Client, name: string) {
 function registerUpdate(pin: Command, io: Io): void {
   const command = pin
     .command('update <from> <to>')
-    .description('pin a new CID with the options of an existing pin, and unpin the old CID atomically')
+    .description('pin a new CID with the options of an existing pin, and unpin the old CID once the new one is held')
     .option('--keep', 'keep the old CID pinned')
     .action(async (before: string, after: string, { keep }: { keep?: true }) => {
       const client = createClient(io)
@@ -286,7 +287,8 @@ function registerLs(pin: Command, io: Io): void {
     const client = createClient(io)
     if (text !== undefined) {
       const document = await client.ask(getPin, { path: await contentMeant(client, text) })
-      return io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
+      await io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
+      return showEarlier(io, client, text, document.cid)
     }
     const role = await askRole(client)
     noteOwnView(io, role, OWN_PINS)
@@ -304,6 +306,14 @@ function registerLs(pin: Command, io: Io): void {
     'kairos pin ls --local --created-after 7d',
     'kairos pin ls --all --json',
   )
+}
+
+/** Lists the other versions of a file, if the text is the name of one. */
+async function showEarlier(io: Io, client: Client, text: string, cid: string): Promise<void> {
+  if (io.flags.json || io.flags.quiet || contentPath(text) !== undefined || isNamed(text)) return
+  const others = (await versionsOf(client, text)).filter((pin) => pin.cid !== cid)
+  if (others.length > 0)
+    await io.write(`\nEarlier versions, which stay pinned:\n${pinsText(others, true, widthOf(io))}`)
 }
 
 /** `pin add --local` makes pins that the cell does not list. */

@@ -1,6 +1,6 @@
 import { MAX_PINS_AT_ONCE } from '../../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { followedSchema } from '../follow-commands.ts'
+import { followedSchema, follows, MAX_FOLLOWS } from '../follow-commands.ts'
 import type { ClaimEdit } from '../claims/claim-edit.ts'
 import { editClaims, type Proposer } from '../claims/claim-writer.ts'
 import { pinCidOfText } from '../documents.ts'
@@ -80,6 +80,8 @@ function planLine(edit: ClaimEdit, line: ImportedLine, rewrite: PinRewrite, now:
   // A name that the cell follows at another version stays there.
   const follow = (name: string): boolean => {
     if (!followedSchema.safeParse(name).success) return false
+    // A cell may have far more names than it can follow. The owner gets the claims of the others.
+    if (edit.follow(name) === undefined && follows.use(edit.tree).keys >= MAX_FOLLOWS) return false
     if (edit.follow(name) === undefined) edit.startFollowing(name, cid)
     const { held, next } = edit.follow(name)!
     return held === cid || next === cid

@@ -1,36 +1,85 @@
-// `add --pin` notes the name of what it has added in the pin's metadata. The name of the
-// pin stays empty, because programs read it, and a document shows the note as a field of its own.
+// `add` notes the name of what it has added in the pin's metadata. The name of the pin stays empty, because programs
+// read it, and a document shows the notes as fields of their own. Pins with the same note are versions of one file.
 import { metadataSchema } from '../../../../consensus/cell-state/index.ts'
-import { withoutKey } from './marks.ts'
+import { orUndefined } from '../../../../protocols/shared/errors.ts'
+import type { PinDocument, PinOptions } from '../schemas.ts'
+import { KEPT_FOR } from './marks.ts'
 
 type Metadata = Readonly<Record<string, string>>
 
+/** The first name under which the content was added. */
 export const FILE_NAME = 'kairos-file-name'
+/** When it was last added under each name, in Unix milliseconds. A pin that was added once has its time of creation. */
+const ADDED = 'kairos-added'
+const MAX_TIME = 8.64e15
 
-/** A name that the pin has already stays, and the metadata that people give has the first right to the room. */
-export function withFileName(metadata: Metadata, name: string | undefined): Metadata {
-  if (name === undefined || FILE_NAME in metadata) return metadata
-  const named = { ...metadata, [FILE_NAME]: name }
-  return metadataSchema.safeParse(named).success ? named : metadata
+/** The key by which the pinset's index finds a further name. Names that end alike may share it. */
+export function furtherName(name: string): Metadata {
+  return { [`${ADDED}:${Buffer.from(name).subarray(-36).toString('base64url')}`]: '1' }
+}
+
+function timesIn(metadata: Metadata | undefined): [name: string, at: number][] {
+  const times = orUndefined(() => Object.entries(JSON.parse(metadata?.[ADDED] ?? '{}') as Record<string, number>))
+  return (times ?? []).filter(([, at]) => Number.isInteger(at) && Math.abs(at) <= MAX_TIME)
+}
+
+function withoutNotes(metadata: Metadata): Metadata {
+  return Object.fromEntries(Object.entries(metadata).filter(([key]) => key !== FILE_NAME && !key.startsWith(ADDED)))
+}
+
+/** The metadata that people give has the first right to the room, and the names that were used longest ago the last. */
+function withNotes(given: Metadata, first: string | undefined, times: readonly [string, number][]): Metadata {
+  const newest = times.toSorted(([, a], [, b]) => b - a)
+  for (let count = newest.length; count >= 0; count--) {
+    const kept = newest.slice(0, count)
+    const noted: Metadata = Object.assign(
+      { ...given, ...(first !== undefined && { [FILE_NAME]: first }) },
+      count > 0 && { [ADDED]: JSON.stringify(Object.fromEntries(kept)) },
+      ...kept.map(([name]) => name !== first && furtherName(name)),
+    )
+    if (metadataSchema.safeParse(noted).success) return noted
+  }
+  return given
 }
 
 /** The fields of a pin's document. */
-export function splitFileName(metadata: Metadata): { metadata: Metadata; fileName?: string } {
-  return { metadata: withoutKey(metadata, FILE_NAME), ...fileNameIn(metadata) }
+export function splitFileName(metadata: Metadata): Pick<PinDocument, 'metadata' | 'fileName' | 'added'> {
+  const added = timesIn(metadata).map(([name, at]) => [name, new Date(at).toISOString()] as const)
+  return {
+    metadata: withoutNotes(metadata),
+    ...fileNameIn(metadata),
+    ...(added.length > 0 && { added: Object.fromEntries(added) }),
+  }
+}
+
+/** Undoes `splitFileName`. */
+export function joinFileName({ metadata, fileName, added = {} }: PinDocument): Metadata {
+  const times = Object.entries(added).map(([name, at]): [string, number] => [name, Date.parse(at)])
+  return withNotes(metadata, fileName, times)
 }
 
 export function fileNameIn({ [FILE_NAME]: fileName }: Metadata): { fileName?: string } {
   return fileName === undefined ? {} : { fileName }
 }
 
-/** Returns the metadata to ask for, so that a request neither loses a pin's metadata nor its file's name. */
+/** @returns Unix milliseconds, or undefined if the content was not added under this name */
+export function whenAddedAs({ added = {}, fileName, created }: PinDocument, name: string): number | undefined {
+  if (Object.hasOwn(added, name)) return Date.parse(added[name]!)
+  return fileName === name ? Date.parse(created) : undefined
+}
+
+/** Returns the metadata to ask for, so that a request loses neither a pin's metadata nor the names of its files. */
 export function askedMetadata(
-  { metadata, fileName }: { metadata?: Metadata; fileName?: string },
+  { metadata, fileName, name, addedAt }: PinOptions,
   before: Metadata | undefined,
+  now: number,
 ): { metadata?: Metadata } {
-  const known = before?.[FILE_NAME]
-  if (metadata !== undefined) return { metadata: withFileName(metadata, known ?? fileName) }
-  // A pin with metadata may belong to a feature, which must see a request that leaves it alone.
-  const isPlain = before === undefined || Object.keys(before).length === 0
-  return fileName !== undefined && isPlain ? { metadata: withFileName({}, fileName) } : {}
+  const addedAs = fileName ?? (addedAt === undefined ? undefined : name)
+  // A feature must see a request that leaves the metadata of its pin alone.
+  const isOfFeature = [KEPT_FOR, 'kind', 'type'].some((key) => before !== undefined && key in before)
+  if (metadata === undefined && (addedAs === undefined || isOfFeature)) return {}
+  const times = new Map([...timesIn(before), ...timesIn(metadata)])
+  if (addedAs !== undefined && (before ?? addedAt) !== undefined) times.set(addedAs, addedAt ?? now)
+  const first = metadata?.[FILE_NAME] ?? before?.[FILE_NAME] ?? fileName
+  return { metadata: withNotes(withoutNotes(metadata ?? before ?? {}), first, [...times]) }
 }

@@ -7,7 +7,7 @@ import type { Feature, Node } from '../types.ts'
 import { explain, isFull, isRunning, type World } from '../world.ts'
 
 const GONE = 'the operator of {node} is gone for good'
-const EMPTY_FILE = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
+const EMPTY_FILE = 'bafkqaaa'
 
 export function createFeature(world: World): Feature {
   /** The epochs that members have shown as final: the height, then the CID, then who showed it. */

@@ -79,7 +79,7 @@ export function createFeature(world: World): Feature {
     if (named === undefined) return
     const owners = world.nodes.filter(({ names, peerId }) => [...names, peerId].some((one) => named.includes(one)))
     const alive = owners.filter(({ state }) => state === 'member')
-    if (alive.length === 0) for (const { peerId } of owners) await typeOnAny(world, full, `member rm ${peerId}`)
+    if (alive.length === 0) for (const { peerId } of owners) await typeOnAny(world, full, `member rm ${peerId} --lost`)
     await typeOnAny(world, [...alive, ...full], command)
   }
 

@@ -12,7 +12,7 @@ const STEP_DAYS = 6
 const EPOCH_WAIT_S = 15
 /** This passes the scaled limits on tokens, revisions and registers twice. */
 const CHURN_ROUNDS = 17
-const EMPTY_FILE = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
+const EMPTY_FILE = 'bafkqaaa'
 /** These kinds of step neither fill a disk nor make tokens. */
 const CALM_KINDS = new Set(['age', 'keys', 'members', 'operators'])
 

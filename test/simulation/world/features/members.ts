@@ -113,7 +113,7 @@ export function createFeature(world: World): Feature {
         needs: [NEW_VOTER],
         weight: 3,
         allows: canRemove,
-        run: (at, node) => remove(at, node, `member rm ${node.peerId}`),
+        run: (at, node) => remove(at, node, `member rm ${node.peerId} --lost`),
       },
       '{node} reports {node} as stolen': {
         lastsMs: 5000,

@@ -76,7 +76,8 @@ export function createFeature(world: World): Feature {
     const content = name.padEnd(SIZES[size], '.')
     const command = `add - --pin ${waits ? '--wait ' : ''}--rmin ${copies} --rmax ${copies} --timeout 20s`
     const { ok, stdout } = await world.type(node, command, { input: content })
-    if (!ok) return
+    // Without a quorum, `add` succeeds and says that nothing is pinned yet.
+    if (!ok || !stdout.includes('pinned')) return
     const receipt = Object.assign(await world.acknowledge(node), { isExported: true })
     pins.add({
       name,

@@ -54,7 +54,7 @@ describe('kairos add', () => {
       await writeFile(join(folder, 'index.html'), 'x')
       const { entries, notes } = await look([folder])
       expect(entries).to.deep.equal(['directory', 'index.html file'])
-      expect(notes).to.deep.equal([`left out: 1 hidden in ${folder}: .well-known; -H adds them`])
+      expect(notes).to.deep.equal([`left out: 1 hidden: ${join(folder, '.well-known')}; -H adds them`])
     })
 
     it('keeps links, or adds what they lead to, and never walks in a circle', async function () {

@@ -81,10 +81,10 @@ describe('verbs of the pinset as a file, and of adding', () => {
       expect([stdout, code]).to.deep.equal([`${FAKE_CID}\n`, 'E_TIMEOUT'])
     })
 
-    it('is needed for the flags of a pin', async () => {
+    it('is not turned off together with the flags of a pin', async () => {
       const { run, calls } = await start()
       for (const flags of [['--rmin', '2'], ['--wait'], ['--wait-limit', '1']])
-        expect((await run(add(...flags))).code).to.equal('E_USAGE')
+        expect((await run(add('--no-pin', ...flags))).code).to.equal('E_USAGE')
       expect(calls).to.deep.equal([])
     })
   })

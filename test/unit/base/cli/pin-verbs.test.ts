@@ -41,7 +41,9 @@ describe('verbs of pins', () => {
     it('takes --replication for both bounds, unless one of them is given', async () => {
       const { run, calls } = await start()
       await run(`pin add ${FAKE_CID} --replication 2 --rmax 3`)
-      expect(calls).to.deep.equal([`pins.add "${FAKE_CID}" {"replicationMin":2,"replicationMax":3}`])
+      expect(calls).to.deep.equal([
+        `pins.add "${FAKE_CID}" {"expiresInSeconds":"never","replicationMin":2,"replicationMax":3}`,
+      ])
     })
 
     it('takes several, goes on after one that fails, and says which', async () => {
@@ -59,19 +61,23 @@ describe('verbs of pins', () => {
     it('takes the long names that IPFS Cluster has for the bounds', async () => {
       const { run, calls } = await start()
       await run(`pin add ${FAKE_CID} --replication-min 1 --replication-max=2`)
-      expect(calls).to.deep.equal([`pins.add "${FAKE_CID}" {"replicationMin":1,"replicationMax":2}`])
+      expect(calls).to.deep.equal([
+        `pins.add "${FAKE_CID}" {"expiresInSeconds":"never","replicationMin":1,"replicationMax":2}`,
+      ])
     })
 
     it('--local keeps it on a light node alone', async () => {
       const { run, calls } = await start()
       await run(`pin add ${FAKE_CID} --local --name n`)
-      expect(calls).to.deep.equal([`pins.add "${FAKE_CID}" {"name":"n","local":true}`])
+      expect(calls).to.deep.equal([`pins.add "${FAKE_CID}" {"expiresInSeconds":"never","name":"n","local":true}`])
     })
 
     it('waits as soon as a bound of waiting is given', async () => {
       const { run, calls } = await start()
       const { stdout } = await run(`pin add ${FAKE_CID} --wait-limit 2 --wait-timeout 1.5m`)
-      expect(calls).to.deep.equal([`pins.addAndWait "${FAKE_CID}" {} {"copies":2,"timeoutMs":90000}`])
+      expect(calls).to.deep.equal([
+        `pins.addAndWait "${FAKE_CID}" {"expiresInSeconds":"never"} {"copies":2,"timeoutMs":90000}`,
+      ])
       expect(stdout).to.match(/: 2 pinned, wanted 2 to 3\n/)
       expect((await run(`pin add ${FAKE_CID} --wait`, quiet)).stdout).to.equal(`${FAKE_CID}\n`)
     })

@@ -42,7 +42,9 @@ describe('API of pins', () => {
     const options = { name: 'a', replicationMin: 1, replicationMax: -1, allocations: ['b'], metadata: { k: 'v' } }
     const answer = await post('/pins/add', { path: FAKE_CID, ...options })
     expect([answer.status, JSON.parse(answer.body).name]).to.deep.equal([200, 'a'])
-    expect(operations.calls).to.deep.equal([`pins.add "${FAKE_CID}" ${JSON.stringify(options)}`])
+    expect(operations.calls).to.deep.equal([
+      `pins.add "${FAKE_CID}" ${JSON.stringify({ expiresInSeconds: 'never', ...options })}`,
+    ])
   })
 
   it('streams the status of a pin that is waited for', async () => {
@@ -50,7 +52,9 @@ describe('API of pins', () => {
     const answer = await post('/pins/add', { path: FAKE_CID, wait: { copies: 2, timeoutMs: 1000 } })
     expect(answer.headers['content-type']).to.equal('application/x-ndjson')
     expect(rows(answer).map(({ pinned }) => pinned)).to.deep.equal([1, 2])
-    expect(operations.calls).to.deep.equal([`pins.addAndWait "${FAKE_CID}" {} {"copies":2,"timeoutMs":1000}`])
+    expect(operations.calls).to.deep.equal([
+      `pins.addAndWait "${FAKE_CID}" {"expiresInSeconds":"never"} {"copies":2,"timeoutMs":1000}`,
+    ])
   })
 
   it('says at the end of the stream that waiting took too long', async () => {
@@ -159,7 +163,7 @@ describe('API of pins', () => {
 
     it('pins what was added, and tells of the pin after the last row', async () => {
       const { api, operations } = await start()
-      const added = rows(await upload(api, 'pin=true&pinName=a&replicationMin=2&metadata={"k":"v"}'))
+      const added = rows(await upload(api, 'pinName=a&replicationMin=2&metadata={"k":"v"}'))
       expect(added.map((row) => Object.keys(row)[0])).to.deep.equal(['path', 'pin'])
       expect(operations.calls.at(-1)).to.equal('pin {"name":"a","replicationMin":2,"metadata":{"k":"v"}}')
     })
@@ -171,9 +175,9 @@ describe('API of pins', () => {
       expect(operations.calls.at(-1)).to.equal('pin {"allocations":["a","b"]} {"copies":1,"timeoutMs":5000}')
     })
 
-    it('pins nothing unless told, and refuses more than there may be', async () => {
+    it('pins nothing with pin=false, and refuses more than there may be', async () => {
       const { api, operations } = await start()
-      await upload(api, 'replicationMin=2')
+      await upload(api, 'pin=false&replicationMin=2')
       expect(operations.calls).to.deep.equal(['add file 5'])
       expect(problem(await upload(api, 'pin=true&replicationMin=3&replicationMax=1')).slice(0, 2)).to.deep.equal([
         400,

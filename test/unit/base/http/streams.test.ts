@@ -122,7 +122,7 @@ describe('API streams', () => {
 
   it('adds one file from its bytes, as curl sends them', async () => {
     const { api, operations } = await start()
-    const answer = await ask(api, '/api/v1/add?name=hello.txt', {
+    const answer = await ask(api, '/api/v1/add?name=hello.txt&pin=false', {
       method: 'POST',
       headers: { 'content-type': BYTES_TYPE },
       body: FAKE_TEXT,
@@ -140,7 +140,7 @@ describe('API streams', () => {
     }
     const archive = Buffer.concat(await collect(writeTar(entries())))
     const asked = { method: 'POST', headers: { 'content-type': TAR_TYPE }, body: archive }
-    expect((await ask(api, '/api/v1/add', asked)).status).to.equal(200)
+    expect((await ask(api, '/api/v1/add?pin=false', asked)).status).to.equal(200)
     expect(operations.calls).to.deep.equal(['add docs/ 0', 'add docs/large 3000000'])
   })
 

@@ -91,6 +91,8 @@ function imported(pinset, ...rows) {
 }
 
 function lightClientOf(cell) {
+  // These cells have no holders, so every pin counts as held.
+  cell.pins.status = async () => ({ pinned: 1, replicationMin: 1, copies: [] })
   const unknown = async () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here'))
   const own = { get: unknown, remove: unknown, update: unknown }
   return new LightClientPins({
@@ -274,7 +276,7 @@ describe('claims in a cell', () => {
     const advise = async (cid: string, by: string, expires?: number): Promise<string> => {
       await claimUntil({ cell, self: SELF }, [cid], { by, name: '', expires })
       const health = async () => ({ failed: { count: 1, first: { cid, reason: null } }, underWay: { count: 0 } })
-      return (await checkPins({ pins: { health }, cellState: cell }))[0].remedy
+      return (await checkPins({ pins: { health, deferred: { findings: async () => [] } }, cellState: cell }))[0].remedy
     }
     const folder = `folder:${'a'.repeat(64)}`
     expect(await advise(V1, folder)).to.include('`kairos folder rm aaaaaaaaaaaa --everywhere`')

@@ -62,10 +62,12 @@ describe('adding and pinning in one step', () => {
         for (const path of files) yield { path, cid: `bafk${path}`, size: 1 }
       },
     }
-    const pins = { operations: fakePins(calls), placement: () => ['self'] }
+    const held = statusDocument({ pinned: 2 })
+    const pins = { operations: { ...fakePins(calls), status: async () => held }, placement: () => ['self'] }
     const parts = {
       content: plain,
       pins,
+      clock: { now: () => 7 },
       membership: { self: { peerId: 'self' } },
       log: { forComponent: () => undefined },
     }
@@ -84,7 +86,7 @@ describe('adding and pinning in one step', () => {
     const tree = ['docs/a', 'docs/b', 'docs']
     expect(await add({ pin: { name: 'n' } }, tree)).to.deep.equal({
       keys: ['path', 'path', 'path', 'pin'],
-      calls: [added('docs', { name: 'n', ...PLACED }), 'release'],
+      calls: [added('docs', { name: 'n', addedAt: 7, ...PLACED }), 'release'],
     })
     const wrapped = await add({ pin: {}, wrapWithDirectory: true }, ['a', 'b', ''])
     expect(wrapped.calls).to.deep.equal([added('', PLACED), 'release'])
@@ -98,13 +100,10 @@ describe('adding and pinning in one step', () => {
   })
 
   it('tells how the copies come where it waits, after all is agreed on', async () => {
-    const waits = (name: string) =>
-      `pins.addAndWait "bafk${name}" {"mode":"recursive","expiresInSeconds":"never","allocations":["self"]} {"copies":2}`
     expect(await add({ pin: {}, wait: { copies: 2 } })).to.deep.equal({
-      keys: ['path', 'path', 'status', 'status', 'status', 'status'],
-      calls: [added('a', PLACED), added('b', PLACED), waits('a'), waits('b'), 'release'],
+      keys: ['path', 'path', 'status', 'status'],
+      calls: [added('a', PLACED), added('b', PLACED), 'release'],
     })
-    expect((await add({ pin: {}, wait: { copies: 2 } }, ['a'])).calls).to.deep.equal([waits('a'), 'release'])
   })
 
   it('pins nothing unless told, nor when nothing was added', async () => {

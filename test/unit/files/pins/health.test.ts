@@ -83,7 +83,9 @@ describe('the health of pins', () => {
         isRepairing: true,
       })
       const health: PinHealth = { ...trackedHealth(trackerOf()), cell }
-      const findings = await checkPins({ pins: { health: async () => health } } as never)
+      const findings = await checkPins({
+        pins: { health: async () => health, deferred: { findings: async () => [] } },
+      } as never)
       return findings.find(({ check }) => check === 'pin copies')!.message
     }
     pin(replica, 1, { min: 3, max: 3, name: 'kairos-memory:snapshot', metadata: { kind: 'memory' } })
@@ -120,7 +122,9 @@ describe('doctor on pins', () => {
       cell: { ...WELL, ...cell },
       ...changes,
     }
-    const findings = await checkPins({ pins: { health: async () => health } } as never)
+    const findings = await checkPins({
+      pins: { health: async () => health, deferred: { findings: async () => [] } },
+    } as never)
     return findings.find((finding) => finding.check === check)!
   }
 

@@ -8,7 +8,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { pinDocument } from '../../../helpers/content/fake-pins.ts'
 
 function clientOf(list: () => PinDocument[], role = 'full'): Client {
-  const ask = async (route: unknown) => (route === showId ? { role } : { pins: list() })
+  const ask = async (route: unknown) => (route === showId ? { role } : { pins: list(), next: null })
   return { ask, rows: () => [] } as unknown as Client
 }
 
@@ -32,11 +32,17 @@ describe('the pin that a name means', () => {
     expect(await refusalOf(contentMeant(client, '/films'))).to.match(/^E_CID_INVALID: .*no pin is called so/)
   })
 
-  it('is not guessed among versions, which are named with their times, the newest first', async () => {
-    const versions = ['01', '04', '02', '03'].map((day) =>
-      pinDocument({ cid: `v${day}`, name: '', fileName: 'notes', created: `2026-01-${day}T00:00:00.000Z` }),
+  const pinsWith = (fields: Partial<PinDocument>) => () =>
+    ['01', '04', '02', '03'].map((day) =>
+      pinDocument({ cid: `v${day}`, created: `2026-01-${day}T00:00:00.000Z`, ...fields }),
     )
-    const client = clientOf(() => versions)
+
+  it('is the newest version of a file', async () => {
+    expect(await contentMeant(clientOf(pinsWith({ name: '', fileName: 'notes' })), 'notes')).to.equal('v04')
+  })
+
+  it('is not guessed among pins with one label, which are named with their times, the newest first', async () => {
+    const client = clientOf(pinsWith({ name: 'notes' }))
     expect(await refusalOf(contentMeant(client, 'notes'))).to.match(
       /4 pins .*CID: v04 \(pinned 2026-01-04.* v03 .* v02 /,
     )

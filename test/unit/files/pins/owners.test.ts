@@ -47,6 +47,7 @@ function openCell() {
   const [mesh, content] = [{ self: SELF, nameOf: String }, { resolve }]
   const removals = reopen()
   const pins = new AgreedPins({ cell, mesh, content, removals })
+  pins.status = async () => ({ pinned: 1, replicationMin: 1, copies: [] })
   const unknown = () => Promise.reject(new CodedError('E_PIN_UNKNOWN', 'not here'))
   const ask = (op, args) => serveLightClient(pins, op, JSON.parse(JSON.stringify(args)), NEVER)
   const light = new LightClientPins({ own: { remove: unknown, update: unknown }, ask })

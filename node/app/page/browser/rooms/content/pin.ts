@@ -82,7 +82,7 @@ export class PinDialog extends Dialog {
     const form = new FormData(event.target as HTMLFormElement)
     const [replicationMin, replicationMax] = [Number(form.get('min')), Number(form.get('max'))]
     const options = { path: this.#cid, name: String(form.get('name')), replicationMin, replicationMax }
-    this.#do(() => post<typeof addPin>('/api/v1/pins/add', options))
+    this.#do(() => post<typeof addPin>('/api/v1/pins/add', { ...options, keepExpiry: true }))
   }
 
   #do(work: () => Promise<unknown>): void {

@@ -42,7 +42,9 @@ export async function keep(practice: Practice): Promise<void> {
   const headers = { 'content-type': 'application/octet-stream' }
   const body = JSON.stringify({ ...TYPE, schema: 1, ...practice })
   const path: (typeof addContent)['path'] = '/api/v1/add'
-  const added = await (await send(`${path}${queryOf({ name: NAME })}`, { method: 'POST', headers, body })).text()
+  const added = await (
+    await send(`${path}${queryOf({ name: NAME, pin: false })}`, { method: 'POST', headers, body })
+  ).text()
   const [file] = rowsIn<{ cid: string }>(added)
   const mean = meanOf(coherence)
   await post<typeof addPin>('/api/v1/pins/add', {

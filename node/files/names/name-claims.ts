@@ -1,0 +1,123 @@
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { MAX_CLAIMS, pinOf, strongestTerms } from '../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import {
+  byName,
+  claimOf,
+  described,
+  editClaims,
+  Errands,
+  isHeldEnough,
+  OWNER,
+  withAtLeast,
+  without,
+  ClaimEdit,
+} from '../pins/index.ts'
+import { agreedNames } from './commands.ts'
+import { imports } from './ipns/commands.ts'
+
+/** The other half of a pin's claims stays free for features. The owner's claim stands in for further names. */
+const MAX_NAME_CLAIMS = MAX_CLAIMS / 2
+
+/** A version that a change of a name concerns. `change` is the random id of that change. */
+type Version = { name: string; cid: string; change: string }
+
+/**
+ * A name claims the content that it points to, and gives up a version once the present one is held. The node that changes
+ * the name sees to both, also after a crash. The claims of a followed name are left to the `Follower`.
+ */
+export class NameClaims {
+  readonly errands: Errands<Version>
+  readonly #node: NodeContext
+  readonly #cell: CellState
+  /** The changes that are under way. Their errands wait, because the name may be about to move. */
+  readonly #changing = new Set<string>()
+
+  constructor(node: NodeContext, cell: CellState) {
+    this.#node = node
+    this.#cell = cell
+    const run = async (version: Version, signal: AbortSignal): Promise<boolean> => {
+      if (this.#changing.has(version.change)) return false
+      await cell.read()
+      return this.#settle(version, signal)
+    }
+    this.errands = new Errands({
+      name: 'claims of names',
+      store: node.store('name-claims'),
+      scheduler: node.scheduler,
+      run,
+    })
+  }
+
+  /** Runs a change of a name, and resolves when the new value, if there is one, is pinned. */
+  async around<T>(name: string, cid: string | undefined, submit: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    await this.#cell.read()
+    const change = randomUUID()
+    const versions = [...new Set([cid, this.#current(name)])].flatMap((one) =>
+      one ? [{ name, cid: one, change }] : [],
+    )
+    this.#changing.add(change)
+    try {
+      await Promise.all(versions.map((version) => this.errands.put(`${name}/${version.cid}`, version)))
+      const result = await submit()
+      const [first] = versions
+      const isDone = first && (await this.#settle(first, signal).catch((error: unknown) => refuseUnpinned(name, error)))
+      if (isDone) await this.errands.drop(`${name}/${first.cid}`, first, { sync: false })
+      return result
+    } finally {
+      this.#changing.delete(change)
+    }
+  }
+
+  #current(name: string): string | undefined {
+    return agreedNames.get(this.#cell.tree, name)?.[0]?.[0]
+  }
+
+  /** @returns false if the claim must stay until the present version is held */
+  async #settle({ name, cid }: Version, signal: AbortSignal): Promise<boolean> {
+    const proposer = { cell: this.#cell, self: this.#node.membership.self.peerId }
+    const current = this.#current(name)
+    if (current !== cid && mayRelease(new ClaimEdit(this.#cell.tree), name, cid)) {
+      if (current !== undefined && pinOf(this.#cell.tree, current) === undefined) return false
+      const status = current && (await this.#node.operations.pins.status(current, { local: false }, signal))
+      if (status && !isHeldEnough(status)) return false
+      await editClaims(proposer, (edit) => release(edit, name, cid))
+    }
+    // The name may also have come back to this version while its claim was ended.
+    if (this.#current(name) === cid) await editClaims(proposer, (edit) => claim(edit, name, cid))
+    return true
+  }
+}
+
+function refuseUnpinned(name: string, error: unknown): never {
+  throw new CodedError(codeOf(error), `${name} is changed, but its pin is not: ${messageOf(error)}`, {
+    hint: 'this node keeps trying to change the pin',
+  })
+}
+
+/** The name asks for as many copies as the pin has. Somebody outside decides what an imported name points to. */
+function claim(edit: ClaimEdit, name: string, cid: string): void {
+  if (edit.follow(name) !== undefined || imports.get(edit.tree, name) !== undefined) return
+  const before = edit.get(cid)
+  if (claimOf(before, byName(name)) !== undefined) return
+  const by = (before?.claims.length ?? 0) < MAX_NAME_CLAIMS ? byName(name) : OWNER
+  const { expires: _expires, ...terms } = before === undefined ? { expires: undefined } : strongestTerms(before.claims)
+  const pin = withAtLeast(before ?? described(undefined, {}, by), by, { ...terms, mode: 'recursive' })
+  if (!isDeepStrictEqual(pin, before)) edit.put(cid, pin)
+}
+
+function mayRelease(edit: ClaimEdit, name: string, cid: string): boolean {
+  const { held, next } = edit.follow(name) ?? {}
+  return cid !== held && cid !== next && claimOf(edit.get(cid), byName(name)) !== undefined
+}
+
+function release(edit: ClaimEdit, name: string, cid: string): void {
+  if (mayRelease(edit, name, cid))
+    edit.put(
+      cid,
+      without(edit.get(cid)!, ({ by }) => by === byName(name)),
+    )
+}

@@ -1,0 +1,95 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { warning, type Finding } from '../../../base/host/findings.ts'
+import type { Scheduler } from '../../../base/host/scheduler.ts'
+import { callerOf, withCaller } from '../../../base/http/call-signals.ts'
+import { OWNER, type Caller } from '../../../base/http/caller.ts'
+import { counted } from '../../../base/cli/text.ts'
+import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import type { LocalPins } from '../../content/index.ts'
+import { withClaim } from '../claims/claims.ts'
+import { pinRequestOf } from '../documents.ts'
+import { Errands } from '../errands.ts'
+import { askedMetadata } from '../marks/file-name.ts'
+import { matcherOf, ownDocumentOf, ownPinOf } from '../own-pin.ts'
+import type { PinFilter } from '../routes.ts'
+import type { PinDocument, PinOptions } from '../schemas.ts'
+import type { PinOperations } from '../types.ts'
+
+/** A token may have ended by the time that its pin is made, so the pin gets the one right that the token had to have. */
+const TOKEN: Caller = { name: 'a token', right: 'admin', may: (action) => action === 'pin.write' }
+
+interface DeferredPin {
+  cid: string
+  options: PinOptions & { addedAt: number }
+  isOwners: boolean
+}
+
+interface DeferredInit {
+  pins: Pick<PinOperations, 'add'>
+  local: Pick<LocalPins, 'listExpected' | 'expectListed'>
+  store: Sublevel
+  scheduler: Scheduler
+  self: { peerId: string; name: string }
+  now: () => number
+}
+
+/** Content that was added while the cell could not agree. Its blocks are not garbage, and it is pinned once the cell can. */
+export class DeferredPins {
+  readonly errands: Errands<DeferredPin>
+  readonly #init: DeferredInit
+
+  constructor(init: DeferredInit) {
+    this.#init = init
+    const run = async ({ cid, options, isOwners }: DeferredPin, signal: AbortSignal): Promise<boolean> => {
+      await init.pins.add(cid, options, withCaller(anySignal([signal]), isOwners ? OWNER : TOKEN))
+      return true
+    }
+    this.errands = new Errands({ name: 'deferred pins', store: init.store, scheduler: init.scheduler, run })
+    init.local.listExpected(() => this.roots())
+  }
+
+  /** The caller holds a lease on the blocks until this has resolved. */
+  async keep(cid: string, given: PinOptions, signal: AbortSignal): Promise<void> {
+    const options = { addedAt: this.#init.now(), ...given }
+    const isOwners = callerOf(signal).may === undefined
+    await this.errands.put(`${cid}/${options.fileName ?? options.name ?? ''}`, { cid, options, isOwners })
+    this.#init.local.expectListed(cid)
+  }
+
+  async *roots(): AsyncGenerator<string> {
+    for await (const [, { cid }] of this.errands.entries()) yield cid
+  }
+
+  /** Shows them as pins that this node keeps by itself. */
+  async list(filter: PinFilter): Promise<PinDocument[]> {
+    const [matches, found] = [matcherOf(filter), [] as PinDocument[]]
+    for await (const [, deferred] of this.errands.entries())
+      if (matches(pinOf(deferred))) found.push(ownDocumentOf(deferred.cid, pinOf(deferred), this.#init.self))
+    return found
+  }
+
+  /** @returns undefined if no pin of this CID was deferred */
+  async cancel(cid: string): Promise<PinDocument | undefined> {
+    let found: PinDocument | undefined
+    for await (const [key, deferred] of this.errands.entries()) {
+      if (deferred.cid !== cid) continue
+      await this.errands.drop(key, deferred)
+      found = ownDocumentOf(cid, pinOf(deferred), this.#init.self)
+    }
+    return found
+  }
+
+  async findings(): Promise<Finding[]> {
+    const { length } = await this.list({})
+    if (length === 0) return []
+    const why = this.errands.problem === undefined ? '' : `: ${this.errands.problem}`
+    const message = `only this node has the content of ${counted(length, 'pin')} that the cell has not agreed on yet${why}`
+    const remedy = 'start the members that are away; `kairos pin ls --local --stale` lists the pins of this node'
+    return [warning('deferred pins', message, remedy)]
+  }
+}
+
+function pinOf({ cid, options }: DeferredPin) {
+  const request = pinRequestOf({ ...options, ...askedMetadata(options, undefined, options.addedAt) }, options.addedAt)
+  return ownPinOf(cid, withClaim(undefined, 'owner', request), options.addedAt)
+}
