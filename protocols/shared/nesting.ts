@@ -8,7 +8,7 @@ function isDeeper(value: unknown, levels: number): boolean {
   return levels === 0 || (Array.isArray(value) ? value : Object.values(value)).some((one) => isDeeper(one, levels - 1))
 }
 
-/** @throws {CodedError} E_PARAMETER if objects and lists are nested too deeply in the parameters of a request */
+/** @throws {CodedError} E_PARAMETER if objects and lists are nested too deeply */
 export function refuseDeepNesting(params: unknown): void {
   if (isDeeper(params, MAX_LEVELS))
     throw new CodedError('E_PARAMETER', `the input is nested deeper than the limit of ${MAX_LEVELS} levels`, {

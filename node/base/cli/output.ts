@@ -1,5 +1,5 @@
 import { createWriteStream, mkdtempSync, rmSync } from 'node:fs'
-import { lstat, realpath, rm, stat } from 'node:fs/promises'
+import { lstat, open, realpath, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -95,6 +95,19 @@ export async function createWhole(
 /** Writes a file that must not exist yet. */
 export async function writeNew(file: string, content: Chunks, mode = 0o666, flush = false): Promise<void> {
   await pipeline(content, createWriteStream(file, { flags: 'wx', mode, flush }))
+}
+
+/** Copies a pipe into a new file while the caller checks it, so that endless input of the wrong kind does not fill the disk. */
+export async function* keptIn(file: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const copy = await open(file, 'wx', 0o600)
+  try {
+    for await (const chunk of chunks) {
+      await copy.appendFile(chunk)
+      yield chunk
+    }
+  } finally {
+    await copy.close()
+  }
 }
 
 /** A write that was under way may add a file while the directory is being removed. */

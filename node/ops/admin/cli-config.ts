@@ -106,9 +106,9 @@ function registerValidate(config: Command, io: Io): void {
       const [{ loadConfig }, { resolvePaths }] = await load()
       const { checkConfig, raiseSourceValues } = await import('../../sensing/coherence/index.ts')
       const path = file ?? resolvePaths({ path: io.flags.path, env: io.env }).config
-      const { access } = await import('node:fs/promises')
-      // A file that was named must be there; the node's own may be missing.
-      if (file !== undefined) await access(file)
+      const { readFile, stat } = await import('node:fs/promises')
+      // A file that was named must be there, and be no directory; the node's own may be missing.
+      if (file !== undefined && (await stat(file)).isDirectory()) await readFile(file)
       const { config: checked, raised } = raiseSourceValues(await loadConfig({ path, env: io.env }))
       checkConfig(checked)
       await io.document({ file: path, valid: true, ...(raised.length > 0 && { raised }) }, () =>

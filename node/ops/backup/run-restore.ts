@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
-import { open, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
-import { createTemporary } from '../../base/cli/output.ts'
+import { createTemporary, keptIn } from '../../base/cli/output.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
@@ -110,18 +110,5 @@ async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise
     return await work(anySignal([io.signal, terminated.signal]))
   } finally {
     process.off('SIGTERM', abort).off('SIGHUP', abort)
-  }
-}
-
-/** A pipe is verified while it is copied, so that endless input that is no backup does not fill the disk. */
-async function* keptIn(file: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const copy = await open(file, 'wx', 0o600)
-  try {
-    for await (const chunk of chunks) {
-      await copy.appendFile(chunk)
-      yield chunk
-    }
-  } finally {
-    await copy.close()
   }
 }

@@ -1,5 +1,6 @@
 import { Option, type Command } from 'commander'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { refuseDeepNesting } from '../../../protocols/shared/nesting.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, repeatedArgument, type Register } from '../../base/cli/program.ts'
@@ -105,8 +106,7 @@ async function readSchema(io: Io, file: string): Promise<Record<string, unknown>
   const text = await readText(io, file, MAX_FILE_BYTES)
   try {
     const schema = JSON.parse(text) as Record<string, unknown>
-    // This throws for a document that is nested too deeply to be sent.
-    JSON.stringify(schema)
+    refuseDeepNesting(schema)
     return schema
   } catch (cause) {
     throw new CodedError('E_SCHEMA_INVALID', `${file} is not usable JSON: ${messageOf(cause)}`, { cause })

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { Option, type Command } from 'commander'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { refuseDeepNesting } from '../../../../protocols/shared/nesting.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { durationArgument, listArgument, pairArgument, repeatedArgument } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
@@ -98,6 +99,8 @@ export async function changesFrom(
 
 /** @throws {SyntaxError} if the text is not JSON @throws {CodedError} if a script would receive another number than it holds */
 export function parseExactly(what: string, text: string): unknown {
+  // Only the parser with a reviver recurses.
+  refuseDeepNesting(JSON.parse(text))
   return JSON.parse(text, (_key, value: unknown, { source = '' }: { source?: string } = {}) => {
     if (typeof value !== 'number') return value
     if (

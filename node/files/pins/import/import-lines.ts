@@ -10,6 +10,8 @@ const parseRow = parserOf(pinExportRow)
 
 /** Kubo writes all of its pins into one line; the same holds for a document over several, as `pin ls --json` prints it. */
 const MAX_LINE_BYTES = 16 * 1024 * 1024
+/** A longer line is not skipped, because the input may have no end. */
+const MAX_SKIPPED_BYTES = 4 * MAX_LINE_BYTES
 const [LF, CR] = [10, 13]
 
 /** Counts the entries of a list that are not pins themselves. */
@@ -117,6 +119,8 @@ class HeldLine {
 
   add(part: Uint8Array): void {
     this.length += part.length
+    if (this.length > MAX_SKIPPED_BYTES)
+      throw new CodedError('E_INPUT_LINE', 'a line has no end within 64 MiB', { hint: 'give one pin per line' })
     if (this.length > MAX_LINE_BYTES) this.#parts = []
     else if (part.length > 0) this.#parts.push(part)
   }

@@ -19,7 +19,7 @@ type Deps = Required<Pick<IngestDeps, 'clock' | 'onEvent' | 'stdin'>> &
 /** Readings of the configured source, in batches. */
 export function readSource(config: SignalConfig, deps: Deps): AsyncIterable<Reading[]> {
   if (config.source === 'recording') return recording(config, deps)
-  if (config.source === 'stdin') return pipe(deps.stdin, lineBytes(), readings({ config, ...deps }))
+  if (config.source === 'stdin') return pipe(deps.stdin, lineBytes(undefined, true), readings({ config, ...deps }))
   return config.source === 'synthetic' ? synthetic(config) : nothing()
 }
 
@@ -35,7 +35,7 @@ async function* recording(config: SignalConfig, deps: Deps): AsyncGenerator<Read
     const span = { first: NaN, last: NaN, count: 0 }
     for await (const batch of pipe(
       bytes(config.path ?? ''),
-      lineBytes(),
+      lineBytes(undefined, true),
       readings({ config, ...deps, offset, ahead: FILE_AHEAD }),
     )) {
       if (span.count === 0) span.first = batch[0]?.time ?? NaN

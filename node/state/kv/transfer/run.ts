@@ -5,7 +5,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { readSource } from '../../../base/cli/input.ts'
 import type { Io } from '../../../base/cli/io.ts'
-import { createTemporary, isStdout, STDOUT, writeNew, writeOutput } from '../../../base/cli/output.ts'
+import { createTemporary, isStdout, keptIn, STDOUT, writeOutput } from '../../../base/cli/output.ts'
 import { readBytes } from '../../../base/cli/read-text.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { cellStore } from './cell-store.ts'
@@ -62,8 +62,10 @@ export async function importKeys(io: Io, file: string | undefined, flags: Flags)
   const folder = file === '-' || found?.isFIFO() ? createTemporary(tmpdir()) : undefined
   try {
     const path = folder === undefined ? file : join(folder.path, 'keys')
-    if (folder !== undefined) await writeNew(path, readSource(io, file), 0o600)
-    const source = await fileSource(file === '-' ? 'the input' : file, () => readSource(io, path))
+    let isRead = folder === undefined
+    const open = () => (isRead ? readSource(io, path) : keptIn(path, readSource(io, file)))
+    const source = await fileSource(file === '-' ? 'the input' : file, open)
+    isRead = true
     const tally = await copy(source, cell, prefixOf(flags), flags.overwrite === true)
     await warnIfBehind(io, cell, flags, source.revision)
     await report(io, 'imported', { ...tally, revision: source.revision })
