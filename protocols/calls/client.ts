@@ -12,7 +12,7 @@ interface CallLimits {
   maxAnswerBytes: number
   /** The longest time without a single byte. Time spent in a slow local reader does not count. */
   silenceMs: number
-  /** The longest time in which the peer only says that it is alive. */
+  /** The longest time for one part of the answer, also if the peer says that it is alive. */
   waitMs: number
   /** Words a failure of the stream, as opposed to an error that the peer has sent. */
   broken(cause: unknown): Error
@@ -53,42 +53,46 @@ async function writeRequest(stream: Stream, head: Head, body: Uint8Array): Promi
 async function* readAnswer(stream: Stream, limits: CallLimits): AsyncGenerator<Uint8Array, CodedError | undefined> {
   const frames = readFrames(stream, { maxFrameBytes: MAX_FRAME_BYTES, signal: limits.signal })
   const parts: Uint8Array[] = []
-  let waitingSince = performance.now()
+  let dueAt = performance.now() + limits.waitMs
   for (;;) {
-    const frame = await unlessSilent(stream, frames.next(), limits.silenceMs)
+    const frame = await unlessSilent(stream, frames.next(), limits, dueAt)
     if (frame.done === true) throw new CodedError('E_STREAM_CLOSED', 'the answer was interrupted')
     const [tag, bytes] = [frame.value[0], frame.value.subarray(1)]
     if (tag === TAG.error) return errorOf(errorCodec.decode(bytes))
     if (tag === TAG.end) {
       // Waiting for the peer to close the stream saves a reset.
-      await unlessSilent(stream, frames.next(), limits.silenceMs).catch(() => undefined)
+      await unlessSilent(stream, frames.next(), limits, dueAt).catch(() => undefined)
       return undefined
     }
-    if (tag === TAG.alive) {
-      if (performance.now() - waitingSince < limits.waitMs) continue
-      throw new CodedError('E_TIMEOUT', `no answer came for ${limits.waitMs / 1000} s`)
-    }
+    if (tag === TAG.alive) continue
     if (tag !== TAG.lastPart && (tag !== TAG.part || bytes.length !== PART_BYTES))
       throw new CodedError('E_FRAME_MALFORMED', 'the answer has an unknown frame')
     if (parts.length * PART_BYTES + bytes.length > limits.maxAnswerBytes)
       throw new CodedError('E_FRAME_TOO_LARGE', `the answer is longer than ${limits.maxAnswerBytes} bytes`)
     parts.push(bytes)
     if (tag === TAG.lastPart) yield parts.length === 1 ? parts.pop()! : concat(parts.splice(0))
-    waitingSince = performance.now()
+    dueAt = performance.now() + limits.waitMs
   }
 }
 
 /** Any byte counts as a sign of life, so a frame may take as long as a limited line needs. */
-async function unlessSilent<T>(stream: Stream, next: Promise<T>, silenceMs: number): Promise<T> {
+async function unlessSilent<T>(
+  stream: Stream,
+  next: Promise<T>,
+  { silenceMs, waitMs }: CallLimits,
+  dueAt: number,
+): Promise<T> {
   let heardAt = performance.now()
   const hear = (): void => void (heardAt = performance.now())
   const silent = Promise.withResolvers<never>()
   const look = (): void => {
-    const leftMs = heardAt + silenceMs - performance.now()
+    const now = performance.now()
+    const leftMs = Math.min(heardAt + silenceMs, dueAt) - now
+    const what = now < dueAt ? `nothing came for ${silenceMs / 1000} s` : `no answer came for ${waitMs / 1000} s`
     if (leftMs > 0) timer = setTimeout(look, leftMs)
-    else silent.reject(new CodedError('E_TIMEOUT', `nothing came for ${silenceMs / 1000} s`))
+    else silent.reject(new CodedError('E_TIMEOUT', what))
   }
-  let timer = setTimeout(look, silenceMs)
+  let timer = setTimeout(look, Math.min(silenceMs, Math.max(0, dueAt - heardAt)))
   stream.addEventListener('message', hear)
   try {
     return await Promise.race([next, silent.promise])

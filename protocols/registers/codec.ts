@@ -22,11 +22,11 @@ export const TREE_DEPTH = 3
 export const RULES = ['latest', 'min', 'max', 'union', 'pick', 'weighted'] as const
 
 const MAX_BODY_BYTES = 262_144
-const MAX_ENTRY_BYTES = MAX_BODY_BYTES + 128
+export const MAX_ENTRY_BYTES = MAX_BODY_BYTES + 128
 /** The last time that a date can show, in Unix milliseconds. */
 export const MAX_STAMP = 8.64e15
 
-const id = bytes(16)
+export const id = bytes(16)
 const publicKey = bytes(32)
 const stamp = z.int().min(1).max(MAX_STAMP)
 const isDistinct = (items: readonly string[]): boolean => new Set(items).size === items.length
@@ -62,7 +62,7 @@ export const entryCodec = defineCodec(
   z.strictObject({ body: bytes(1, MAX_BODY_BYTES), signature: bytes(64) }),
 )
 
-const definition = z.strictObject({
+export const definition = z.strictObject({
   name: z.string().regex(SPACE_NAME),
   writers: z
     .array(z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/))
@@ -79,25 +79,4 @@ export const gossipCodec = defineCodec(
   z.strictObject({ entries: z.array(bytes(1, MAX_ENTRY_BYTES)).max(MAX_ASKED), hasMore: z.boolean() }),
 )
 
-const request = z.discriminatedUnion('type', [
-  z.strictObject({ type: z.literal('spaces') }),
-  z.strictObject({
-    type: z.literal('compare'),
-    space: id,
-    prefixes: z.array(z.string().regex(/^[0-9a-f]{0,3}$/)).max(MAX_ASKED),
-  }),
-  z.strictObject({ type: z.literal('fetch'), space: id, ids: z.array(id).max(MAX_ASKED) }),
-])
-export type ReplicaRequest = z.output<typeof request>
-export const requestCodec = defineCodec('register request', 8192, request)
-
-const answer = z.discriminatedUnion('type', [
-  z.strictObject({ type: z.literal('space'), definition, digest: bytes(0, 16) }),
-  z.strictObject({ type: z.literal('digests'), digests: z.array(bytes(0, 16)).length(16) }),
-  z.strictObject({ type: z.literal('ids'), ids: z.array(id).max(MAX_LISTED_IDS) }),
-  z.strictObject({ type: z.literal('entry'), entry: bytes(1, MAX_ENTRY_BYTES) }),
-])
-export type ReplicaAnswer = z.output<typeof answer>
-export const answerCodec = defineCodec('register answer', MAX_ENTRY_BYTES + 64, answer)
-
-export const registersCodecs = [bodyCodec, entryCodec, definitionCodec, gossipCodec, requestCodec, answerCodec] as const
+export const registersCodecs = [bodyCodec, entryCodec, definitionCodec, gossipCodec] as const

@@ -1,2 +1,1 @@
 export * from './codec.ts'
-export { askReplica, REGISTERS_PROTOCOL, serveReplica } from './exchange.ts'

@@ -2,6 +2,7 @@ import type { Action, Advice } from './advice.ts'
 
 /** The cases of a code that some caller tells apart. A released code cannot be split, because programs check it. */
 export type ErrorCase =
+  | 'broken-off'
   | 'damaged-database'
   | 'epochs-missing'
   | 'operator-forgotten'

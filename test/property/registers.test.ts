@@ -1,11 +1,12 @@
 import { mock } from 'node:test'
 import { expect } from 'chai'
-import { answersTo, missingEntries } from '../../node/state/registers/compare.ts'
+import { missingEntries, serveReplicas } from '../../node/state/registers/compare.ts'
 import { decodeEntry, idOf } from '../../node/state/registers/entry.ts'
 import { bodyFor, planObservation, planWrite } from '../../node/state/registers/plans.ts'
 import { Replica } from '../../node/state/registers/replica.ts'
 import { candidatesOf } from '../../node/state/registers/rules.ts'
-import { answerCodec, bodyCodec, entryCodec } from '../../protocols/registers/index.ts'
+import { askHandlers } from '../helpers/network/callee.ts'
+import { bodyCodec, entryCodec } from '../../protocols/registers/index.ts'
 import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { Dice } from '../simulation/dice.ts'
 import { inFull } from '../helpers/in-full.ts'
@@ -36,12 +37,7 @@ function replicaOf(entries) {
 /** @returns the bytes of all answers */
 async function pull(replica, from) {
   let bytes = 0
-  const ask = (request) =>
-    [...answersTo({ byId: () => ({ replica: from }) }, request)].map((answer) => {
-      const frame = answerCodec.encode(answer)
-      bytes += frame.length
-      return answerCodec.decode(frame)
-    })
+  const ask = askHandlers(serveReplicas({ byId: () => ({ replica: from }) }), (row) => (bytes += row.length))
   for await (const batch of missingEntries({ id: SPACE, replica }, ask)) for (const entry of batch) replica.add(entry)
   return bytes
 }

@@ -28,7 +28,7 @@ export interface PeerRule {
   atOnce?: number
   /** The longest time without a sign of life. */
   silenceMs?: number
-  /** The longest time in which a peer that is alive may give no part of its answer. */
+  /** The longest time that a peer which is alive may take for 256 KiB of its answer. */
   waitMs?: number
 }
 

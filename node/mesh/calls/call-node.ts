@@ -5,7 +5,7 @@ import { sendCall } from '../../../protocols/calls/client.ts'
 import { BULK_CALLS_PROTOCOL, CALLS_PROTOCOL } from '../../../protocols/calls/constants.ts'
 import type { Head } from '../../../protocols/calls/wire.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf, type ErrorDetails } from '../../../protocols/shared/errors.ts'
 import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
 import { holds, NOBODY } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -17,7 +17,10 @@ import { decodeAnswer, encodeBody, keyOf } from './bodies.ts'
 
 const OPEN_TIMEOUT_MS = 10_000
 
-export type CallingNode = Pick<NodeContext, 'network'> & Partial<Pick<NodeContext, 'membership'>>
+export interface CallingNode {
+  network: Pick<NodeContext['network'], 'libp2p' | 'connect' | 'status'>
+  membership?: Pick<NodeContext['membership'], 'member' | 'limitOf'> | undefined
+}
 export type ItemOf<R extends Route> = R['answers'] extends { bytes: object } ? Uint8Array : RowOf<R>
 
 export interface CallOptions {
@@ -63,8 +66,7 @@ export async function* streamNode<R extends Route>(
   const messages = sendCall(stream, head, body, {
     signal: options.signal,
     maxAnswerBytes,
-    silenceMs: route.peers?.isBulk ? waitMs : silenceMs,
-    waitMs,
+    ...(route.peers?.isBulk ? { silenceMs: waitMs, waitMs: Infinity } : { silenceMs, waitMs }),
     broken: (cause) => brokenOff(nameOf(node, `${peer}`), route, cause),
   })
   for await (const message of messages) yield decodeAnswer(route, message) as ItemOf<R>
@@ -95,7 +97,7 @@ async function open(node: CallingNode, peer: PeerId, { peers }: Route, options: 
 
 function brokenOff(name: string, route: Route, cause: unknown): CodedError {
   const message = `${name} did not finish its answer: ${messageOf(cause)}`
-  if (isRepeatable(route)) return unreachable(message, cause)
+  if (isRepeatable(route)) return unreachable(message, cause, { kind: 'broken-off' })
   return new CodedError('E_OUTCOME_UNKNOWN', message, {
     hint: 'check whether the call took effect before you repeat it',
     cause,
@@ -108,8 +110,8 @@ export function outdated(name: string): CodedError {
   })
 }
 
-function unreachable(message: string, cause: unknown): CodedError {
-  return new CodedError('E_PEER_UNREACHABLE', message, { hint: '`kairos peers` shows the connections', cause })
+function unreachable(message: string, cause: unknown, details?: ErrorDetails): CodedError {
+  return new CodedError('E_PEER_UNREACHABLE', message, { hint: '`kairos peers` shows the connections', cause, details })
 }
 
 function nameOf({ membership, network }: CallingNode, peerId: string): string {

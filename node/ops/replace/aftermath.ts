@@ -16,11 +16,6 @@ import { NOTE_KEY } from './feature.ts'
 
 /** After this time the operator is taken to want things as they are. */
 const REMIND_MS = 7 * 86_400_000
-const UNMOVED_JOURNALS = [
-  'the old machine’s release could not hand over the journals of former nodes',
-  'keep its disk, which alone has the journals that it left itself; for the others, copy its directory `memory` to `memory.backup-1` in this node’s directory with `cp -a`, and restart this node',
-] as const
-
 interface Note extends Partial<Belongings> {
   old: string
   /** The time of the last change, in Unix milliseconds. */
@@ -142,7 +137,6 @@ export class Aftermath {
     )
     return [
       ...(withheld.length > 0 ? [lost] : []),
-      ...(note.hasJournals === false ? [remind(...UNMOVED_JOURNALS)] : []),
       remind(
         'the backups of the old machine hold a revoked key',
         suggest`make a new one with ${command('backup', ['-o', 'FILE'], { if: 'chosen' })}`,

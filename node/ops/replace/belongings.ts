@@ -58,14 +58,12 @@ export interface Belongings {
   adopted: string[]
   /** The signals for which the old member gave no consent, or whose names this node already uses. */
   withheld: string[]
-  /** It is false if the old member's release does not hand over its earlier journals and its copies. */
-  hasJournals: boolean
 }
 
 /** Copies the old member's journals, and starts its signals on this node. */
 export async function takeBelongings(node: NodeContext, old: string, signal: AbortSignal): Promise<Belongings> {
-  const hasJournals = await unlessAborted(node.use(journal).takeFrom(memberId(old)), signal)
-  const taken: Belongings = { directories: {}, adopted: [], withheld: [], hasJournals }
+  await unlessAborted(node.use(journal).takeFrom(memberId(old)), signal)
+  const taken: Belongings = { directories: {}, adopted: [], withheld: [] }
   for (const { kind, id, box } of await askForBelongings(node, old, signal)) {
     const content = box === undefined ? undefined : unseal(Buffer.from(box, 'base64'), node.privateKey)
     if (kind === 'signal') taken[content && (await adopt(node, id, content)) ? 'adopted' : 'withheld'].push(id)

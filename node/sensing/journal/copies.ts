@@ -1,4 +1,4 @@
-import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import {
   checkpointText,
   formatNote,
@@ -9,7 +9,6 @@ import {
   wordOf,
   type Checkpoint,
 } from '../../../consensus/tlog/index.ts'
-import { askJournal, MAX_ENTRIES } from '../../../protocols/journal/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
@@ -18,6 +17,9 @@ import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import type { GivenParams, Route } from '../../base/http/route.ts'
+import { callNode, type CallingNode } from '../../mesh/calls/index.ts'
+import { addCosignature, MAX_ENTRIES, readEntries, readHead, showKnownHead } from './peer-routes.ts'
 import type { Membership } from '../../mesh/membership/index.ts'
 import { Task, type Scheduled } from '../../base/host/task.ts'
 import { readEntry, type UntimedEntry } from './entries.ts'
@@ -49,7 +51,7 @@ export const MAX_JOURNALS = 2_560
 const MAX_VISITORS = 8
 
 export interface CopiesInit extends Scheduled {
-  libp2p: Libp2p
+  network: CallingNode['network']
   meshId: string
   /** This node's origin, under which it signs. */
   origin: string
@@ -61,7 +63,7 @@ export interface CopiesInit extends Scheduled {
   peers: () => PeerId[]
   nameOf: (peerId: string) => string
   /** Without this, the journals of revoked nodes count like all others. */
-  membership?: Pick<Membership, 'self' | 'member' | 'isRevoked'>
+  membership?: Pick<Membership, 'self' | 'member' | 'limitOf' | 'isRevoked'>
   maxJournals?: number
   say: (said: UntimedEntry) => void
   /** Called with each journal that a peer has shown as its current one. */
@@ -144,7 +146,7 @@ export class JournalCopies {
   /** Lists all copies, also of the journals that their nodes have left. */
   list(): StoredJournal[] {
     const newest = new Map(Array.from(this.#followed.values(), (one) => [one.peerId, one]))
-    const live = new Set(this.#init.libp2p.getPeers().map((peer) => newest.get(peer.toString())))
+    const live = new Set(this.#init.network.libp2p.getPeers().map((peer) => newest.get(peer.toString())))
     return Array.from(this.#followed, ([origin, one]) => {
       const { store, cell } = one
       return {
@@ -165,7 +167,7 @@ export class JournalCopies {
   /** Checks the journal of a peer that will not stay connected until the next polling round. It never rejects. */
   visit(peer: PeerId): Promise<void> {
     // A visitor that has left meanwhile is not dialled.
-    const isHere = (): boolean => this.#init.libp2p.getConnections(peer).length > 0
+    const isHere = (): boolean => this.#init.network.libp2p.getConnections(peer).length > 0
     return this.#once(peer, () => this.#visitors.run(async () => (isHere() ? this.#check(peer) : undefined)))
   }
 
@@ -246,7 +248,7 @@ export class JournalCopies {
     for (const peer of this.#init.peers()) {
       if (this.#stopped.signal.aborted) return
       // A long round must not dial the visitors that have left since it began.
-      if (this.#init.libp2p.getConnections(peer).length > 0) await this.#once(peer, () => this.#check(peer))
+      if (this.#init.network.libp2p.getConnections(peer).length > 0) await this.#once(peer, () => this.#check(peer))
     }
   }
 
@@ -300,8 +302,8 @@ export class JournalCopies {
     peer: PeerId,
     wanted: { size: number } | { from: number },
   ): Promise<{ head: Checkpoint; entries: readonly Uint8Array[] }> {
-    const { libp2p, meshId } = this.#init
-    const answer = await askJournal(libp2p, peer, { type: 'head', ...wanted }, this.#stopped.signal)
+    const { meshId } = this.#init
+    const answer = await this.#call(peer, readHead, wanted)
     const checkpoint = parseCheckpoint(answer.checkpoint)
     const origin = checkpoint && parseOrigin(checkpoint.origin)
     const isOwn = origin?.peerId === peer.toString() && origin.meshId === meshId
@@ -329,7 +331,7 @@ export class JournalCopies {
     while (store.size + added.length < head.size) {
       const from = store.size + added.length
       const count = Math.min(MAX_ENTRIES, head.size - from)
-      const answer = await askJournal(this.#init.libp2p, peer, { type: 'entries', from, count }, this.#stopped.signal)
+      const answer = await this.#call(peer, readEntries, { from, count })
       const hashes = answer.hashes ?? []
       const come = answer.entries.length + hashes.length
       // Entries are pruned to their hashes only in whole bundles.
@@ -379,16 +381,11 @@ export class JournalCopies {
   }
 
   async #cosign(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
-    const { origin, sign, libp2p } = this.#init
+    const { origin, sign } = this.#init
     const { size } = head
     const key = keyOfOrigin(origin, 'timed')!
     const signature = await signText(checkpointText(head), key, sign, Math.floor(followed.checkedAt / 1000))
-    await askJournal(
-      libp2p,
-      peer,
-      { type: 'cosigned', size, signature: signatureLine(signature) },
-      this.#stopped.signal,
-    )
+    await this.#call(peer, addCosignature, { size, signature: signatureLine(signature) })
   }
 
   /** The peer may have been restored from an older copy, and may not know what it signed after that. */
@@ -404,8 +401,11 @@ export class JournalCopies {
   }
 
   async #tellKnown(peer: PeerId, { checkpoint }: Followed): Promise<void> {
-    if (checkpoint !== '')
-      await askJournal(this.#init.libp2p, peer, { type: 'known', checkpoint }, this.#stopped.signal)
+    if (checkpoint !== '') await this.#call(peer, showKnownHead, { checkpoint })
+  }
+
+  #call<R extends Route>(peer: PeerId, route: R, params: GivenParams<R>) {
+    return callNode(this.#init, peer, route, params, { signal: this.#stopped.signal })
   }
 
   async #follow(peer: PeerId, origin: string): Promise<Followed> {

@@ -1,4 +1,4 @@
-import { denied, invalid, io, refused, unhealthy, unreachable, type ErrorTable } from '../../base/host/error-kinds.ts'
+import { denied, io, refused, unreachable, type ErrorTable } from '../../base/host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
   E_JOURNAL_DAMAGED: io(
@@ -9,8 +9,6 @@ export const ERRORS: ErrorTable = {
   E_JOURNAL_LONG: refused('The request would read more entries than the limit allows.'),
   E_JOURNAL_UNFIXED: refused('No epoch stored on this node anchors the journal entry.'),
   E_JOURNAL_STRANGER: denied('Only witnesses of the mesh and members of the cell read the journal of a node.'),
-  E_JOURNAL_BUSY: unhealthy('The node has reached its limit of journal requests.'),
-  E_JOURNAL_PROTOCOL: invalid('The peer violates the journal protocol.'),
   E_JOURNAL_COSIGNATURE: refused('A witness has not signed a head of this journal.'),
   E_JOURNAL_UNSIGNED: refused('An external witness refuses to sign this journal.'),
   E_JOURNAL_OTHER_PAST: refused('An external witness has signed a head that is not part of this journal.'),

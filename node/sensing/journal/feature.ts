@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 import type { PeerId } from '@libp2p/interface'
@@ -13,8 +12,8 @@ export interface Journals {
   listParts(): Promise<Part[]>
   /** Stores the entries of these parts that this node lacks. */
   adopt(parts: Part[]): Promise<void>
-  /** Copies what another full node has and this one lacks. @returns false if it keeps no journal */
-  takeFrom(peer: PeerId): Promise<boolean>
+  /** Copies what another full node has and this one lacks. */
+  takeFrom(peer: PeerId): Promise<void>
   /** Has another full node copy what only this one has. @returns false if none can */
   handOver(signal: AbortSignal): Promise<boolean>
   /** Returns when this node turns sealing on, in Unix ms. Only the founder of a new cell does so. */
@@ -33,14 +32,11 @@ export const journal = defineFeature<Journals>({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   routePaths: ['/api/v1/journal', '/tlog', '/api/v1/witness$', '/api/v1/witness/status'],
+  peerRoutes: () => import('./peer-routes.ts'),
   config: () => import('./config.ts'),
   queries: QUERIES,
   service: () => import('./service.ts'),
   limits: {
     actions: { 'journal.read': { isAlsoLocal: true } },
-    streams: {
-      '/kairos/journal/1.0.0': { from: ['journal.read'], to: EVERYBODY },
-      '/kairos/stretches/1.0.0': { from: ['journal.read'], to: EVERYBODY },
-    },
   },
 })

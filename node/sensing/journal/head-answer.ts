@@ -1,5 +1,4 @@
 import { formatNote } from '../../../consensus/tlog/index.ts'
-import type { JournalAnswer } from '../../../protocols/journal/index.ts'
 import type { Journal } from './journal.ts'
 
 /**
@@ -7,9 +6,13 @@ import type { Journal } from './journal.ts'
  *
  * @param from - the first entry that the caller lacks; undefined if it may not read entries
  */
-export async function headAnswer(journal: Journal, size?: number, from?: number): Promise<JournalAnswer> {
+export async function headAnswer(
+  journal: Journal,
+  size?: number,
+  from?: number,
+): Promise<{ checkpoint: string; entries?: Uint8Array[] }> {
   const { note } = await journal.checkpoint(size)
-  const head = { type: 'head', checkpoint: formatNote(note) } as const
+  const head = { checkpoint: formatNote(note) }
   return from === undefined || from >= journal.store.size
     ? head
     : { ...head, entries: [...(await journal.store.read(from))] }

@@ -1,7 +1,8 @@
-import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import { parseCheckpoint, TILE_WIDTH } from '../../../consensus/tlog/index.ts'
-import { askJournal, type JournalAnswer, type JournalRequest } from '../../../protocols/journal/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { callNode, type CallingNode } from '../../mesh/calls/index.ts'
+import { readEntries, readHead } from './peer-routes.ts'
 import { countBefore, summaryOfBytes, type JournalStore } from './store.ts'
 
 /** The part of a journal that history queries need. */
@@ -10,20 +11,17 @@ export type ReadableJournal = Pick<
   'size' | 'first' | 'firstTime' | 'indexAt' | 'read' | 'bundle' | 'summaries'
 >
 
-type Head = Extract<JournalAnswer, { type: 'head' }>
-type Entries = Pick<Extract<JournalAnswer, { type: 'entries' }>, 'entries'>
-
 /** The node that owns the journal. */
 interface Writer {
-  head(request: Extract<JournalRequest, { type: 'head' }>): Promise<Head>
-  entries(request: Extract<JournalRequest, { type: 'entries' }>): Promise<Entries>
+  head(): Promise<{ checkpoint: string }>
+  entries(range: { from: number; count: number }): Promise<{ entries: readonly Uint8Array[] }>
 }
 
-/** @throws {CodedError} the errors of `askJournal`; later reads of the journal throw them too */
-export function openRemote(libp2p: Libp2p, peer: PeerId, signal: AbortSignal): Promise<RemoteJournal> {
+/** @throws {CodedError} the errors of `callNode`; later reads of the journal throw them too */
+export function openRemote(node: CallingNode, peer: PeerId, signal: AbortSignal): Promise<RemoteJournal> {
   return RemoteJournal.open({
-    head: (request) => askJournal(libp2p, peer, request, signal),
-    entries: (request) => askJournal(libp2p, peer, request, signal),
+    head: () => callNode(node, peer, readHead, {}, { signal }),
+    entries: (range) => callNode(node, peer, readEntries, range, { signal }),
   })
 }
 
@@ -41,7 +39,7 @@ export class RemoteJournal implements ReadableJournal {
 
   /** @throws {CodedError} the errors of `writer` */
   static async open(writer: Writer): Promise<RemoteJournal> {
-    const { checkpoint } = await writer.head({ type: 'head' })
+    const { checkpoint } = await writer.head()
     return new RemoteJournal(writer, parseCheckpoint(checkpoint)?.size ?? 0)
   }
 
@@ -91,6 +89,6 @@ export class RemoteJournal implements ReadableJournal {
   }
 
   async #ask(from: number, count: number): Promise<readonly Uint8Array[]> {
-    return (await this.#writer.entries({ type: 'entries', from, count })).entries
+    return (await this.#writer.entries({ from, count })).entries
   }
 }

@@ -2,8 +2,7 @@ import { hash } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
 import { checkpointText, formatNote, formatVerifierKey } from '../../../consensus/tlog/index.ts'
-import type { Role } from '../../../protocols/admission/index.ts'
-import { createJournalHandler, type JournalAnswer, type JournalRequest } from '../../../protocols/journal/index.ts'
+import type { Member, Role } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -33,7 +32,10 @@ import { JournalStore, readOrHashes } from './store.ts'
 import type { Source } from './tiles.ts'
 import { meetFullNodes, visitsOf, type WitnessVisits } from './visits.ts'
 import { readMeta, writeMeta } from './past/databases.ts'
-import { Exchange } from './past/exchange.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { Handler } from '../../base/http/serve.ts'
+import { Exchange, serveStretches } from './past/exchange.ts'
+import { addCosignature, readEntries, readHead, showKnownHead } from './peer-routes.ts'
 import type { StoredJournal } from './past/parts.ts'
 import { Past, pinnedMemory } from './past/past.ts'
 
@@ -75,7 +77,6 @@ export class RunningJournal {
   #trimmedAt = 0
   readonly #node: NodeContext
   readonly #config: JournalConfig
-  readonly #protocol
   readonly #outside
   readonly #rest: RestAnnouncer | undefined
   readonly #stopped = new AbortController()
@@ -98,12 +99,6 @@ export class RunningJournal {
     this.#node = node
     this.#config = config
     this.#rest = node.config.power === 'low' ? undefined : new RestAnnouncer(node.network)
-    this.#protocol = createJournalHandler({
-      libp2p: node.network.libp2p,
-      answer: (request, peer) => this.#answer(request, peer),
-      judge: node.judge,
-      log: node.log.forComponent('kairos:journal'),
-    })
     this.#outside = new OutsideWitnesses({
       witnesses: config.witnesses,
       scheduler: node.scheduler,
@@ -155,13 +150,12 @@ export class RunningJournal {
     }
     this.#sources = listen(this.#node, (said, isPeriodic) => this.#journal.say(said, isPeriodic))
     if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
-    await this.#protocol.start()
     const copies = COPIES[this.#node.membership.self.role]
     const [node, { signal }, listJournals] = [this.#node, this.#stopped, () => this.#listJournals()]
     this.past = new Past({ node, database: this.#database, listJournals, keptFrom: this.#keptFrom, signal })
     this.exchange = new Exchange(node, this.past, signal)
     if (copies !== 'none') await this.#startCopies(copies)
-    await Promise.all([this.#noteOwner(), this.past.start(), this.exchange.start()])
+    await Promise.all([this.#noteOwner(), this.past.start()])
     this.#outside.start()
     if (this.#node.network.isLarge) this.#meetInLargeMesh()
     else this.#node.network.events.on('large', () => this.#meetInLargeMesh())
@@ -193,7 +187,6 @@ export class RunningJournal {
       await this.#meeting
       await this.#outside.stop()
       await this.#copies?.stop()
-      await this.#protocol.stop()
       await (this.exchange as Exchange | undefined)?.stop()
       await this.#leaving
       // The API reports its last calls one turn of the event loop after it has answered them.
@@ -327,7 +320,7 @@ export class RunningJournal {
     const peer = network.libp2p.getPeers().find((one) => one.toString() === peerId)
     if (peer === undefined || this.#copies?.copyOf(peerId) !== undefined || !isOfCell(membership, peer, MEMBERS))
       return undefined
-    return openRemote(network.libp2p, peer, AbortSignal.timeout(REMOTE_MS))
+    return openRemote(this.#node, peer, AbortSignal.timeout(REMOTE_MS))
   }
 
   listFollowed(): WitnessRow[] {
@@ -407,7 +400,7 @@ export class RunningJournal {
     this.#copies = new JournalCopies({
       scheduler: this.#node.scheduler,
       now: this.#node.clock.now,
-      libp2p: network.libp2p,
+      network,
       meshId: membership.meshId,
       origin: originOf(membership.meshId, membership.self.peerId),
       sign: (message) => privateKey.sign(message),
@@ -433,22 +426,27 @@ export class RunningJournal {
     return this.#node.membership.member(peerId)?.name || peerId
   }
 
-  async #answer(request: JournalRequest, peer: PeerId): Promise<JournalAnswer> {
-    const { membership } = this.#node
-    const mayRead = membership.member(peer)?.role === 'witness' || isOfCell(membership, peer, MEMBERS)
-    if (request.type === 'head') return headAnswer(this.#journal, request.size, mayRead ? request.from : undefined)
-    if (request.type === 'entries') {
-      if (!mayRead)
+  servePeers(): Handler[] {
+    const { cell } = this.#node.membership.self
+    const mayRead = (peer: Member): boolean => peer.role === 'witness' || peer.cell === cell
+    return [
+      servePeer(readHead, ({ params: { size, from } }, peer) =>
+        headAnswer(this.#journal, size, mayRead(peer) ? from : undefined),
+      ),
+      servePeer(readEntries, ({ params: { from, count } }, peer) => {
+        if (mayRead(peer)) return readOrHashes(this.#journal.store, from, count)
         throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses and members of the cell read the journal')
-      return { type: 'entries', ...(await readOrHashes(this.#journal.store, request.from, request.count)) }
-    }
-    // The checkpoint carries this node's own signature, so any peer may deliver it.
-    if (request.type === 'known') await this.#compare(request.checkpoint)
-    else if (membership.member(peer)?.role === 'witness') {
-      await this.#cosignatures.add(peer.toString(), request)
-      this.#visits?.signedBy(peer.toString())
-    } else throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses of the mesh sign a journal')
-    return { type: 'taken' }
+      }),
+      // The checkpoint carries this node's own signature, so any peer may deliver it.
+      servePeer(showKnownHead, ({ params }) => this.#compare(params.checkpoint).then(() => null)),
+      servePeer(addCosignature, async ({ params }, { peerId, role }) => {
+        if (role !== 'witness') throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses of the mesh sign a journal')
+        await this.#cosignatures.add(peerId, params)
+        this.#visits?.signedBy(peerId)
+        return null
+      }),
+      ...serveStretches(() => this.exchange),
+    ]
   }
 
   /** If this node signed a head that it no longer knows, the node was restored from an older copy. */

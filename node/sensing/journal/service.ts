@@ -46,7 +46,6 @@ async function readStatus(running: RunningJournal): Promise<JournalHead> {
 /** The journal on this node, and the answers to questions about it. */
 export function create(node: NodeContext, config: JournalConfig): RunningFeature<Journals> {
   const running = new RunningJournal(node, config)
-  const copies = COPIES[node.membership.self.role]
   const observer = new Observer(node, running, 1000 * config.observe_s)
   const held = new HeldJournals(node.membership, running)
   const storeOf = async (peer: string | undefined): Promise<JournalStore> => (await held.of(peer)).store
@@ -55,6 +54,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
     provides: provide(node, running),
     start: () => running.start((headAtStop) => observer.open(headAtStop)),
     stop: () => running.stop(),
+    handlers: running.servePeers(),
     tasks: listTasks(observer),
     checks: () => [...running.checks(), ...observer.checks()],
     answers: {
@@ -101,7 +101,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
         const [peer = '', ...path] = rest.split('/')
         return readResource(await held.of(peer), path.join('/'))
       }),
-      ...(copies === 'none' ? [] : [serve(route.listWitnessed, () => running.witnessed())]),
+      ...(COPIES[node.membership.self.role] === 'none' ? [] : [serve(route.listWitnessed, () => running.witnessed())]),
     ],
   }
 }

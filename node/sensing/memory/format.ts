@@ -4,7 +4,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { z } from 'zod'
-import { STRETCH_ANSWERS, STRETCH_ENTRIES, stretchData, stretchLabel } from '../../../protocols/journal/stretches.ts'
+import { stretchCodec, STRETCH_ENTRIES, stretchData, stretchLabel } from '../../../protocols/journal/stretches.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { codeOf, orUndefined } from '../../../protocols/shared/errors.ts'
@@ -59,7 +59,7 @@ export const blockCodec = defineCodec('memory', BLOCK_BYTES, z.discriminatedUnio
 export const phasesCodec = defineCodec('phases', BLOCK_BYTES, z.array(phase).max(STRETCH_ENTRIES))
 const restCodec = defineCodec(
   'private entries',
-  STRETCH_ANSWERS.read.maxBytes,
+  stretchCodec.maxBytes,
   z.object({
     entries: z.array(stretchData.shape.entries.element.nullable()).max(STRETCH_ENTRIES),
     hashes: stretchData.shape.hashes,

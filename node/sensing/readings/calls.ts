@@ -1,18 +1,18 @@
-import type { PeerId, Stream } from '@libp2p/interface'
-import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
-import type { Answers, Op, ReadingsRequest, RequestOf } from '../../../protocols/readings/index.ts'
-import { callPeer } from '../../../protocols/shared/call.ts'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import type { PeerId } from '@libp2p/interface'
+import type { Member } from '../../../protocols/admission/index.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { askCell, reachFeature, type AskRules } from '../../mesh/membership/index.ts'
+import { callNode } from '../../mesh/calls/index.ts'
+import { askCell, type AskRules } from '../../mesh/membership/index.ts'
+import { ROUTES, type Answers, type Op, type RequestOf } from './peer-routes.ts'
 
 const ASKING: AskRules = { final: /^E_(READINGS_(INVALID|CHANGED|FULL)|FORBIDDEN|NOT_KEPT)$/ }
 const OPEN_TIMEOUT_MS = 5000
 const HURRIED_OPEN_MS = 2000
 const PROBE_PAUSE_MS = 1000
 
-export type Answerer = (request: ReadingsRequest, peerId: string, signal: AbortSignal) => Promise<Answers[Op]>
+export type Answerer = (request: RequestOf<Op>, asker: Member, signal: AbortSignal) => Promise<Answers[Op]>
 
 /** Sends requests to sites and cells. This node answers its own requests directly. */
 export class Calls {
@@ -29,20 +29,19 @@ export class Calls {
     request: RequestOf<Of> & { op: Of },
     signal: AbortSignal,
   ): Promise<Answers[Of]> {
-    const { membership } = this.#node
-    const peerId = peer.toString()
-    if (peerId === membership.self.peerId) return (await this.#answer(request, peerId, signal)) as Answers[Of]
-    const name = membership.member(peer)?.name ?? peerId
-    const stream = await this.reach(peer, signal)
-    const bytes = await callPeer(async () => stream, READINGS, request, { signal, maxBytes: answerCodec.maxBytes })
-    const answer = answerCodec.decode(bytes)[request.op]
-    if (answer === undefined) throw new CodedError(READINGS.brokenCode, `${name} answered another request`)
-    return answer as Answers[Of]
+    const { self } = this.#node.membership
+    const asked = request as RequestOf<Op>
+    const answer = `${peer}` === self.peerId ? this.#answer(asked, self, signal) : this.call(peer, asked, signal)
+    return answer as Promise<Answers[Of]>
   }
 
-  protected reach(peer: PeerId, signal: AbortSignal, openTimeoutMs = OPEN_TIMEOUT_MS): Promise<Stream> {
-    const protocol = { id: READINGS.id, topic: 'backlog', openTimeoutMs, lacks: 'cannot keep readings' }
-    return reachFeature(this.#node, peer, protocol, signal)
+  protected call(
+    peer: PeerId,
+    { op, ...params }: RequestOf<Op>,
+    signal: AbortSignal,
+    openMs = OPEN_TIMEOUT_MS,
+  ): Promise<unknown> {
+    return callNode(this.#node, peer, ROUTES[op], params, { signal, openMs })
   }
 
   async cell<Of extends Op>(
@@ -73,12 +72,12 @@ export class HurriedCalls extends Calls {
     this.#stopped = stopped
   }
 
-  protected override async reach(peer: PeerId, signal: AbortSignal): Promise<Stream> {
+  protected override async call(peer: PeerId, request: RequestOf<Op>, signal: AbortSignal): Promise<unknown> {
     const [known, connections] = [this.#silent.get(`${peer}`), this.#listConnections(peer)]
     try {
       if (known !== undefined && connections.every((id) => known.connections.includes(id))) throw known.error
       this.#silent.delete(`${peer}`)
-      return await super.reach(peer, signal, HURRIED_OPEN_MS)
+      return await super.call(peer, request, signal, HURRIED_OPEN_MS)
     } catch (error) {
       if (signal.aborted || codeOf(error) !== 'E_PEER_UNREACHABLE') throw error
       this.#silent.set(`${peer}`, { error, connections })

@@ -10,6 +10,7 @@ export const readings = defineFeature<Readings>({
   roles: ['full', 'light'],
   subcommands: { signal: () => import('./cli.ts') },
   routes: () => import('./read-routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),
   errors: ERRORS,
@@ -36,7 +37,6 @@ export const readings = defineFeature<Readings>({
   limits: {
     // A member fetches whole segments, so it cannot be limited to some series.
     actions: { 'readings.read': { takesPrefix: true, onlyForTokens: /\// }, 'signal.keep': { takesPrefix: true } },
-    streams: { '/kairos/readings/1.0.0': { from: ['readings.read', 'signal.keep'], to: ['signal.keep'] } },
   },
   comparePast: async (...given) => (await import('./past/cli.ts')).askPast(...given),
 })

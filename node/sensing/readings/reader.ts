@@ -1,4 +1,4 @@
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, isCase, messageOf } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { knownCells } from '../../mesh/membership/index.ts'
@@ -223,7 +223,8 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     } catch (error) {
       signal.throwIfAborted()
       this.#node.log.forComponent('kairos:readings').debug('a site did not answer', { site, reason: messageOf(error) })
-      return { code: codeOf(error) }
+      // A site that has begun to answer is not away, and may have readings.
+      return { code: isCase(error, 'broken-off') ? 'E_TIMEOUT' : codeOf(error) }
     }
   }
 }

@@ -1,15 +1,15 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
-import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
-import { serveCalls } from '../../../protocols/shared/call.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { Handler } from '../../base/http/serve.ts'
 import { checkStored } from '../../files/pins/index.ts'
 import { Calls, HurriedCalls, type Answerer } from './calls.ts'
 import { keysOfSite } from './cell/allowance.ts'
@@ -22,6 +22,7 @@ import type { ReadingsConfig } from './config.ts'
 import { NO_READINGS, toBytes } from './format/columns.ts'
 import { NO_TABLE, PLAIN, tableToBytes } from './format/table.ts'
 import { findingsOf } from './health.ts'
+import { ROUTES } from './peer-routes.ts'
 import { createReading } from './read-handlers.ts'
 import { Reader } from './reader.ts'
 import { Site } from './site/site.ts'
@@ -47,8 +48,8 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   const allowanceOf = ({ role }: Member): number | null => (role === 'full' ? null : config.allowance_bytes)
   const ports = { node, reader, allowanceOf, stopped: stopping.signal }
   const server = cellState && new CellServer(ports, cellState)
-  const answer = answererOf(node, site, server)
-  const hurried = new Reader(node, new HurriedCalls(node, answererOf(node, site, server, true), stopping.signal))
+  const answer = answererOf(site, server)
+  const hurried = new Reader(node, new HurriedCalls(node, answererOf(site, server, true), stopping.signal))
   const provides = { ...serviceOf(ports, site, calls), hurried }
   function onConnect({ detail: peer }: CustomEvent<PeerId>): void {
     // From now on this site could know of an erasure.
@@ -59,21 +60,14 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   return {
     provides,
     ...reading,
-    handlers: [...reading.handlers, ...amendingHandlers(ports, () => amenderOf(server))],
+    handlers: [...reading.handlers, ...amendingHandlers(ports, () => amenderOf(server)), ...servePeers(answer)],
     async start() {
       await site.start()
       network.libp2p.addEventListener('peer:connect', onConnect)
-      await serveCalls(
-        network.libp2p,
-        READINGS,
-        async (request, peer, signal) => answerCodec.encode({ [request.op]: await answer(request, `${peer}`, signal) }),
-        stopping.signal,
-      )
     },
     async stop() {
       stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
       network.libp2p.removeEventListener('peer:connect', onConnect)
-      await network.libp2p.unhandle(READINGS.id)
       await site.stop()
     },
     answers: {
@@ -131,15 +125,14 @@ function serviceOf(ports: CellPorts, site: Site, calls: Calls): Omit<Readings, '
   }
 }
 
-function answererOf(
-  { membership }: NodeContext,
-  site: Site,
-  server: CellServer | undefined,
-  isHurried = false,
-): Answerer {
-  return async (request, peerId, signal) => {
-    const asker = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
-    if (asker === undefined) throw new CodedError('E_FORBIDDEN', 'only members can ask for readings')
+function servePeers(answer: Answerer): Handler[] {
+  return Object.entries(ROUTES).map(([op, route]) =>
+    servePeer(route, ({ params, signal }, peer) => answer({ op, ...params } as never, peer, signal)),
+  )
+}
+
+function answererOf(site: Site, server: CellServer | undefined, isHurried = false): Answerer {
+  return async (request, asker, signal) => {
     if (request.op === 'open' || request.op === 'open-series' || request.op === 'hand-in') {
       requireRight(asker.allow, ['readings.read'], request.signal)
       const kept = site.signals.get(request.signal)

@@ -44,7 +44,6 @@ export const ERRORS: ErrorTable = {
   E_KV_LEASE_EXISTS: refused('A lease with this id already exists.'),
   E_KV_LEASE_FOREIGN: denied('The lease belongs to another subject.'),
   E_KV_SLOW: failed('The watcher fell more than 4 MiB behind and was cut off.', 503),
-  E_KV_BROKEN: unreachable('The answer of the full node was interrupted.'),
   E_KV_UNPROVEN: unhealthy('No member of the other cell could prove the key.'),
   E_KV_FILE: invalid('The file is not a whole export of keys.'),
   E_KV_ETCD: unreachable('etcd cannot be reached, or has refused a request.'),

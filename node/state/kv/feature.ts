@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { KeyService } from './types.ts'
 
@@ -26,6 +25,7 @@ export const kv = defineFeature<KeyService>({
   errors: ERRORS,
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
   queries: {
     kv: {
@@ -40,6 +40,5 @@ export const kv = defineFeature<KeyService>({
   onDemand: { paths: ['/api/v1/kv/'], maps: ['kv'] },
   limits: {
     actions: { 'kv.read': { takesPrefix: true }, 'kv.write': { takesPrefix: true } },
-    streams: { '/kairos/kv/1.0.0': served(['kv.read', 'kv.write']) },
   },
 })

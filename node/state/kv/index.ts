@@ -1,4 +1,3 @@
 // What other features may import from this one.
 export { kv } from './feature.ts'
 export type { KeyService, LeaseState, Watch, WatchEvent, WatchRequest, WatchResponse } from './types.ts'
-export { fullNodesOf } from './peers.ts'

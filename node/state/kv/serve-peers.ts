@@ -1,8 +1,7 @@
 import * as dagCbor from '@ipld/dag-cbor'
-import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
 import { MAX_ADVANCED_REVISION, MAX_KEY_BYTES, parseRequest } from '../../../consensus/kv/index.ts'
-import { serveKeys, type KvRequest } from '../../../protocols/kv/index.ts'
+import type { Member } from '../../../protocols/admission/index.ts'
 import { decodeBounded } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
@@ -10,9 +9,12 @@ import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { names } from '../../files/names/index.ts'
-import { usesCell } from '../../mesh/membership/index.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import type { Call as RouteCall, Handler } from '../../base/http/serve.ts'
 import { isOperation } from './check.ts'
 import type { LocalStore } from './local-store.ts'
+import { proveKey, readKeys, writeKeys } from './peer-routes.ts'
 import { needsOf, READ, resourceOf, WRITE } from './rights.ts'
 import { prove } from './shared-keys.ts'
 import type { Call } from './types.ts'
@@ -24,7 +26,6 @@ const flag = z.boolean().optional()
 
 /** The calls that are no requests of the state machine. */
 const otherCall = z.discriminatedUnion('type', [
-  z.strictObject({ type: z.literal('prove'), key, root: bytes(36) }),
   z.strictObject({ type: z.literal('timeToLive'), id: z.string().max(16), keys: z.boolean() }),
   z.strictObject({ type: z.literal('advance'), revision: z.int().min(1).max(MAX_ADVANCED_REVISION) }),
   z.strictObject({ type: z.literal('leases') }),
@@ -44,7 +45,7 @@ const otherCall = z.discriminatedUnion('type', [
 
 /** A limited member needs the same rights for a call as a token does (guard.ts). */
 function authorize(limit: Limit, call: Call | z.output<typeof otherCall>): void {
-  if (call.type === 'watch' || call.type === 'prove') return requireRight(limit, [READ], resourceOf(call))
+  if (call.type === 'watch') return requireRight(limit, [READ], resourceOf(call))
   if (call.type === 'compact' || call.type === 'advance') return requireRight(limit, [WRITE], ALL_RESOURCES)
   if (call.type === 'status' || call.type === 'leases' || call.type === 'timeToLive') return requireRight(limit, [READ])
   if (!isOperation(call)) return requireRight(limit, [WRITE])
@@ -52,21 +53,16 @@ function authorize(limit: Limit, call: Call | z.output<typeof otherCall>): void 
 }
 
 /** Serves the light nodes of the cell, and proves shared keys to everybody. */
-export function servePeers(node: NodeContext, store: LocalStore, signal: AbortSignal): Promise<void> {
+export function servePeers(node: NodeContext, store: LocalStore): Handler[] {
   async function* answer(
-    { body, subject }: KvRequest,
-    isOfCell: boolean,
-    ended: AbortSignal,
-    peer: PeerId,
+    { params: { body, subject }, signal }: RouteCall<ParamsOf<typeof readKeys>>,
+    { peerId: peer, allow: limit }: Member,
   ): AsyncGenerator<Uint8Array> {
     const decoded = decodeBounded('kv call', body)
     const call = otherCall.safeParse(decoded).data ?? parseRequest(decoded).data
     if (call === undefined || call.type === 'sweep' || call.type === 'checkpoint')
       throw new CodedError('E_INVALID_INPUT', 'the request is not valid')
-    const limit = node.membership.limitOf(peer)
     if (limit !== undefined) authorize(limit, call)
-    if (call.type === 'prove') return yield dagCbor.encode(await prove(store.view, call, node.use(names).proveEntry))
-    if (!isOfCell) throw new CodedError('E_FORBIDDEN', 'only the nodes of a cell may use its keys')
     // A call without a subject may use every lease, and so delete any key that has one.
     const owner = limit === undefined ? subject : `node:${peer}/${subject ?? ''}`.slice(0, MAX_SUBJECT_CHARS)
     if (call.type === 'timeToLive') {
@@ -75,7 +71,14 @@ export function servePeers(node: NodeContext, store: LocalStore, signal: AbortSi
       return yield dagCbor.encode({ ...lease, keys })
     }
     if (call.type !== 'watch') return yield dagCbor.encode(await store.call(call, owner))
-    for await (const response of store.watch(call, ended).responses) yield dagCbor.encode(response)
+    for await (const response of store.watch(call, signal).responses) yield dagCbor.encode(response)
   }
-  return serveKeys({ libp2p: node.network.libp2p, isOfCell: (peer) => usesCell(node, peer), answer, signal })
+  return [
+    servePeer(readKeys, answer),
+    servePeer(writeKeys, answer),
+    servePeer(proveKey, ({ params }, { allow }) => {
+      requireRight(allow, [READ], resourceOf(params))
+      return prove(store.view, params, node.use(names).proveEntry)
+    }),
+  ]
 }

@@ -1,4 +1,3 @@
-import { KV_PROTOCOL } from '../../../protocols/kv/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -29,15 +28,14 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
   measure(node, local)
   return {
     ...common,
+    handlers: [...common.handlers, ...servePeers(node, local)],
     async start() {
       await disk.start()
       local.start()
-      await servePeers(node, local, stopping.signal)
     },
     async stop() {
       local.stop()
       abort()
-      await node.network.libp2p.unhandle(KV_PROTOCOL)
     },
     tasks: [
       {

@@ -1,27 +1,24 @@
 import { hash } from 'node:crypto'
-import { z } from 'zod'
 import * as kv from '../../../consensus/kv/index.ts'
-import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
-import { askKeys } from '../../../protocols/kv/index.ts'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { decodeBounded, defineCodec } from '../../../protocols/shared/codec.ts'
+import { entryIn } from '../../../consensus/light/state-entry.ts'
+import { decodeBounded } from '../../../protocols/shared/codec.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { bytes } from '../../../protocols/shared/fields.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
-import type { PeerNode } from '../../mesh/membership/index.ts'
-import { checkRange, encodeRequest, kvError } from './check.ts'
-import { fullNodesOf, openKeyStream } from './peers.ts'
+import type { DocumentOf } from '../../base/http/route.ts'
+import { callNode } from '../../mesh/calls/index.ts'
+import { fullNodesOf, type PeerNode } from '../../mesh/membership/index.ts'
+import { checkRange, kvError } from './check.ts'
+import { proveKey } from './peer-routes.ts'
 import { Responder } from './responses.ts'
 
-const MAX_PROOF_BYTES = 6_291_456
-const TIMEOUT_MS = 10_000
+const MAX_ASKED = 4
 
-const proofSchema = z.strictObject({
-  path: z.array(bytes(1, MAX_PROOF_BYTES)).max(MAX_PATH),
-  value: bytes(0, kv.MAX_VALUE_BYTES),
-})
-type Proof = z.infer<typeof proofSchema>
-const proofCodec = defineCodec('proof of a key', MAX_PROOF_BYTES, proofSchema)
+/**
+ * `path` has the blocks from the root to the entry `feature/kv-shared/NAME`, where NAME is the SHA-256 of the key in base64url.
+ * The entry lists the value's SHA-256, the create revision, the mod revision and the version. A path that ends without
+ * the entry proves that the key did not exist.
+ */
+type Proof = DocumentOf<typeof proveKey>
 
 interface Question {
   key: Uint8Array
@@ -76,14 +73,10 @@ export async function readShared(node: PeerNode, cell: string, key: Uint8Array, 
     })
   const root = operator.attested?.root
   let why = 'it has not attested its state yet'
-  for (const peer of root === undefined ? [] : fullNodesOf(node, cell)) {
+  for (const peer of root === undefined ? [] : fullNodesOf(node, cell).slice(0, MAX_ASKED)) {
     try {
       const question = { key, root: root! }
-      const body = encodeRequest({ type: 'prove', ...question })
-      const options = { signal: anySignal([ended, AbortSignal.timeout(TIMEOUT_MS)]), maxBytes: MAX_PROOF_BYTES }
-      for await (const message of askKeys((signal) => openKeyStream(node, peer, signal), { body }, options))
-        return verify(question, proofCodec.decode(message))
-      why = 'a member gave no answer'
+      return verify(question, await callNode(node, peer, proveKey, question, { signal: ended, openMs: 5000 }))
     } catch (error) {
       ended.throwIfAborted()
       why = messageOf(error)

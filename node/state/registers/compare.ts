@@ -1,8 +1,11 @@
-import { MAX_ASKED, MAX_LISTED_IDS, TREE_DEPTH } from '../../../protocols/registers/index.ts'
-import type { ReplicaAnswer, ReplicaRequest } from '../../../protocols/registers/index.ts'
+import { MAX_ASKED, MAX_LISTED_IDS, MAX_SPACES, TREE_DEPTH } from '../../../protocols/registers/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { ParamsOf, Route, RowOf } from '../../base/http/route.ts'
+import type { Handler } from '../../base/http/serve.ts'
 import { decodeEntry, fromHex, toHex, type Entry } from './entry.ts'
 import { DIGITS } from './hash-tree.ts'
+import { compareSpace, fetchEntries, listSpaces } from './peer-routes.ts'
 import type { Space, Spaces } from './spaces.ts'
 
 /** A node of the tree with no more ids than this is answered with its ids. */
@@ -10,43 +13,44 @@ const FEW_IDS = 128
 /** Fetched entries are merged whenever this much has arrived. */
 const BATCH_BYTES = 1_048_576
 
-export type Ask = (request: ReplicaRequest) => AsyncIterable<ReplicaAnswer> | Iterable<ReplicaAnswer>
+export type Ask = <R extends Route>(route: R, params: ParamsOf<R>) => AsyncIterable<RowOf<R>>
 type Compared = Pick<Space, 'id' | 'replica'>
 
-export function* answersTo(spaces: Pick<Spaces, 'all' | 'byId'>, request: ReplicaRequest): Iterable<ReplicaAnswer> {
-  if (request.type === 'spaces') {
-    for (const { name, writers, replica } of spaces.all())
-      yield { type: 'space', definition: { name, writers }, digest: fromHex(replica.tree.digest('')) }
-    return
-  }
-  const space = spaces.byId(toHex(request.space))
-  if (space === undefined) return
-  const { replica, archive } = space
-  if (request.type === 'fetch') {
-    for (const id of request.ids) {
-      const entry = replica.entry(toHex(id))?.bytes ?? archive.read(toHex(id))
-      if (entry !== undefined) yield { type: 'entry', entry }
-    }
-    return
-  }
-  const { tree } = replica
-  for (const prefix of request.prefixes) {
-    if (prefix.length === TREE_DEPTH || tree.count(prefix) <= FEW_IDS)
-      yield { type: 'ids', ids: tree.ids(prefix).slice(0, MAX_LISTED_IDS).map(fromHex) }
-    else yield { type: 'digests', digests: DIGITS.map((digit) => fromHex(tree.digest(prefix + digit))) }
-  }
+/** A replica gives no rows for a space that it does not hold. */
+export function serveReplicas(spaces: Pick<Spaces, 'all' | 'byId'>): Handler[] {
+  return [
+    servePeer(listSpaces, async function* () {
+      for (const { name, writers, replica } of spaces.all())
+        yield { definition: { name, writers }, digest: fromHex(replica.tree.digest('')) }
+    }),
+    servePeer(fetchEntries, async function* ({ params }) {
+      const space = spaces.byId(toHex(params.space))
+      for (const id of params.ids.map(toHex)) {
+        const entry = space?.replica.entry(id)?.bytes ?? space?.archive.read(id)
+        if (entry !== undefined) yield entry
+      }
+    }),
+    servePeer(compareSpace, async function* ({ params }) {
+      const tree = spaces.byId(toHex(params.space))?.replica.tree
+      if (tree === undefined) return
+      for (const prefix of params.prefixes) {
+        if (prefix.length === TREE_DEPTH || tree.count(prefix) <= FEW_IDS)
+          yield { ids: tree.ids(prefix).slice(0, MAX_LISTED_IDS).map(fromHex) }
+        else yield { digests: DIGITS.map((digit) => fromHex(tree.digest(prefix + digit))) }
+      }
+    }),
+  ]
 }
 
-export async function allAnswers(ask: Ask, request: ReplicaRequest): Promise<ReplicaAnswer[]> {
-  const answers = []
-  for await (const answer of ask(request)) answers.push(answer)
-  return answers
+export async function spacesOf(ask: Ask): Promise<RowOf<typeof listSpaces>[]> {
+  const rows = []
+  for await (const row of ask(listSpaces, {})) if (rows.push(row) > MAX_SPACES) throw unexpected()
+  return rows
 }
 
-/** A replica answers no comparison for a space that it does not hold. */
 export async function holds(spaceId: string, ask: Ask): Promise<boolean> {
-  const answers = await allAnswers(ask, { type: 'compare', space: fromHex(spaceId), prefixes: ['000'] })
-  return answers.length > 0
+  for await (const _ of ask(compareSpace, { space: fromHex(spaceId), prefixes: ['000'] })) return true
+  return false
 }
 
 /**
@@ -60,13 +64,13 @@ export async function* missingEntries(space: Compared, ask: Ask): AsyncIterable<
   while (prefixes.length > 0) {
     const asked = prefixes.splice(0, MAX_ASKED)
     const ids: string[] = []
-    for await (const answer of ask({ type: 'compare', space: fromHex(space.id), prefixes: [...asked] })) {
+    for await (const answer of ask(compareSpace, { space: fromHex(space.id), prefixes: [...asked] })) {
       const prefix = asked.shift()
-      if (prefix !== undefined && answer.type === 'ids') {
+      if (prefix !== undefined && 'ids' in answer) {
         // The rest of an unusually long list is fetched by the next comparison.
         const lacking = answer.ids.map(toHex).filter((id) => !replica.tree.has(id))
         ids.push(...lacking.slice(0, MAX_ASKED))
-      } else if (prefix !== undefined && answer.type === 'digests' && prefix.length < TREE_DEPTH) {
+      } else if (prefix !== undefined && 'digests' in answer && prefix.length < TREE_DEPTH) {
         for (const [at, digest] of answer.digests.map(toHex).entries())
           if (digest !== '' && digest !== replica.tree.digest(prefix + DIGITS[at])) prefixes.push(prefix + DIGITS[at])
       } else throw unexpected()
@@ -81,9 +85,9 @@ async function* fetched({ id, replica }: Compared, ids: readonly string[], ask: 
   if (wanted.size === 0) return
   let batch: Entry[] = []
   let bytes = 0
-  for await (const answer of ask({ type: 'fetch', space: fromHex(id), ids: [...wanted].map(fromHex) })) {
-    const entry = answer.type === 'entry' ? decodeEntry(answer.entry) : undefined
-    if (entry?.space !== id || !wanted.delete(entry.id)) throw unexpected()
+  for await (const answer of ask(fetchEntries, { space: fromHex(id), ids: [...wanted].map(fromHex) })) {
+    const entry = decodeEntry(answer)
+    if (entry.space !== id || !wanted.delete(entry.id)) throw unexpected()
     batch.push(entry)
     bytes += entry.bytes.length
     if (bytes < BATCH_BYTES) continue

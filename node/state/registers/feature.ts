@@ -17,6 +17,7 @@ export const registers = defineFeature({
   events: ['register'],
   eventRights: { register: { action: 'reg.read' } },
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   gossip: (meshId) => [registersTopic(meshId)],
   service: () => import('./service.ts'),
   onDemand: {
@@ -26,10 +27,6 @@ export const registers = defineFeature({
   },
   limits: {
     actions: { 'reg.read': { allowedBy: ['reg.read', 'reg.write'] }, 'reg.write': {} },
-    streams: {
-      // A node that pulls from a replica takes over its writes.
-      '/kairos/registers/1.0.0': { from: ['reg.read', 'reg.write'], to: ['reg.write'] },
-    },
     gossip: { '/kairos/registers/1/': { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] } },
   },
 })

@@ -1,22 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
-import {
-  askReplica,
-  gossipCodec,
-  MAX_ASKED,
-  REGISTERS_PROTOCOL,
-  serveReplica,
-  type SpaceDefinition,
-} from '../../../protocols/registers/index.ts'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
+import { gossipCodec, MAX_ASKED, type SpaceDefinition } from '../../../protocols/registers/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { streamNode } from '../../mesh/calls/index.ts'
 import { createAuthorLookup, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../mesh/network/index.ts'
-import { allAnswers, answersTo, holds, missingEntries, type Ask } from './compare.ts'
+import { holds, missingEntries, spacesOf, type Ask } from './compare.ts'
 import { decodeEntry, peerOfWriter, toHex, type Entry } from './entry.ts'
 import { registersTopic } from './feature.ts'
 import { Intake } from './intake.ts'
@@ -24,7 +17,6 @@ import { mayRemove, REMOVALS_ID } from './removals.ts'
 import type { Space, Spaces } from './spaces.ts'
 
 const PEERS_PER_ROUND = 3
-const PULL_MS = 120_000
 /** The pause between two frames of gossip, and between two pulls from one peer. */
 const PAUSE_MS = 50
 const FRAME_BYTES = 100_000
@@ -89,13 +81,8 @@ export class Replication {
     }
   }
 
-  async start(): Promise<void> {
-    const { network, membership, judge } = this.#node
-    await serveReplica(network.libp2p, {
-      isMember: (peer) => membership.member(peer) !== undefined,
-      answer: (request) => answersTo(this.#spaces, request),
-      judge,
-    })
+  start(): void {
+    const { network } = this.#node
     network.pubsub.addEventListener(
       'subscription-change',
       ({ detail: { peerId, subscriptions } }) => {
@@ -109,7 +96,6 @@ export class Replication {
   async stop(): Promise<void> {
     this.#stopped.abort()
     await this.#lookup.stop()
-    await this.#node.network.libp2p.unhandle(REGISTERS_PROTOCOL)
     await Promise.all(this.#work)
   }
 
@@ -194,18 +180,16 @@ export class Replication {
   }
 
   async #pullOnce(peer: PeerId): Promise<void> {
-    const { network, membership } = this.#node
-    const from = membership.member(peer)?.cell
+    const from = this.#node.membership.member(peer)?.cell
     if (from === undefined) return
-    const signal = anySignal([this.#stopped.signal, AbortSignal.timeout(PULL_MS)])
-    const ask: Ask = (request) => askReplica(network.libp2p, peer, request, signal)
+    const { signal } = this.#stopped
+    const ask: Ask = (route, params) => streamNode(this.#node, peer, route, params as never, { signal }) as never
     const known = this.#spaces.all().length
     let kept = 0
     try {
-      const [answers, removed] = await Promise.all([allAnswers(ask, { type: 'spaces' }), this.#pullRemovals(peer, ask)])
+      const [answers, removed] = await Promise.all([spacesOf(ask), this.#pullRemovals(peer, ask)])
       kept += removed
       for (const answer of answers) {
-        if (answer.type !== 'space') continue
         const space = await this.#spaceFor(answer.definition, from, ask)
         if (space === undefined || space.replica.tree.digest('') === toHex(answer.digest)) continue
         for await (const entries of missingEntries(space, ask))

@@ -2,6 +2,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { MetricName } from '../../base/telemetry/metrics.ts'
 import { checksOf } from './checks.ts'
+import { serveReplicas } from './compare.ts'
 import type { Entry } from './entry.ts'
 import { createHandlers } from './handlers.ts'
 import { storedBytes } from './limits.ts'
@@ -46,10 +47,10 @@ export function create(node: NodeContext): RunningFeature {
   return {
     async start() {
       await spaces.load()
-      await replication.start()
+      replication.start()
     },
     stop: () => replication.stop(),
-    handlers: createHandlers({ node, spaces, views, writer, replication }),
+    handlers: [...createHandlers({ node, spaces, views, writer, replication }), ...serveReplicas(spaces)],
     gossip: [replication.gossip],
     tasks: [
       { name: 'compare registers', everyMs: COMPARE_EVERY_MS, run: () => replication.compare() },

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
 import { originOf } from '../../../node/sensing/journal/origin.ts'
+import { networkOf } from '../../helpers/network/callee.ts'
 import { JournalCopies } from '../../../node/sensing/journal/copies.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
 import { createLog } from '../../../node/base/telemetry/log.ts'
@@ -29,7 +30,7 @@ export async function measureWitness(directory: string): Promise<Figure> {
   for (const address of addresses) await libp2p.dial(multiaddr(address))
   const key = await generateKeyPair('Ed25519')
   const witness = new JournalCopies({
-    libp2p,
+    network: networkOf(libp2p),
     meshId: MESH,
     origin: originOf(MESH, libp2p.peerId.toString()),
     isWitness: true,

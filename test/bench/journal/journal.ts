@@ -12,6 +12,7 @@ import { openRemote } from '../../../node/sensing/journal/remote.ts'
 import { JournalStore, ready } from '../../../node/sensing/journal/store.ts'
 import { mulberry32 } from '../../../node/sensing/coherence/ingest/random.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
+import { networkOf } from '../../helpers/network/callee.ts'
 import { showJournal } from '../../helpers/sensing/journal-host.ts'
 import { connect, startLibp2p } from '../../helpers/network/libp2p-pair.ts'
 import { entriesFrom } from '../../unit/sensing/journal/entries.ts'
@@ -127,7 +128,7 @@ async function measureRemote(store: JournalStore): Promise<Figure> {
   const times = []
   for (let i = 0; i < 300; i++) {
     const started = performance.now()
-    const remote = await openRemote(here, there.peerId, AbortSignal.timeout(30_000))
+    const remote = await openRemote({ network: networkOf(here) }, there.peerId, AbortSignal.timeout(30_000))
     await memoryAt(remote, Math.floor((0.01 + 0.99 * random()) * KEPT) * STEP_MS)
     times.push(performance.now() - started)
   }

@@ -4,7 +4,8 @@ import { headAnswer } from '../../../node/sensing/journal/head-answer.ts'
 import { Journal } from '../../../node/sensing/journal/journal.ts'
 import { originOf } from '../../../node/sensing/journal/origin.ts'
 import { JournalStore, readOrHashes, ready } from '../../../node/sensing/journal/store.ts'
-import { createJournalHandler, type JournalRequest } from '../../../protocols/journal/index.ts'
+import * as routes from '../../../node/sensing/journal/peer-routes.ts'
+import { answerRoutes } from '../network/callee.ts'
 import type { TestLibp2p } from '../network/libp2p-pair.ts'
 import { MemorySublevel } from '../storage/memory-sublevel.ts'
 
@@ -28,19 +29,12 @@ export async function journalOf(
 export async function showJournal(
   libp2p: TestLibp2p,
   journal: () => Journal,
-  told: (request: JournalRequest) => void,
+  told: (request: object) => void,
 ): Promise<void> {
-  const handler = createJournalHandler({
-    libp2p,
-    async answer(request) {
-      if (request.type === 'head') return headAnswer(journal(), request.size, request.from)
-      if (request.type === 'entries')
-        return { type: 'entries', ...(await readOrHashes(journal().store, request.from, request.count)) }
-      told(request)
-      return { type: 'taken' }
-    },
-    judge: () => undefined,
-    log: libp2p.logger.forComponent('journal'),
-  })
-  await handler.start()
+  await answerRoutes(libp2p, [
+    [routes.readHead, ({ size, from }) => headAnswer(journal(), size, from)],
+    [routes.readEntries, ({ from, count }) => readOrHashes(journal().store, from, count)],
+    [routes.addCosignature, (params) => (told({ type: 'cosigned', ...params }), null)],
+    [routes.showKnownHead, (params) => (told({ type: 'known', ...params }), null)],
+  ])
 }

@@ -18,7 +18,9 @@ import { createNetwork } from '../../../node/mesh/network/network.ts'
 import { networkConfig } from '../../../node/mesh/network/settings.ts'
 import type { Network } from '../../../node/mesh/network/types.ts'
 import { BLOCKS_PROTOCOL, BlocksClient } from '../../../protocols/blocks/index.ts'
-import { askKeys, KV_PROTOCOL } from '../../../protocols/kv/index.ts'
+import { streamNode } from '../../../node/mesh/calls/index.ts'
+import { writeKeys } from '../../../node/state/kv/peer-routes.ts'
+import { networkOf } from '../../helpers/network/callee.ts'
 import { askPins } from '../../../protocols/pins/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
@@ -163,11 +165,7 @@ describe('limited members in a mesh of two cells', () => {
   it('has full nodes refuse keys and leases outside the limit', async () => {
     const ask = (call: object) =>
       Array.fromAsync(
-        askKeys(
-          () => openStream(probe.libp2p, alpha, KV_PROTOCOL),
-          { body: dagCbor.encode(call) },
-          { signal, maxBytes: 65_536 },
-        ),
+        streamNode({ network: networkOf(probe.libp2p) }, alpha, writeKeys, { body: dagCbor.encode(call) }, { signal }),
       )
     const [key, value] = [Buffer.from('door'), Buffer.from('open')]
     expect(await ask({ type: 'put', key: Buffer.from('hall/probe'), value })).to.have.length(1)
@@ -212,7 +210,7 @@ describe('limited members in a mesh of two cells', () => {
   it('has a rule for every protocol that a full node registers, and resets the streams without a right', async () => {
     const { protocols } = await (probe.libp2p as any).services.identify.identify(probe.libp2p.getConnections(alpha)[0])
     expect(protocols.filter((protocol: string) => streamRule(protocol, meshId) === undefined)).to.deep.equal([])
-    for (const protocol of ['/ipfs/bitswap/1.2.0', '/kairos/journal/1.0.0', '/kairos/raft/1.0.0']) {
+    for (const protocol of ['/ipfs/bitswap/1.2.0', '/kairos/raft/1.0.0']) {
       expect(protocols).to.include(protocol)
       const stream = await openStream(probe.libp2p, alpha, protocol)
       await failureOf(Array.fromAsync(stream))

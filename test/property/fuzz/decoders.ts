@@ -8,9 +8,7 @@ import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocol
 import { directSyncCodecs } from '../../../protocols/direct-sync/index.ts'
 import { foldersCodecs } from '../../../protocols/folders/index.ts'
 import { hostCodecs } from '../../../protocols/host/index.ts'
-import { journalCodecs } from '../../../protocols/journal/index.ts'
 import { jobsCodecs } from '../../../protocols/jobs/index.ts'
-import { kvCodecs } from '../../../protocols/kv/index.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { learnCodecs } from '../../../protocols/learn/index.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
@@ -23,7 +21,6 @@ import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
 import { queryCodecs } from '../../../protocols/query/index.ts'
 import { raftCodecs } from '../../../protocols/raft/index.ts'
 import { reachCodecs } from '../../../protocols/reach/index.ts'
-import { answerCodec as readingsAnswerCodec, READINGS } from '../../../protocols/readings/index.ts'
 import { recoveryCodecs } from '../../../protocols/recovery/index.ts'
 import { othersCodec, PHASES, signalsCodec } from '../../../protocols/signals/index.ts'
 import { registersCodecs } from '../../../protocols/registers/index.ts'
@@ -34,7 +31,7 @@ import { syncCodecs } from '../../../protocols/sync/index.ts'
 import { frameCodec as topicsCodec } from '../../../protocols/topics/index.ts'
 import { timeCodecs } from '../../../protocols/time/index.ts'
 import { webRtcCodecs } from '../../../protocols/webrtc/index.ts'
-import { STRETCH_ANSWERS, STRETCHES } from '../../../protocols/journal/stretches.ts'
+import { stretchCodec } from '../../../protocols/journal/stretches.ts'
 
 /** Anything that turns a peer's bytes into values, with its size limit. */
 export interface Decoder {
@@ -57,11 +54,8 @@ export const DECODERS: readonly Decoder[] = [
   ...foldersCodecs,
   ...directSyncCodecs,
   ...hostCodecs,
-  ...journalCodecs,
-  STRETCHES.requests,
-  ...Object.values(STRETCH_ANSWERS),
+  stretchCodec,
   ...jobsCodecs,
-  ...kvCodecs,
   laneCodec,
   ...learnCodecs,
   ...linksCodecs,
@@ -73,8 +67,6 @@ export const DECODERS: readonly Decoder[] = [
   ...queryCodecs,
   ...raftCodecs,
   ...reachCodecs,
-  READINGS.requests,
-  readingsAnswerCodec,
   ...recoveryCodecs,
   signalsCodec,
   PHASES.requests,

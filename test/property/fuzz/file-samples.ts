@@ -3,7 +3,6 @@ import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { errorCodec, headCodec } from '../../../protocols/calls/wire.ts'
 import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
-import { answerCodec, READINGS } from '../../../protocols/readings/index.ts'
 
 const cid = 'bafyreih6eqcvgphbctbil7y3ibekfhrbex4ko6ovbjwuofvcy47tnatyxq'
 const id = 'ab'.repeat(32)
@@ -18,12 +17,6 @@ const change = { vector: { [id.slice(0, 16)]: 1 }, content }
 
 /** One valid frame of each decoder of folders, hosting, names and readings. */
 export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
-  'request about readings': READINGS.requests.encode({
-    op: 'commit',
-    root: key,
-    segments: [{ bytes: key, isImported: false, isRepeat: false }],
-  }),
-  'answer about readings': answerCodec.encode({ head: { root: cid, nowMs: 1, usedBytes: 2, allowedBytes: null } }),
   'folder request': FOLDERS.requests.encode({ op: 'commit', id, base: null, version: cid, hosts: ['beta'] }),
   'folder answer': folderAnswerCodec.encode({ history: [{ version: cid, at: 1 }] }),
   'direct sync request': DIRECT_SYNC.requests.encode({ op: 'offers', id, list: id, state, after: state.cursor }),

@@ -29,16 +29,11 @@ import {
   requestCodec as blocksRequestCodec,
 } from '../../../protocols/blocks/codec.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
-import {
-  answerCodec as journalAnswerCodec,
-  requestCodec as journalRequestCodec,
-} from '../../../protocols/journal/codec.ts'
-import { STRETCH_ANSWERS, STRETCHES } from '../../../protocols/journal/stretches.ts'
+import { stretchCodec } from '../../../protocols/journal/stretches.ts'
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { INCLUSION } from '../../../protocols/summary/index.ts'
 import { paceCodec } from '../../../protocols/pace/index.ts'
-import { kvCodecs } from '../../../protocols/kv/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
 import { encodeReport, envelopeCodec, type PhaseReport } from '../../../protocols/phase/codec.ts'
@@ -100,7 +95,6 @@ const hello = {
 const body = encodeReport(report)
 
 const STRETCH = { origin: 'mesh/node', name: 'one', from: 0, to: 1 }
-const STRETCH_LABEL = { ...STRETCH, times: [1, 2], root: new Uint8Array(32) }
 
 /** One valid frame of every decoder, by its name: where the mutations start. */
 export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
@@ -120,19 +114,11 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   genesis: genesisCodec.encode(genesis),
   'admission message': messageCodec.encode({ hello }),
   'admission welcome': welcomeCodec.encode({ hello: { ...hello, welcome: { certificate: [certificate], genesis } } }),
-  'stretch request': STRETCHES.requests.encode({ op: 'read', label: STRETCH_LABEL }),
-  'stretch list': STRETCH_ANSWERS.list.encode([{ ...STRETCH_LABEL, isLive: true }]),
-  stretch: STRETCH_ANSWERS.read.encode({
+  stretch: stretchCodec.encode({
     ...STRETCH,
     checkpoint: 'signed',
     entries: [Uint8Array.of(1)],
-    hashes: [STRETCH_LABEL.root],
-  }),
-  'stretches taken': STRETCH_ANSWERS.take.encode({ isDone: true }),
-  'journal request': journalRequestCodec.encode({ type: 'entries', from: 256, count: 100 }),
-  'journal answer': journalAnswerCodec.encode({
-    type: 'entries',
-    entries: [new Uint8Array(40).fill(3), Uint8Array.of(1)],
+    hashes: [new Uint8Array(32)],
   }),
   'models request': modelsCodecs[0].encode({ call: Buffer.from('{"type":"state"}') }),
   'models answer': modelsCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(7), isLast: true }),
@@ -140,8 +126,6 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'agents answer': agentsCodecs[1].encode({ at: 0, result: 'true' }),
   'jobs request': jobsCodecs[0].encode({ type: 'commit', spec: new Uint8Array(20).fill(5), timeLimitSeconds: 60 }),
   'jobs answer': jobsCodecs[1].encode({ type: 'commitment', hash: new Uint8Array(32).fill(6) }),
-  'kv request': kvCodecs[0].encode({ body: new Uint8Array(20).fill(5), subject: 'shop' }),
-  'kv answer': kvCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(6), isLast: true }),
   'copies request': COPIES.requests.encode({ blocks: [new Uint8Array(36).fill(1), new Uint8Array(36).fill(2)] }),
   'copies answer': copiesAnswerCodec.encode({ blocks: ['pinned', 'missing'], sleeps: false }),
   'copies answer of a drained member': drainedAnswerCodec.encode(true),
@@ -247,8 +231,6 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'register entry': registers.entryCodec.encode({ body: new Uint8Array(40), signature: new Uint8Array(64) }),
   'register space': registers.definitionCodec.encode({ name: 'crew', writers: ['alpha', 'beta'] }),
   'register gossip': registers.gossipCodec.encode({ entries: [new Uint8Array(40)], hasMore: true }),
-  'register request': registers.requestCodec.encode({ type: 'compare', space: new Uint8Array(16), prefixes: ['a0'] }),
-  'register answer': registers.answerCodec.encode({ type: 'ids', ids: [new Uint8Array(16)] }),
   'topic messages': topicsCodec.encode([['sensors.kitchen', '21.5']]),
   'reach request': reach.requestCodec.encode({ nonce: new Uint8Array(16), ports: [18_789] }),
   'webrtc description': webrtc.descriptionCodec.encode({

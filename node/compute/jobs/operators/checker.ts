@@ -9,7 +9,7 @@ import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { fullNodesOf } from '../../../state/kv/index.ts'
+import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import { HOST_RUNTIME } from '../../sandbox/index.ts'
 import type { End, Terms } from '../commands.ts'
 import { askPeer, probe } from '../peers.ts'
@@ -93,7 +93,7 @@ export class Checker {
     const fillSeat = async (): Promise<unknown> => {
       for (let cell = cells.pop(); cell !== undefined; cell = cells.pop()) {
         let reason = 'none of its nodes is known'
-        for (const node of fullNodesOf(this.#node, cell).map(String)) {
+        for (const node of fullNodesOf(this.#node, cell).slice(0, 4).map(String)) {
           try {
             return commitments.push({ cell, node, hash: await this.#commit(node, cell, spec, terms, signal) })
           } catch (error) {

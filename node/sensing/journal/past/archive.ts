@@ -1,4 +1,4 @@
-import { MAX_STRETCHES, STRETCH_ANSWERS, stretchLabel } from '../../../../protocols/journal/stretches.ts'
+import { MAX_STRETCHES, stretchCodec, stretchLabel } from '../../../../protocols/journal/stretches.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../../protocols/shared/fields.ts'
@@ -44,7 +44,7 @@ export class Archive {
     ]
     await this.#rows.batch([
       { type: 'put', key: `l/${id}`, value },
-      { type: 'put', key: `s/${id}`, value: STRETCH_ANSWERS.read.encode(stretch.data) },
+      { type: 'put', key: `s/${id}`, value: stretchCodec.encode(stretch.data) },
     ])
     return this.#note(id, value)
   }
@@ -71,7 +71,7 @@ export class Archive {
     const part = createPart(labelCodec.decode(label), async () => {
       const stored = await this.#rows.get(`s/${id}`)
       if (stored === undefined) throw new CodedError('E_JOURNAL_EMPTY', 'these entries have just been pruned')
-      return new Stretch(STRETCH_ANSWERS.read.decode(stored))
+      return new Stretch(stretchCodec.decode(stored))
     })
     this.#parts.set(id, part)
     return part

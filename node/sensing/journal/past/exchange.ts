@@ -1,12 +1,16 @@
 import type { PeerId } from '@libp2p/interface'
-import { STRETCH_ANSWERS, STRETCHES, type StretchRequest } from '../../../../protocols/journal/stretches.ts'
+import { peerIdFromString } from '@libp2p/peer-id'
+import type { StretchData, StretchLabel } from '../../../../protocols/journal/stretches.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { callPeer, serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { isUnsupported, openStream } from '../../../../protocols/shared/open-stream.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { servePeer } from '../../../base/http/peer-route.ts'
+import type { DocumentOf, ParamsOf } from '../../../base/http/route.ts'
+import type { Handler } from '../../../base/http/serve.ts'
+import { callNode } from '../../../mesh/calls/index.ts'
+import { listStretches, readStretch, takeJournals } from '../peer-routes.ts'
 import { isOfCell } from '../../../mesh/membership/index.ts'
 import { createPart, findWriter, overlaps, type Part } from './parts.ts'
 import type { Past } from './past.ts'
@@ -16,12 +20,22 @@ const ASK_MS = 5000
 const MAX_ASKED = 8
 /** These are a million entries, as many as a copy takes at once. */
 const MAX_OF_WRITER = 512
-/** This is shorter than the silence that ends a call. */
 const TAKE_MS = 20_000
 const RETRY_MS = 600_000
 
-type About = Extract<StretchRequest, { op: 'list' }>['about']
-type AnswerTo<R extends StretchRequest> = ReturnType<(typeof STRETCH_ANSWERS)[R['op']]['decode']>
+type About = ParamsOf<typeof listStretches>['about']
+
+export function serveStretches(exchange: () => Exchange): Handler[] {
+  return [
+    servePeer(listStretches, ({ params, signal }, { peerId }) =>
+      exchange().answerList(peerIdFromString(peerId), params.about, signal),
+    ),
+    servePeer(readStretch, ({ params, signal }, { peerId }) =>
+      exchange().answerRead(peerIdFromString(peerId), params.label, signal),
+    ),
+    servePeer(takeJournals, (_call, { peerId }) => exchange().take(peerIdFromString(peerId))),
+  ]
+}
 
 /** Passes stretches between nodes, so that a journal which nobody writes any more outlives the disks that have it. */
 export class Exchange {
@@ -39,12 +53,7 @@ export class Exchange {
     this.#stopped = stopped
   }
 
-  start(): Promise<void> {
-    return serveCalls(this.#node.network.libp2p, STRETCHES, (...call) => this.#answer(...call), this.#stopped)
-  }
-
   async stop(): Promise<void> {
-    await this.#node.network.libp2p.unhandle(STRETCHES.id)
     await Promise.allSettled([this.#past.ready, ...this.#taking.values()])
   }
 
@@ -65,33 +74,28 @@ export class Exchange {
     )
   }
 
-  /** @returns false if the peer keeps no journal */
-  async takeFrom(peer: PeerId, isWanted: (part: Part) => boolean = () => true): Promise<boolean> {
+  async takeFrom(peer: PeerId, isWanted: (part: Part) => boolean = () => true): Promise<void> {
     const parts = await this.#list(peer, null, this.#stopped)
-    if (parts === undefined) return false
     const wanted = parts.filter(isWanted)
     const select = (all: Part[], peerId: string): Part[] => all.filter((part) => findWriter(part) === peerId)
     const room = Math.max(0, MAX_OF_WRITER - select(this.#past.archive.parts, `${peer}`).length)
     // Only a full node may pass on the journals of others, or any amount of its own.
     const few = [...select(wanted, this.#node.membership.self.peerId), ...select(wanted, `${peer}`).slice(0, room)]
     await this.#past.adopt(this.#isFellow(peer) ? wanted : few)
-    return true
   }
 
   /**
    * Has another full node take all that this one has.
    *
-   * @returns false if no connected one keeps a journal
+   * @returns false if none is connected
    * @throws why none of those that could has done so
    */
   async handOver(signal: AbortSignal): Promise<boolean> {
     let failure: unknown
     for (const peer of this.#node.network.libp2p.getPeers().filter((one) => this.#isFellow(one))) {
       try {
-        let answer
-        do answer = await this.#ask(peer, { op: 'take' }, signal)
-        while (answer?.isDone === false)
-        if (answer !== undefined) return true
+        while (!(await callNode(this.#node, peer, takeJournals, {}, { signal }))) continue
+        return true
       } catch (error) {
         failure = error
       }
@@ -126,13 +130,12 @@ export class Exchange {
     return isOfCell(this.#node.membership, peer, ['full'])
   }
 
-  async #list(peer: PeerId, about: About, signal: AbortSignal): Promise<Part[] | undefined> {
+  async #list(peer: PeerId, about: About, signal: AbortSignal): Promise<Part[]> {
     const until = about === null ? signal : anySignal([signal, AbortSignal.timeout(ASK_MS)])
-    return (await this.#ask(peer, { op: 'list', about }, until))?.map((label) =>
+    return (await callNode(this.#node, peer, listStretches, { about }, { signal: until })).map((label) =>
       createPart(label, async () => {
-        const data = await this.#ask(peer, { op: 'read', label }, signal)
-        if (data === undefined || (data.checkpoint === '' && !this.#isFellow(peer)))
-          throw refuseStretch('is not signed')
+        const data = await callNode(this.#node, peer, readStretch, { label }, { signal })
+        if (data.checkpoint === '' && !this.#isFellow(peer)) throw refuseStretch('is not signed')
         // Only a full node is believed about a name.
         const name = this.#isFellow(peer) ? data.name : (this.#node.membership.member(findWriter(data))?.name ?? '')
         return new Stretch({ ...data, name })
@@ -140,41 +143,22 @@ export class Exchange {
     )
   }
 
-  /** @returns undefined if the peer lacks the protocol */
-  async #ask<R extends StretchRequest>(
-    peer: PeerId,
-    request: R,
-    signal: AbortSignal,
-  ): Promise<AnswerTo<R> | undefined> {
-    const { maxBytes, decode } = STRETCH_ANSWERS[request.op]
-    const open = (until: AbortSignal) => openStream(this.#node.network.libp2p, peer, STRETCHES.id, { signal: until })
-    try {
-      return decode(await callPeer(open, STRETCHES, request, { signal, maxBytes })) as AnswerTo<R>
-    } catch (error) {
-      if (isUnsupported(error) || isUnsupported((error as Error).cause)) return undefined
-      throw error
-    }
-  }
-
-  async #answer(request: StretchRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array> {
-    if (request.op === 'take') return STRETCH_ANSWERS.take.encode({ isDone: await this.#take(peer) })
+  answerList(peer: PeerId, about: About, signal: AbortSignal): Promise<DocumentOf<typeof listStretches>> {
     return this.#answering.run(async () => {
       signal.throwIfAborted()
-      if (request.op === 'list') {
-        const offers = []
-        for await (const { origin, name, from, to, times, isLive = false, rootAt } of this.#offer(
-          peer,
-          request.about,
-          signal,
-        ))
-          offers.push({ origin, name, from, to, times, isLive, root: await rootAt(to) })
-        return STRETCH_ANSWERS.list.encode(offers)
-      }
-      const { origin, from, to, times, root } = request.label
+      const offers = []
+      for await (const { origin, name, from, to, times, isLive = false, rootAt } of this.#offer(peer, about, signal))
+        offers.push({ origin, name, from, to, times, isLive, root: await rootAt(to) })
+      return offers
+    })
+  }
+
+  answerRead(peer: PeerId, { origin, from, to, times, root }: StretchLabel, signal: AbortSignal): Promise<StretchData> {
+    return this.#answering.run(async () => {
+      signal.throwIfAborted()
       for await (const part of this.#offer(peer, { peerId: findWriter({ origin }), times }, signal)) {
         if (part.origin !== origin || part.from > from || from >= to || to > part.to) continue
-        if (!Buffer.compare(await part.rootAt(to), root))
-          return STRETCH_ANSWERS.read.encode((await part.load(from, to)).data)
+        if (!Buffer.compare(await part.rootAt(to), root)) return (await part.load(from, to)).data
       }
       throw new CodedError('E_JOURNAL_EMPTY', 'this node does not have that stretch')
     })
@@ -206,8 +190,8 @@ export class Exchange {
   }
 
   /** The work goes on after the wait. @returns whether it is done */
-  async #take(peer: PeerId): Promise<boolean> {
-    if (!this.#isFellow(peer) || this.#node.membership.self.role !== 'full')
+  async take(peer: PeerId): Promise<boolean> {
+    if (this.#node.membership.self.role !== 'full')
       throw new CodedError('E_JOURNAL_STRANGER', 'only the full nodes of a cell hand journals over to each other')
     const [key, waited] = [`${peer}`, AbortSignal.timeout(TAKE_MS)]
     const taking = this.#taking.get(key) ?? this.takeFrom(peer).finally(() => this.#taking.delete(key))

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Member } from '../../../../protocols/admission/index.ts'
-import type { RequestOf } from '../../../../protocols/readings/index.ts'
+import type { RequestOf } from '../peer-routes.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'

@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { pinOf, storedClaims } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
-import type { Answers, RequestOf } from '../../../../protocols/readings/index.ts'
+import type { Answers, RequestOf } from '../peer-routes.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
@@ -13,7 +13,6 @@ import { Amender, requireConfirmedClock } from './amend.ts'
 import { claimantOf, type CellPorts } from './change.ts'
 import { commit } from './commit.ts'
 
-/** A call must be answered before its stream counts as silent. */
 const BLOCK_MS = 15_000
 
 type CellState = NonNullable<CellPorts['node']['cellState']>
@@ -76,7 +75,6 @@ export class CellServer {
 
   async head({ signal: name }: RequestOf<'head'>, site: Member): Promise<Answers['head']> {
     const { node, allowanceOf } = this.#ports
-    this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
     requireConfirmedClock(node)
     await this.#cell.read()
@@ -92,13 +90,11 @@ export class CellServer {
   }
 
   async commit(request: RequestOf<'commit'>, site: Member, signal: AbortSignal): Promise<null> {
-    this.#requireSite(site)
     await this.#commits.run(site.peerId, signal, () => commit(this.#ports, request, site, signal))
     return null
   }
 
   lengthen({ signal: name, keepS, fromUs }: RequestOf<'lengthen'>, site: Member, signal: AbortSignal) {
-    this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
     return this.amender.lengthen({ signal: name, site: site.peerId }, keepS, fromUs, signal)
   }
@@ -108,7 +104,6 @@ export class CellServer {
     site: Member,
     signal: AbortSignal,
   ): Promise<null> {
-    this.#requireSite(site)
     requireRight(site.allow, ['signal.keep'], name)
     await this.amender.sweep({ signal: name, site: site.peerId }, atMs, readings, signal)
     return null
@@ -119,12 +114,6 @@ export class CellServer {
     const pin = pinOf(tree, cid)
     const claims = pin === undefined ? [] : storedClaims(tree, pin)
     return claims.some(({ by }) => by.startsWith(prefix) && mayRead(asker, by.slice(prefix.length)))
-  }
-
-  #requireSite({ cell, role }: Member): void {
-    const own = this.#ports.node.membership.self.cell
-    if (cell !== own || !['full', 'light'].includes(role))
-      throw new CodedError('E_FORBIDDEN', `only the sites of the cell ${own} can hand in readings here`)
   }
 }
 

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../../../../protocols/readings/index.ts'
+import { MAX_COMMIT_BYTES, MAX_COMMIT_SEGMENTS, type Answers } from '../peer-routes.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'

@@ -1,4 +1,4 @@
-import { MAX_OPEN_READINGS, type Answers } from '../../../../protocols/readings/index.ts'
+import { MAX_OPEN_READINGS, type Answers } from '../peer-routes.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'

@@ -11,7 +11,7 @@ import { entriesFrom as entriesFromIndex } from '../../../../node/sensing/journa
 import { JournalCopies } from '../../../../node/sensing/journal/copies.ts'
 import { openDatabase, type Database } from '../../../../node/base/storage/database.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
-import type { JournalRequest } from '../../../../protocols/journal/index.ts'
+import { networkOf } from '../../../helpers/network/callee.ts'
 import type { Verdict } from '../../../../protocols/shared/verdict.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { journalOf, MESH, showJournal } from '../../../helpers/sensing/journal-host.ts'
@@ -40,7 +40,7 @@ describe('a witness of journals', () => {
   let directory: string
   let database: Database
   let shown: Journal
-  let told: JournalRequest[]
+  let told: any[]
   let said: UntimedEntry[]
   let judged: Verdict[]
   let watching: JournalCopies
@@ -66,7 +66,7 @@ describe('a witness of journals', () => {
     database = await openDatabase(directory, { onFatal: (error) => expect.fail(error.message) })
     const own = await generateKeyPair('Ed25519')
     init = {
-      libp2p: witness,
+      network: networkOf(witness),
       meshId: MESH,
       origin: originOf(MESH, witness.peerId.toString()),
       isWitness: true,
@@ -81,6 +81,7 @@ describe('a witness of journals', () => {
       lookMs: 10,
       maxJournals: 2,
       membership: {
+        limitOf: () => undefined,
         self: { cell: 'alpha' },
         member: () => ({ cell: 'beta' }),
         isRevoked: (peerId, cell) => cell === 'beta' && revoked.has(peerId),

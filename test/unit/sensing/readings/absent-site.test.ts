@@ -219,16 +219,17 @@ describe('an erasure while its site is away', () => {
 
 describe('a dashboard', () => {
   it('does not wait again for a silent site, until that connects anew', async () => {
-    const opens = [away, () => new Promise(ignore), async () => 'stream']
+    const opens = [away, () => new Promise(ignore), () => Promise.reject(new Error('was dialled again'))]
     const connection = { id: 'first', status: 'open', newStream: () => opens.shift()() }
     const node = {
-      membership: { self: {}, member: ignore },
-      network: { libp2p: { getConnections: () => [connection] } },
+      membership: { self: {}, member: ignore, limitOf: ignore },
+      network: { libp2p: { getConnections: () => [connection] }, status: ignore },
     }
     const calls = new HurriedCalls(node, ignore, NEVER)
+    const [shed, request] = [{ toString: () => 'shed' }, { op: 'roots', signal: null }]
     for (let panel = 0; panel < 8; panel++)
-      await assert.rejects(calls.reach('shed', NEVER), { code: 'E_PEER_UNREACHABLE' })
+      await assert.rejects(calls.peer(shed, request, NEVER), /cannot be reached: away/)
     connection.id = 'second'
-    assert.equal(await calls.reach('shed', NEVER), 'stream')
+    await assert.rejects(calls.peer(shed, request, NEVER), /was dialled again/)
   })
 })

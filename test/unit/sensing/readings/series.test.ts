@@ -165,7 +165,7 @@ describe('a segment of series', () => {
   it('is merged once if the answer to its commit is lost', async () => {
     const { handIn, hooks, count, collect, read, expectOnlyNeededPins } = mesh({ hasSeries: true })
     await handIn(inRooms(hour(0)))
-    hooks.afterCommit = () => Promise.reject(new CodedError('E_READINGS_BROKEN', 'lost'))
+    hooks.afterCommit = () => Promise.reject(new CodedError('E_PEER_UNREACHABLE', 'lost'))
     await assert.rejects(handIn(inRooms(hour(1))), /lost/)
     hooks.afterCommit = () => undefined
     collect()

@@ -73,12 +73,12 @@ describe('handing in readings', () => {
   inFull.it('adds nothing twice when the answers to its commits are lost', async () => {
     const { handIn, hooks, read, count } = siteAndCell()
     const readings = series(400, 1000 * DAY_MS * 2)
-    hooks.afterCommit = () => Promise.reject(new CodedError('E_READINGS_BROKEN', 'lost'))
+    hooks.afterCommit = () => Promise.reject(new CodedError('E_PEER_UNREACHABLE', 'lost'))
     let failures = 0
     while (
       await handIn(readings).then(
         () => false,
-        ({ code }) => code === 'E_READINGS_BROKEN',
+        ({ code }) => code === 'E_PEER_UNREACHABLE',
       )
     )
       failures++

@@ -1,7 +1,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { checksOf } from '../../../../node/state/registers/checks.ts'
-import { answersTo, missingEntries } from '../../../../node/state/registers/compare.ts'
+import { missingEntries, serveReplicas } from '../../../../node/state/registers/compare.ts'
 import { bodyOf, decodeEntry, signEntry } from '../../../../node/state/registers/entry.ts'
 import { Intake } from '../../../../node/state/registers/intake.ts'
 import { HELD_LIMITS, MAX_ARCHIVED_BYTES, OWN_LIMITS } from '../../../../node/state/registers/limits.ts'
@@ -11,6 +11,7 @@ import { Replica } from '../../../../node/state/registers/replica.ts'
 import { candidatesOf } from '../../../../node/state/registers/rules.ts'
 import { Spaces } from '../../../../node/state/registers/spaces.ts'
 import { Writer } from '../../../../node/state/registers/writer.ts'
+import { askHandlers } from '../../../helpers/network/callee.ts'
 import { bodyCodec, entryCodec } from '../../../../protocols/registers/index.ts'
 import { Crashed, Fuse, MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { newSeeds, rounds } from '../../../helpers/seeds.ts'
@@ -34,7 +35,7 @@ async function open(rows = new Map(), fuse = new Fuse()) {
   const space = await spaces.define(CREW, 'alpha')
   const write = (writer, values) => spaces.merge(space, [entryIn(space, writer, values)])
   const pull = async (from) => {
-    for await (const entries of missingEntries(space, (request) => answersTo(from.spaces, request)))
+    for await (const entries of missingEntries(space, askHandlers(serveReplicas(from.spaces))))
       await spaces.merge(space, entries)
   }
   return { rows, spaces, space, write, pull }
@@ -138,7 +139,7 @@ describe('registers over the years', () => {
     await sleeper.write(1, { a: 'old' })
     const pullRemovals = async ({ spaces }, from) => {
       const intake = new Intake(spaces, { member: () => undefined }, () => undefined)
-      for await (const entries of missingEntries(spaces.removals, (request) => answersTo(from.spaces, request)))
+      for await (const entries of missingEntries(spaces.removals, askHandlers(serveReplicas(from.spaces))))
         await intake.takeRemovals(entries, 'alpha', () => true)
     }
     for (let generation = 0; generation < 9; generation++) {

@@ -1,0 +1,93 @@
+// The rules of witnesses and stretches are in protocols/journal/spec.md.
+import { z } from 'zod'
+import {
+  MAX_CHECKPOINT_CHARS,
+  MAX_ENTRY_BYTES,
+  MAX_STRETCHES,
+  stretchCodec,
+  stretchData,
+  stretchLabel,
+} from '../../../protocols/journal/stretches.ts'
+import { bytes } from '../../../protocols/shared/fields.ts'
+import { definePeerRoute } from '../../base/http/peer-route.ts'
+
+/** The entries of one answer, which are a bundle of tlog-tiles. */
+export const MAX_ENTRIES = 256
+
+const size = z.int().min(0)
+const checkpoint = z.string().max(MAX_CHECKPOINT_CHARS)
+const entries = z.array(bytes(1, MAX_ENTRY_BYTES)).max(MAX_ENTRIES)
+
+const ofJournals = { from: 'mesh', need: ['journal.read'], needToAnswer: 'everybody', isRepeatable: true } as const
+const ofFollowers = {
+  ...ofJournals,
+  atOnce: 4,
+  silenceMs: 10_000,
+  waitMs: 20_000,
+  maxBytes: MAX_CHECKPOINT_CHARS + 1024,
+  maxAnswerBytes: MAX_ENTRIES * (MAX_ENTRY_BYTES + 4) + MAX_CHECKPOINT_CHARS + 1024,
+} as const
+
+export const readHead = definePeerRoute({
+  ...ofFollowers,
+  name: 'journal/head',
+  summary:
+    'Returns the signed head, or that of an earlier size. The cell and witnesses also get the entries after `from`.',
+  params: z.strictObject({ size: size.optional(), from: size.optional() }),
+  answers: { document: z.strictObject({ checkpoint, entries: entries.optional() }) },
+})
+
+export const readEntries = definePeerRoute({
+  ...ofFollowers,
+  name: 'journal/entries',
+  summary: 'Returns entries, or the hashes of pruned ones, to the members of the cell and to witnesses.',
+  params: z.strictObject({ from: size, count: z.int().min(1).max(MAX_ENTRIES) }),
+  answers: { document: z.strictObject({ entries, hashes: z.array(bytes(32)).max(MAX_ENTRIES).optional() }) },
+})
+
+export const addCosignature = definePeerRoute({
+  ...ofFollowers,
+  name: 'journal/cosigned',
+  summary: 'Takes the signature of a witness that has checked the journal up to a size.',
+  params: z.strictObject({ size, signature: z.string().max(1024) }),
+  answers: { document: z.null() },
+})
+
+export const showKnownHead = definePeerRoute({
+  ...ofFollowers,
+  name: 'journal/known',
+  summary: 'Takes a head that this node has signed, and that its journal does not reach or contradicts.',
+  params: z.strictObject({ checkpoint }),
+  answers: { document: z.null() },
+})
+
+const { name, times } = stretchLabel.shape
+
+export const listStretches = definePeerRoute({
+  ...ofJournals,
+  name: 'journal/stretches',
+  maxAnswerBytes: 16_777_216,
+  summary: 'Lists the stretches that the caller may read: its own, and for the cell and witnesses also others.',
+  params: z.strictObject({
+    about: z.strictObject({ peerId: z.string().max(128), name: name.optional(), times }).nullable(),
+  }),
+  answers: { document: z.array(stretchLabel.extend({ isLive: z.boolean() })).max(MAX_STRETCHES) },
+})
+
+export const readStretch = definePeerRoute({
+  ...ofJournals,
+  name: 'journal/stretch',
+  maxAnswerBytes: stretchCodec.maxBytes,
+  summary: 'Returns one of those stretches.',
+  params: z.strictObject({ label: stretchLabel }),
+  answers: { document: stretchData },
+})
+
+export const takeJournals = definePeerRoute({
+  name: 'journal/take',
+  from: 'full nodes of the cell',
+  isRepeatable: true,
+  summary: 'Copies the journals that only the caller has, and says after at most 20 s whether that is done.',
+  params: z.strictObject({}),
+  answers: { document: z.boolean() },
+})

@@ -1,1 +1,0 @@
-export { askKeys, KV_PROTOCOL, kvCodecs, serveKeys, type KvRequest } from './exchange.ts'
