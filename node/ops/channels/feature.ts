@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { served } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 import type { Channels } from './types.ts'
@@ -12,15 +11,12 @@ export const channels = defineFeature<Channels>({
   verbs: { channel: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
-  queries: {
-    push: { need: ['folder.sync', 'alert.read'], columns: [['BROWSERS', 0, (row) => row.at('browsers').text()]] },
-  },
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/channels'],
     maps: ['channels', 'push'],
     isNeeded: async (node) => (await hasStoredState(node, 'channels')) || hasStoredState(node, 'push'),
   },
-  limits: { streams: { '/kairos/push/1.0.0': served(['folder.sync', 'alert.read']) } },
 })

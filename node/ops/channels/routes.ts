@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { pushAnswer, pushRequest } from '../../../protocols/push/index.ts'
+import { pushAnswer, pushRequest } from './push/schemas.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../base/http/shapes.ts'
 

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
 import { command, suggest } from '../../../protocols/shared/advice.ts'
-import { PUSH } from '../../../protocols/push/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, withSubject, type Finding } from '../../base/host/findings.ts'
@@ -30,7 +29,6 @@ const LOOK_MS = 5000
 export function create(node: NodeContext): RunningFeature<Channels> {
   const service = new ChannelService(node)
   const { browsers } = service
-  const stopped = new AbortController()
   const queued = node.metrics.gauge('kairos_channel_queued_entries', 'Messages that wait for delivery', ['channel'])
   node.metrics.beforeScrape(() => {
     queued.reset()
@@ -42,23 +40,13 @@ export function create(node: NodeContext): RunningFeature<Channels> {
       await service.directory.open()
       await browsers.open()
       await service.queue.start()
-      if (node.cellState !== undefined) await serveLightClients(node, browsers, stopped.signal)
     },
-    async stop() {
-      stopped.abort()
-      await node.network.libp2p.unhandle(PUSH.id)
-      await service.queue.stop()
-    },
+    stop: () => service.queue.stop(),
     tasks: [
       { name: 'channel heartbeats', everyMs: LOOK_MS, run: (signal) => service.beat(signal) },
       { name: 'drop the browsers of removed members', everyMs: LOOK_MS, run: () => browsers.dropRemoved() },
     ],
-    answers: {
-      async *push() {
-        yield { browsers: browsers.all().size }
-      },
-    },
-    handlers: handlersOf(node, service),
+    handlers: [...handlersOf(node, service), ...(node.cellState === undefined ? [] : [serveLightClients(browsers)])],
     checks: () => service.rows().map(findingOf),
   }
 }

@@ -5,7 +5,8 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { expect } from 'chai'
 import { SYSTEM_TRANSPORT } from '../../../node/files/external-ipfs/index.ts'
 import { MAX_BROWSERS } from '../../../node/ops/channels/commands.ts'
-import { askPush, channels } from '../../../node/ops/channels/index.ts'
+import { callNode } from '../../../node/mesh/calls/index.ts'
+import { channels, setUpMemberPush } from '../../../node/ops/channels/index.ts'
 import { writeCertificate } from '../../helpers/network/https.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
@@ -37,12 +38,7 @@ describe('notifications in browsers', function () {
     return (await fetch(`${running[node].node.api}/api/v1/channels/push`, { method: 'POST', headers, body })).json()
   }
   const asMember = (name, step, subscription?) =>
-    askPush(
-      nodes[name].network,
-      nodes.home.network.libp2p.peerId,
-      { step, ...(subscription && { subscription }) },
-      signal,
-    )
+    callNode(nodes[name], nodes.home.network.libp2p.peerId, setUpMemberPush, { step, subscription }, { signal })
   const shows = (browser, words) =>
     eventually(`a notification says ${words}`, async () => browser.shown.find(({ text }) => text.includes(words)))
   const { isNeeded } = channels.onDemand

@@ -17,7 +17,6 @@ import { clockReportCodec } from '../../../protocols/clocks/index.ts'
 import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
 import { phaseCodecs } from '../../../protocols/phase/index.ts'
 import { pinsCodecs } from '../../../protocols/pins/index.ts'
-import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
 import { queryCodecs } from '../../../protocols/query/index.ts'
 import { raftCodecs } from '../../../protocols/raft/index.ts'
 import { reachCodecs } from '../../../protocols/reach/index.ts'
@@ -62,8 +61,6 @@ export const DECODERS: readonly Decoder[] = [
   ...modelsCodecs,
   ...phaseCodecs,
   ...pinsCodecs,
-  PUSH.requests,
-  pushAnswerCodec,
   ...queryCodecs,
   ...raftCodecs,
   ...reachCodecs,

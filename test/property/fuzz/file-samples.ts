@@ -2,7 +2,6 @@ import { DIRECT_SYNC, pageCodec } from '../../../protocols/direct-sync/index.ts'
 import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { errorCodec, headCodec } from '../../../protocols/calls/wire.ts'
-import { PUSH, pushAnswerCodec } from '../../../protocols/push/index.ts'
 
 const cid = 'bafyreih6eqcvgphbctbil7y3ibekfhrbex4ko6ovbjwuofvcy47tnatyxq'
 const id = 'ab'.repeat(32)
@@ -50,11 +49,6 @@ export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'host proof': ANSWERS.prove.encode({ digest: key }),
   'host heads': ANSWERS.find.encode({ heads: [head] }),
   'host copies': ANSWERS.copies.encode({ copies: [copy] }),
-  'push request': PUSH.requests.encode({
-    step: 'show',
-    subscription: { endpoint: 'https://push.example/x', p256dh: 'B'.repeat(87), auth: 'A'.repeat(22) },
-  }),
-  'push answer': pushAnswerCodec.encode({ key: 'B'.repeat(87), channel: 'push.ann', getsAlerts: true }),
   'call head': headCodec.encode({ route: 'POST /api/v1/names/set', token: { subject: 'shop', rights: ['name.set'] } }),
   'call error': errorCodec.encode({ type: 'error', code: 'E_FORBIDDEN', message: 'no', hint: 'ask' }),
 }

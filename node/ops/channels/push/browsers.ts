@@ -1,7 +1,7 @@
 import { hash, randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
-import type { PushAnswer, PushRequest, Subscription } from '../../../../protocols/push/index.ts'
+import type { PushAnswer, PushRequest, Subscription } from './schemas.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { holds } from '../../../base/host/member-limit.ts'

@@ -1,6 +1,6 @@
 // The message of web push: its encryption (RFC 8291) and the proof of its sender (VAPID, RFC 8292).
 import { createCipheriv, createECDH, createPrivateKey, hkdfSync, randomBytes, sign, type ECDH } from 'node:crypto'
-import type { Subscription } from '../../../../protocols/push/index.ts'
+import type { Subscription } from './schemas.ts'
 
 const RECORD_BYTES = 4096
 const LAST_RECORD = Buffer.of(2)

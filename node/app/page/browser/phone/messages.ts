@@ -1,5 +1,5 @@
 /** What the phone's page and its worker say to each other. */
-import type { PushAnswer, PushRequest } from '../../../../../protocols/push/index.ts'
+import type { PushAnswer, PushRequest } from '../../../../ops/channels/index.ts'
 import type { FileEntry } from '../../../../files/folders/format/listing.ts'
 import type { LightError } from '../light/messages.ts'
 

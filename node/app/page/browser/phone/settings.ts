@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { PushRequest } from '../../../../../protocols/push/index.ts'
+import type { PushRequest } from '../../../../ops/channels/index.ts'
 import { Dialog } from '../dialog.ts'
 import { Action } from '../live.ts'
 import '../push/switch.ts'

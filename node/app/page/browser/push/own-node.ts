@@ -1,4 +1,4 @@
-import type { PushRequest } from '../../../../../protocols/push/index.ts'
+import type { PushRequest } from '../../../../ops/channels/index.ts'
 import type { setUpPush } from '../../../../ops/channels/routes.ts'
 import { post } from '../api.ts'
 import { renew } from './subscription.ts'

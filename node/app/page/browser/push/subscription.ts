@@ -1,4 +1,4 @@
-import type { PushAnswer, PushRequest, Subscription } from '../../../../../protocols/push/index.ts'
+import type { PushAnswer, PushRequest, Subscription } from '../../../../ops/channels/index.ts'
 import { storedAs } from '../address.ts'
 
 /** The subscription that the node was last given. It is stored while notifications are on. */

@@ -1,5 +1,5 @@
 import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
-import type { PushAnswer, PushRequest } from '../../../../../protocols/push/index.ts'
+import type { PushAnswer, PushRequest } from '../../../../ops/channels/index.ts'
 import { ApiError, refusalOf } from '../api.ts'
 import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'

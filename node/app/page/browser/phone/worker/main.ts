@@ -8,7 +8,8 @@ import { checkpointOf, parseTicket, routesOf } from '../../../../../../protocols
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import { firstHopOf } from '../../../../../mesh/membership/join-attempt.ts'
 import { redeemTicket } from '../../../../../mesh/membership/join.ts'
-import { askPush } from '../../../../../ops/channels/index.ts'
+import { callNode } from '../../../../../mesh/calls/index.ts'
+import { setUpMemberPush } from '../../../../../ops/channels/index.ts'
 import type { LightError } from '../../light/messages.ts'
 import { forgetAll, readPlace, writePlace } from '../../light/store.ts'
 import type { PhoneCalls, PhoneFolder, PhoneMessage } from '../messages.ts'
@@ -132,7 +133,9 @@ const calls: PhoneCalls = {
     member?.sending.wake()
   },
   push: async (request) =>
-    askPush(running().node.parts.network, running().home.host, request, AbortSignal.timeout(ASK_MS)),
+    callNode({ network: running().node.parts.network }, running().home.host, setUpMemberPush, request, {
+      signal: AbortSignal.timeout(ASK_MS),
+    }),
   async discard(ids) {
     for (const id of ids) await uploads.discard(id)
   },

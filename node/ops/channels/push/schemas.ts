@@ -1,11 +1,9 @@
 import { z } from 'zod'
-import type { Protocol } from '../shared/call.ts'
-import { defineCodec } from '../shared/codec.ts'
 
 const base64url = (length: number) => z.string().regex(new RegExp(`^[\\w-]{${length}}$`))
 
 /** What a browser's `PushSubscription` holds. */
-export const subscription = z.strictObject({
+const subscription = z.strictObject({
   endpoint: z.string().max(2048).describe('The address at the push service'),
   p256dh: base64url(87).describe('The browser’s public key, in base64url'),
   auth: base64url(22).describe('The authentication secret, in base64url'),
@@ -24,10 +22,3 @@ export const pushAnswer = z.object({
   getsAlerts: z.boolean().describe('Whether the asking member may read alerts'),
 })
 export type PushAnswer = z.output<typeof pushAnswer>
-
-export const PUSH: Protocol<PushRequest> = {
-  id: '/kairos/push/1.0.0',
-  requests: defineCodec('push request', 4096, pushRequest),
-  brokenCode: 'E_OUTCOME_UNKNOWN',
-}
-export const pushAnswerCodec = defineCodec('push answer', 512, pushAnswer)
