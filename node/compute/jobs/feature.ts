@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 
 /** Programs that turn content into content, on the node that has it. */
@@ -13,6 +12,7 @@ export const jobs = defineFeature({
   errors: ERRORS,
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
   events: ['job'],
   eventRights: { job: { action: 'job.read', resource: 'id' } },
@@ -27,8 +27,5 @@ export const jobs = defineFeature({
   },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/jobs/'], maps: ['jobs'] },
-  limits: {
-    actions: { 'job.read': { isAlsoLocal: true } },
-    streams: { '/kairos/jobs/1.0.0': both(NOBODY) },
-  },
+  limits: { actions: { 'job.read': { isAlsoLocal: true } } },
 })

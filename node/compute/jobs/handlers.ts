@@ -7,12 +7,14 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import { Gate } from '../../sensing/gate/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
 import { jobCancel, jobs } from './commands.ts'
 import { documentOf, stateOf, verdictsOf } from './documents.ts'
 import type { Executor } from './executor.ts'
-import { askPeer, probe } from './peers.ts'
+import { jobProgress } from './peer-routes.ts'
+import { probe } from './peers.ts'
 import { place, type Candidate } from './placement.ts'
 import { hasLostResult, keep } from './results.ts'
 import type { Roster } from './roster.ts'
@@ -62,9 +64,7 @@ async function untilEnded(parts: Parts, id: string, waitSeconds: number, signal:
 async function progressOf({ node, executor }: Parts, job: Entry, signal: AbortSignal) {
   if (job.node === node.membership.self.peerId) return executor.progress(job.id)
   const soon = anySignal([signal, AbortSignal.timeout(5000)])
-  const answer = await askPeer(node, job.node!, { type: 'progress', job: job.id }, soon)
-  if (answer.type !== 'progress') throw new CodedError('E_JOB_EXCHANGE', 'the job’s node gave a wrong answer')
-  return answer
+  return callNode(node, job.node!, jobProgress, { job: job.id }, { signal: soon })
 }
 
 async function withWholeAfter(parts: Parts, request: JobRequest): Promise<JobRequest> {

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
-import { JOBS_PROTOCOL, serveJobs } from '../../../protocols/jobs/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { Handler } from '../../base/http/serve.ts'
 import { Gate } from '../../sensing/gate/index.ts'
 import { HOST_RUNTIME } from '../sandbox/index.ts'
 import { Assigner } from './assigner.ts'
@@ -15,21 +15,20 @@ import { documentOf, stateOf } from './documents.ts'
 import { Executor } from './executor.ts'
 import { changeHandlers, readHandlers, type Parts } from './handlers.ts'
 import { TenantJobs } from './operators/tenant-jobs.ts'
+import { commitToResult, jobProgress, revealResult } from './peer-routes.ts'
 import { Roster } from './roster.ts'
 import { Submitters } from './submitters.ts'
 
 const LONG_WAIT_MS = 600_000
 
-function servePeers({ node, executor }: Parts, tenantJobs: TenantJobs): Promise<void> {
-  const { membership } = node
-  return serveJobs(node.network.libp2p, async (request, peer) => {
-    const member = membership.member(peer)
-    if (member?.role !== 'full' || (request.type === 'progress' && member.cell !== membership.self.cell))
-      throw new CodedError('E_FORBIDDEN', 'this peer may not ask that about a job')
-    if (request.type === 'progress') return { type: 'progress', ...executor.progress(request.job) }
-    if (request.type === 'reveal') return tenantJobs.reveal(member.peerId, request.job)
-    return tenantJobs.commit(member.peerId, request.spec, request.timeLimitSeconds)
-  })
+function peerHandlers({ executor }: Parts, tenantJobs: TenantJobs): Handler[] {
+  return [
+    servePeer(jobProgress, ({ params }) => executor.progress(params.job)),
+    servePeer(commitToResult, async ({ params }, { peerId }) => ({
+      hash: await tenantJobs.commit(peerId, params.spec, params.timeLimitSeconds),
+    })),
+    servePeer(revealResult, ({ params }, { peerId }) => tenantJobs.reveal(peerId, params.job)),
+  ]
 }
 
 function checks(parts: Parts): Finding[] {
@@ -114,16 +113,14 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
       await submitters.start()
       assigner.task.start()
       unfollow = jobStore.follow()
-      await servePeers(parts, tenantJobs)
     },
     async stop() {
       unfollow?.()
       unfollow = undefined
       void assigner.task.stop()
-      await node.network.libp2p.unhandle(JOBS_PROTOCOL)
       await Promise.all([executor.stop(), tenantJobs.stop()])
     },
-    handlers: [...changeHandlers(parts), ...readHandlers(parts)],
+    handlers: [...changeHandlers(parts), ...readHandlers(parts), ...peerHandlers(parts, tenantJobs)],
     tasks: [{ name: 'watch jobs', everyMs: 1000, run: tick }],
     answers: {
       async *jobs() {

@@ -8,7 +8,6 @@ import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocol
 import { directSyncCodecs } from '../../../protocols/direct-sync/index.ts'
 import { foldersCodecs } from '../../../protocols/folders/index.ts'
 import { hostCodecs } from '../../../protocols/host/index.ts'
-import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { learnCodecs } from '../../../protocols/learn/index.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
@@ -54,7 +53,6 @@ export const DECODERS: readonly Decoder[] = [
   ...directSyncCodecs,
   ...hostCodecs,
   stretchCodec,
-  ...jobsCodecs,
   laneCodec,
   ...learnCodecs,
   ...linksCodecs,

@@ -31,7 +31,6 @@ import {
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { stretchCodec } from '../../../protocols/journal/stretches.ts'
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
-import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { INCLUSION } from '../../../protocols/summary/index.ts'
 import { paceCodec } from '../../../protocols/pace/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
@@ -124,8 +123,6 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'models answer': modelsCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(7), isLast: true }),
   'agents request': agentsCodecs[0].encode({ calls: ['{"op":"ping"}'] }),
   'agents answer': agentsCodecs[1].encode({ at: 0, result: 'true' }),
-  'jobs request': jobsCodecs[0].encode({ type: 'commit', spec: new Uint8Array(20).fill(5), timeLimitSeconds: 60 }),
-  'jobs answer': jobsCodecs[1].encode({ type: 'commitment', hash: new Uint8Array(32).fill(6) }),
   'copies request': COPIES.requests.encode({ blocks: [new Uint8Array(36).fill(1), new Uint8Array(36).fill(2)] }),
   'copies answer': copiesAnswerCodec.encode({ blocks: ['pinned', 'missing'], sleeps: false }),
   'copies answer of a drained member': drainedAnswerCodec.encode(true),

@@ -3,19 +3,21 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
-import { faultOfVote, signVote, type Vote } from '../../../../protocols/jobs/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { callNode } from '../../../mesh/calls/index.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import { HOST_RUNTIME } from '../../sandbox/index.ts'
 import type { End, Terms } from '../commands.ts'
-import { askPeer, probe } from '../peers.ts'
+import { commitToResult, revealResult } from '../peer-routes.ts'
+import { probe } from '../peers.ts'
 import { resultCid, storeFile, storeResult, type Exited } from '../results.ts'
 import { idOf, specCodec, type Spec } from '../spec.ts'
 import { tally } from './tally.ts'
+import { faultOfVote, signVote, type Vote } from './votes.ts'
 
 interface Commitment {
   cell: string
@@ -33,9 +35,7 @@ export function otherCells({ chain, membership }: NodeContext): string[] {
   return [...new Set(cells.map(({ cell }) => cell))].filter((cell) => cell !== membership.self.cell)
 }
 
-const broken = (message: string): CodedError => new CodedError('E_JOB_EXCHANGE', message)
-
-/** Has other operators run a job that this node has run, and compares the results (protocols/jobs/spec.md). */
+/** Has other operators run a job that this node has run, and compares the results. */
 export class Checker {
   readonly #node: NodeContext
   readonly #rounds = new Semaphore(1)
@@ -111,21 +111,19 @@ export class Checker {
   async #commit(node: string, cell: string, spec: Uint8Array, terms: Terms, signal: AbortSignal): Promise<Uint8Array> {
     const { timeLimitSeconds } = terms
     for (;;) {
-      const answer = await askPeer(this.#node, node, { type: 'commit', spec, timeLimitSeconds }, signal)
+      const answer = await callNode(this.#node, node, commitToResult, { spec, timeLimitSeconds }, { signal })
       const member = this.#node.membership.member(node)
-      if (member?.cell !== cell || member.role !== 'full') throw broken('the peer is not a full node of that cell')
-      if (answer.type === 'commitment') return answer.hash
-      if (answer.type !== 'pending') throw broken('it did not commit to a result')
+      if (member?.cell !== cell || member.role !== 'full') throw new Error('the peer is not a full node of that cell')
+      if (answer.hash !== null) return answer.hash
       await delay(100, undefined, { signal })
     }
   }
 
   async #reveal(job: string, { cell, node, hash }: Commitment, signal: AbortSignal): Promise<SignedVote> {
-    const answer = await askPeer(this.#node, node, { type: 'reveal', job }, signal)
-    if (answer.type !== 'vote') throw broken('it did not reveal its result')
+    const answer = await callNode(this.#node, node, revealResult, { job }, { signal })
     const vote = { mesh: this.#node.membership.meshId, job, cell, result: answer.result }
     const fault = faultOfVote(vote, { ...answer, commitment: hash, publicKey: peerIdFromString(node).publicKey!.raw })
-    if (fault !== undefined) throw broken(fault)
+    if (fault !== undefined) throw new Error(fault)
     return { ...vote, node, signature: Buffer.from(answer.signature).toString('base64') }
   }
 }

@@ -1,15 +1,17 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { commitmentOf, SALT_BYTES, signVote, type JobsAnswer, type Vote } from '../../../../protocols/jobs/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { DocumentOf } from '../../../base/http/route.ts'
 import { Sandbox } from '../../sandbox/index.ts'
 import { capacityOf } from '../capacity.ts'
 import type { JobsConfig } from '../config.ts'
+import { SALT_BYTES, type revealResult } from '../peer-routes.ts'
 import { resultCid, storeResult, type Exited } from '../results.ts'
 import { runSpec } from '../run-spec.ts'
 import { idOf, MIB, specCodec, type Spec } from '../spec.ts'
+import { commitmentOf, signVote, type Vote } from './votes.ts'
 
 const MAX_ROUNDS = 8
 const DAY_MS = 86_400_000
@@ -43,7 +45,8 @@ export class TenantJobs {
     this.#config = config
   }
 
-  async commit(peer: string, bytes: Uint8Array, timeLimitSeconds: number): Promise<JobsAnswer> {
+  /** @returns null if the job has not ended yet */
+  async commit(peer: string, bytes: Uint8Array, timeLimitSeconds: number): Promise<Uint8Array | null> {
     const { enabled, guest_seconds_per_day } = this.#config
     if (!enabled || guest_seconds_per_day === 0) throw refusal('it runs no jobs for other operators')
     const [spec, job] = [specCodec.decode(bytes), idOf(bytes)]
@@ -54,33 +57,28 @@ export class TenantJobs {
       this.#close(peer)
       if ([...this.#rounds.values()].some((round) => round.job === job))
         throw refusal('it runs this job for another node')
-      if (this.#running !== undefined || this.#rounds.size === MAX_ROUNDS) return delay(500, { type: 'pending' })
+      if (this.#running !== undefined || this.#rounds.size === MAX_ROUNDS) return delay(500, null)
       this.#open(peer, job, spec, Math.min(timeLimitSeconds, guest_seconds_per_day))
     }
     const round = this.#rounds.get(peer)!
     try {
       const ended = await Promise.race([round.ended, delay(LONG_POLL_MS, undefined, { ref: false })])
-      if (ended === undefined) return { type: 'pending' }
+      if (ended === undefined) return null
       round.isCommitted = true
-      return { type: 'commitment', hash: commitmentOf(ended.vote, round.salt) }
+      return commitmentOf(ended.vote, round.salt)
     } catch (error) {
       if (this.#rounds.get(peer) === round) this.#close(peer)
       throw error
     }
   }
 
-  async reveal(peer: string, job: string): Promise<JobsAnswer> {
+  async reveal(peer: string, job: string): Promise<DocumentOf<typeof revealResult>> {
     const round = this.#rounds.get(peer)
     if (round?.job !== job || !round.isCommitted) throw refusal('it has not committed to a result of this job')
     this.#close(peer)
     const { outcome, vote } = await round.ended
     await storeResult(this.#node.content, outcome, AbortSignal.timeout(PREPARE_MS))
-    return {
-      type: 'vote',
-      result: vote.result,
-      salt: round.salt,
-      signature: await signVote(this.#node.privateKey, vote),
-    }
+    return { result: vote.result, salt: round.salt, signature: await signVote(this.#node.privateKey, vote) }
   }
 
   async stop(): Promise<void> {

@@ -21,7 +21,7 @@ import {
   runtimes,
 } from '../../../../node/compute/jobs/commands.ts'
 import { tally } from '../../../../node/compute/jobs/operators/tally.ts'
-import { commitmentOf, faultOfVote, signVote } from '../../../../protocols/jobs/index.ts'
+import { commitmentOf, faultOfVote, signVote } from '../../../../node/compute/jobs/operators/votes.ts'
 
 const TABLE = createCommandTable([...CORE_COMMANDS, ...COMMANDS])
 const NODE = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'

@@ -1,9 +1,9 @@
+// The checker counts one vote for each cell, if it matches its commitment and a full node of that cell has signed it.
 import { createHash } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { sign, verify } from '../shared/signature.ts'
+import { sign, verify } from '../../../../protocols/shared/signature.ts'
 
-export const SALT_BYTES = 16
 const VOTE_DOMAIN = 'kairos/job-vote/1'
 
 /** A cell's statement that a job has this result. */
