@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { served } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Models } from './types.ts'
 
@@ -13,6 +12,7 @@ export const models = defineFeature<Models>({
   errors: ERRORS,
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   queries: {
     models: {
       need: ['model.use', 'model.read'],
@@ -28,8 +28,5 @@ export const models = defineFeature<Models>({
     openPaths: ['/v1/'],
     isNeeded: async (node) => (await node.store('models').get('has-files')) !== undefined,
   },
-  limits: {
-    actions: { 'model.read': {}, 'model.use': { takesPrefix: true } },
-    streams: { '/kairos/models/1.0.0': served(['model.use', 'model.read']) },
-  },
+  limits: { actions: { 'model.read': {}, 'model.use': { takesPrefix: true } } },
 })

@@ -6,7 +6,7 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { WAV_TYPE, wavOf } from './audio.ts'
 import { embed, type Inference } from './inference.ts'
-import { askOnce, checked } from './peers.ts'
+import { askOnce, checked } from './messages.ts'
 import * as route from './routes.ts'
 import { speak } from './speech.ts'
 

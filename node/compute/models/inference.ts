@@ -1,6 +1,6 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Message } from './engines/engine.ts'
-import { askOnce } from './peers.ts'
+import { askOnce } from './messages.ts'
 import { embedded, type Job, type ModelRow, type Origin, type PsDocument } from './schemas.ts'
 
 /** Another member would refuse the request for the same reason. */

@@ -1,6 +1,6 @@
 import { labelsOf, pinOf } from '../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { memberId } from '../../../protocols/shared/peer-id.ts'
+import { callNode, streamNode } from '../../mesh/calls/index.ts'
 import { currentMembers, type CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkRunnable, engineFormatOf } from './engines/installed.ts'
@@ -8,10 +8,11 @@ import { isCalled } from './engines/servers.ts'
 import { begun, failOver, type Answer, type Inference } from './inference.ts'
 import { sizeOf, type Manifest } from './manifest.ts'
 import type { Member } from './member.ts'
-import { askOnce, askPeer } from './peers.ts'
+import { jsonBytes, readMessages } from './messages.ts'
+import { runOnMember, stateOfMember } from './peer-routes.ts'
 import { rank } from './ranking.ts'
 import { noModel, type Registry } from './registry.ts'
-import { memberState, type Job, type MemberState, type ModelRow, type PsDocument } from './schemas.ts'
+import type { Job, MemberState, ModelRow, PsDocument } from './schemas.ts'
 import type { Model } from './types.ts'
 
 const STATE_TIMEOUT_MS = 10_000
@@ -80,7 +81,7 @@ export class Router implements Inference {
       const messages =
         peerId === this.#self
           ? this.#member.run(name, cid, job, signal)
-          : askPeer(this.#node, memberId(peerId), { type: 'run', name, cid, job }, signal)
+          : readMessages(streamNode(this.#node, peerId, runOnMember, { name, cid, job: jsonBytes(job) }, { signal }))
       return { origin: { node: this.nameOf(peerId), cid }, messages: await begun(messages) }
     }
     const candidates = this.#candidates(name, model, signal)
@@ -154,7 +155,7 @@ export class Router implements Inference {
       if (!isSelf && this.#node.network.link(peerId) === undefined) return
       const asked = isSelf
         ? this.#member.state()
-        : askOnce(askPeer(this.#node, memberId(peerId), { type: 'state' }, deadline), memberState)
+        : callNode(this.#node, peerId, stateOfMember, {}, { signal: deadline })
       reports.push({ peerId, state: await asked })
       if (isEnough?.(reports) === true) timers.push(setTimeout(() => late.abort(), GRACE_MS))
     }

@@ -1,20 +1,19 @@
-import type { PeerId } from '@libp2p/interface'
-import { MODELS_PROTOCOL, serveModels } from '../../../protocols/models/index.ts'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { holds, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import type { Handler } from '../../base/http/serve.ts'
 import { usesCell } from '../../mesh/membership/index.ts'
 import type { ModelsConfig } from './config.ts'
 import { Disk } from './disk.ts'
-import type { Message } from './engines/engine.ts'
 import { inferenceHandlers } from './handlers.ts'
 import { embed, type Inference } from './inference.ts'
 import { Member } from './member.ts'
+import { jsonBytes, readJob } from './messages.ts'
 import { openAiHandlers } from './openai.ts'
-import { readCall, type PeerCall } from './peers.ts'
+import { modelsOfCell, processesOfCell, runInCell, runOnMember, stateOfMember } from './peer-routes.ts'
 import { readingHandlers, writingHandlers } from './registry-handlers.ts'
 import { Registry } from './registry.ts'
 import { createRelay } from './relay.ts'
@@ -49,8 +48,6 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
   const member = new Member(node, config, registry, disk)
   const router = new Router(node, cell, registry, member)
   const parts = { registry, disk, router, installed: member.installed }
-  const { libp2p } = node.network
-  const stopped = new AbortController()
   const isPinned = (cid: string): boolean => registry.catalog.isPinned(cid)
   const unloadRemoved = (): void => member.pool.unloadIdle((cid) => !isPinned(cid))
   return {
@@ -62,21 +59,14 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
       list: (signal) => router.list(signal),
       embed: embedderOf(router, (...request) => router.runHere(...request)),
     },
-    async start() {
-      await disk.clean()
-      async function* answer(bytes: Uint8Array, peer: PeerId, signal: AbortSignal): AsyncIterable<Uint8Array> {
-        const call = readCall(bytes, node.membership.member(peer)?.role)
-        const limit = node.membership.limitOf(peer)
-        for await (const message of answerPeer(member, router, { call, limit }, signal))
-          yield Buffer.from(JSON.stringify(message))
-      }
-      await serveModels({ libp2p, isOfCell: (peer) => usesCell(node, peer), answer, signal: stopped.signal })
-    },
-    async stop() {
-      stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
-      await Promise.all([member.pool.stop(), libp2p.unhandle(MODELS_PROTOCOL)])
-    },
-    handlers: [...handlersOf(node, router), ...readingHandlers(node, parts), ...writingHandlers(parts, unloadRemoved)],
+    start: () => disk.clean(),
+    stop: () => member.pool.stop(),
+    handlers: [
+      ...handlersOf(node, router),
+      ...readingHandlers(node, parts),
+      ...writingHandlers(parts, unloadRemoved),
+      ...peerHandlers(member, router),
+    ],
     answers: {
       async *models(_, { peer }) {
         const mayRead =
@@ -128,22 +118,21 @@ function handlersOf({ metrics }: NodeContext, inference: Inference): Handler[] {
   return [...inferenceHandlers(counted), ...openAiHandlers(counted)]
 }
 
-async function* answerPeer(
-  member: Member,
-  router: Router,
-  { call, limit }: { call: PeerCall; limit: Limit },
-  signal: AbortSignal,
-): AsyncIterable<Message> {
-  if ('name' in call) requireRight(limit, ['model.use'], call.name)
-  else if (call.type !== 'list') requireRight(limit, ['model.read'])
-  if (call.type === 'run') return yield* member.run(call.name, call.cid, call.job, signal)
-  if (call.type === 'route') {
-    const { origin, messages } = await router.run(call.name, call.job, signal)
-    yield origin
-    return yield* messages
-  }
-  const isShown = ({ name }: { name: string }): boolean => holds(limit, ['model.read', 'model.use'], name)
-  if (call.type === 'list') return yield { models: (await router.list(signal)).filter(isShown) }
-  // A light node of 0.8.0 refuses a document without `outdated`.
-  yield call.type === 'ps' ? { ...(await router.ps(signal)), outdated: [] } : await member.state()
+function peerHandlers(member: Member, router: Router): Handler[] {
+  return [
+    servePeer(stateOfMember, () => member.state()),
+    servePeer(runOnMember, async function* ({ params: { name, cid, job }, signal }) {
+      for await (const message of member.run(name, cid, readJob(job), signal)) yield jsonBytes(message)
+    }),
+    servePeer(runInCell, async function* ({ params: { name, job }, signal }, { allow }) {
+      requireRight(allow, ['model.use'], name)
+      const { origin, messages } = await router.run(name, readJob(job), signal)
+      yield jsonBytes(origin)
+      for await (const message of messages) yield jsonBytes(message)
+    }),
+    servePeer(modelsOfCell, async ({ signal }, { allow }) =>
+      (await router.list(signal)).filter(({ name }) => holds(allow, ['model.read', 'model.use'], name)),
+    ),
+    servePeer(processesOfCell, ({ signal }) => router.ps(signal)),
+  ]
 }

@@ -1,7 +1,7 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Sound } from './audio.ts'
 import type { Inference } from './inference.ts'
-import { checked } from './peers.ts'
+import { checked } from './messages.ts'
 import { PULL_VOICE, spoken, type Job, type Origin } from './schemas.ts'
 
 /** Twenty minutes at the highest rate. An engine stops earlier, but the answer may come from a peer. */

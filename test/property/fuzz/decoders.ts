@@ -11,7 +11,6 @@ import { hostCodecs } from '../../../protocols/host/index.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { learnCodecs } from '../../../protocols/learn/index.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
-import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { clockReportCodec } from '../../../protocols/clocks/index.ts'
 import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
 import { phaseCodecs } from '../../../protocols/phase/index.ts'
@@ -56,7 +55,6 @@ export const DECODERS: readonly Decoder[] = [
   laneCodec,
   ...learnCodecs,
   ...linksCodecs,
-  ...modelsCodecs,
   ...phaseCodecs,
   ...pinsCodecs,
   ...queryCodecs,

@@ -33,7 +33,6 @@ import { stretchCodec } from '../../../protocols/journal/stretches.ts'
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { INCLUSION } from '../../../protocols/summary/index.ts'
 import { paceCodec } from '../../../protocols/pace/index.ts'
-import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
 import { encodeReport, envelopeCodec, type PhaseReport } from '../../../protocols/phase/codec.ts'
 import { pinsAnswerCodec, pinsRequestCodec } from '../../../protocols/pins/codec.ts'
@@ -119,8 +118,6 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     entries: [Uint8Array.of(1)],
     hashes: [new Uint8Array(32)],
   }),
-  'models request': modelsCodecs[0].encode({ call: Buffer.from('{"type":"state"}') }),
-  'models answer': modelsCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(7), isLast: true }),
   'agents request': agentsCodecs[0].encode({ calls: ['{"op":"ping"}'] }),
   'agents answer': agentsCodecs[1].encode({ at: 0, result: 'true' }),
   'copies request': COPIES.requests.encode({ blocks: [new Uint8Array(36).fill(1), new Uint8Array(36).fill(2)] }),

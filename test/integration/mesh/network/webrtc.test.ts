@@ -13,7 +13,9 @@ import { Answerer } from '../../../../node/mesh/webrtc/answerer.ts'
 import { ChannelConnection, LOW_WATER_BYTES } from '../../../../node/mesh/webrtc/channel-connection.ts'
 import { loadLibrary, type Library } from '../../../../node/mesh/webrtc/library.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
-import { askModels, MODELS_PROTOCOL, serveModels } from '../../../../protocols/models/exchange.ts'
+import { sendCall } from '../../../../protocols/calls/client.ts'
+import { CALLS_PROTOCOL, receiveCall } from '../../../../protocols/calls/index.ts'
+import { serve } from '../../../../protocols/shared/serve.ts'
 import { CHANNEL, descriptionOf, sdpOf, sendOffer, type Candidate } from '../../../../protocols/webrtc/index.ts'
 import { addressOf, patience, TestMesh, until } from './mesh.ts'
 
@@ -156,25 +158,28 @@ describe('network: WebRTC', () => {
     expect(connection.status).to.equal('aborted')
   })
 
-  it('fails only the answer of a model when its sign of life meets a closed data channel', async () => {
+  it('fails only the answer of a call when its sign of life meets a closed data channel', async () => {
     const { channel } = await offer()
     await upgrade(channel)
     await until(() => answerer.connections === 1)
     const [begun, stopped] = [Promise.withResolvers<void>(), new AbortController()]
-    async function* answer() {
+    async function answer({ keepAlive }) {
+      keepAlive(3000)
       begun.resolve()
       await once(stopped.signal, 'abort')
-      yield new Uint8Array(1)
     }
-    await serveModels({ libp2p: browser.libp2p, isOfCell: () => true, answer, signal: stopped.signal })
+    const respond = (stream, _, signal) => receiveCall(stream, signal, answer)
+    await serve(browser.libp2p, CALLS_PROTOCOL, { maxStreams: 1, respond })
     const direct = home.libp2p.getConnections(browser.libp2p.peerId).find((one) => one.direct)!
     mock.timers.enable({ apis: ['setInterval'] })
     try {
-      const asked = codeOf(askModels(() => direct.newStream(MODELS_PROTOCOL), new Uint8Array(1), patience()).next())
+      const limits = { signal: patience(), silenceMs: 30_000, broken: () => new Error('broken off') }
+      const messages = sendCall(await direct.newStream(CALLS_PROTOCOL), { route: '' }, new Uint8Array(1), limits)
+      const asked = messages.next().catch(({ message }) => message)
       await begun.promise
       channel.close()
       mock.timers.tick(3000)
-      expect(await asked).to.include('E_PEER_UNREACHABLE')
+      expect(await asked).to.equal('broken off')
     } finally {
       stopped.abort()
       mock.timers.reset()

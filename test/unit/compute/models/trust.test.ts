@@ -2,16 +2,21 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { expect } from 'chai'
 import { Hub } from '../../../../node/compute/models/hub.ts'
-import { readCall } from '../../../../node/compute/models/peers.ts'
+import { runInCell, runOnMember } from '../../../../node/compute/models/peer-routes.ts'
+import { requireMayCall } from '../../../../node/mesh/calls/callers.ts'
 import { COMMIT } from '../../../helpers/compute/model-servers.ts'
 
 describe('a call for a model', () => {
   it('names a CID only if it comes from a full node', () => {
-    const job = { type: 'embed', texts: ['a'] }
-    const call = (type: string) => Buffer.from(JSON.stringify({ type, name: 'm', cid: 'bafkqaaa', job }))
-    expect(readCall(call('run'), 'full')).to.include({ cid: 'bafkqaaa' })
-    expect(() => readCall(call('run'), 'light')).to.throw('only a full node')
-    expect(readCall(call('route'), 'light')).not.to.have.property('cid')
+    const [full, light] = ['full', 'light'].map((role) => ({ role, cell: 'home', name: role }))
+    requireMayCall(full, full, runOnMember)
+    requireMayCall(full, light, runInCell)
+    expect(() => requireMayCall(full, light, runOnMember)).to.throw('only to the full nodes of its cell')
+    const params = { name: 'm', job: new Uint8Array(1) }
+    expect([params, { ...params, cid: 'bafkqaaa' }].map((one) => runInCell.params.safeParse(one).success)).to.eql([
+      true,
+      false,
+    ])
   })
 })
 

@@ -1,1 +1,0 @@
-export { askModels, MODELS_PROTOCOL, modelsCodecs, serveModels } from './exchange.ts'
