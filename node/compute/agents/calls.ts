@@ -1,9 +1,13 @@
-// The calls of protocols/agents/spec.md, and how a node answers them.
+// The calls that members make to each other's agents, and how a node answers them.
+import { Readable } from 'node:stream'
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { failureOf } from '../../../protocols/shared/fields.ts'
+import type { RowOf } from '../../base/http/route.ts'
 import type { Engine } from './engine.ts'
 import type { Host, LogLine, Observed } from './host.ts'
 import { stepFailed } from './outcome.ts'
+import type { callAgents } from './peer-routes.ts'
 import { word } from './records.ts'
 import type { Store } from './store.ts'
 
@@ -11,7 +15,7 @@ const MAX_METHODS = 64
 const agent = word
 const event = z.object({ type: z.string(), time: z.number(), data: z.unknown(), node: z.string() })
 
-export const callSchema = z.discriminatedUnion('op', [
+const callSchema = z.discriminatedUnion('op', [
   z.object({ op: z.literal('ping') }),
   z.object({ op: z.literal('observe') }),
   z.object({ op: z.literal('check'), code: word }),
@@ -83,4 +87,16 @@ export async function answerCall(parts: Parts, call: Call): Promise<unknown> {
   if (call.op === 'retry') return actor.retry(call.id, call.isDropped)
   await ready
   return null
+}
+
+/** Runs the calls at once, and yields their results in the order in which they finish. */
+export function answerBatch(
+  calls: string[],
+  answer: (call: Call) => Promise<unknown>,
+): AsyncIterable<RowOf<typeof callAgents>> {
+  const rows = new Readable({ objectMode: true, read() {} })
+  const run = async (json: string) => JSON.stringify(await answer(callSchema.parse(JSON.parse(json))))
+  const answered = calls.map(async (json, at) => rows.push({ at, result: await run(json).catch(failureOf) }))
+  void Promise.all(answered).then(() => rows.push(null))
+  return rows
 }

@@ -59,7 +59,7 @@ async function methodsOf(
       return found
     } catch (error) {
       if (codeOf(error) === 'E_AGENT_FAILED') throw invalid((error as Error).message, 'correct the script')
-      if (!['E_AGENT_NO_NODE', 'E_PEER_UNREACHABLE'].includes(codeOf(error))) throw error
+      if (!['E_AGENT_NO_NODE', 'E_PEER_UNREACHABLE', 'E_MEMBER_OUTDATED'].includes(codeOf(error))) throw error
     }
   }
   throw new CodedError('E_AGENT_NO_NODE', 'no member that can be reached runs agents', {

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { AGENTS_PROTOCOL, CallSender } from '../../../protocols/agents/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { openFeatureStream } from '../../mesh/membership/index.ts'
+import { callNode, streamNode } from '../../mesh/calls/index.ts'
+import { CallSender } from './call-sender.ts'
 import type { AgentCall, Call, Results } from './calls.ts'
+import { callAgents, pingHost } from './peer-routes.ts'
 import { agentRecords, collectives, type AgentRecord } from './records.ts'
 
 const OPEN_TIMEOUT_MS = 3000
@@ -58,9 +58,19 @@ export class Router {
     type Result = Results[C['op']]
     if (peerId === this.#node.membership.self.peerId)
       return unlessAborted(this.#answer(call), signal) as Promise<Result>
-    if (!this.#senders.has(peerId)) this.#senders.set(peerId, new CallSender((ended) => this.#open(peerId, ended)))
-    const isChecked = call.op === 'ask'
-    return JSON.parse(await this.#senders.get(peerId)!.call(JSON.stringify(call), signal, isChecked)) as Result
+    // The caller would rather look for a new owner than wait for a dial.
+    if (this.#node.network.libp2p.getConnections(peerIdFromString(peerId)).length === 0)
+      throw new CodedError('E_PEER_UNREACHABLE', 'the agent’s node cannot be reached: it is not connected')
+    if (call.op === 'ping')
+      return callNode(this.#node, peerId, pingHost, {}, { signal, openMs: OPEN_TIMEOUT_MS }) as Promise<Result>
+    if (!this.#senders.has(peerId))
+      this.#senders.set(
+        peerId,
+        new CallSender((calls, options) =>
+          streamNode(this.#node, peerId, callAgents, { calls }, { ...options, openMs: OPEN_TIMEOUT_MS }),
+        ),
+      )
+    return JSON.parse(await this.#senders.get(peerId)!.call(JSON.stringify(call), signal)) as Result
   }
 
   /** Calls an agent's owner, and follows the agent when it moves. A question is repeated only if that is safe. */
@@ -84,6 +94,7 @@ export class Router {
         const code = codeOf(error)
         mayBeHandled ||= call.op === 'ask' && (UNKNOWN.includes(code) || code === 'E_TIMEOUT')
         const isRepeatable = call.op !== 'ask' || call.id !== undefined
+        if (code === 'E_MEMBER_OUTDATED' && mayBeHandled) throw unknown(error)
         if (!NOT_HANDLED.includes(code) && !UNKNOWN.includes(code) && code !== 'E_TIMEOUT') throw error
         const isAlone = code === 'E_NO_QUORUM' && this.#node.cellState!.leadership.leader === 0 && tries > 0
         const isOver = performance.now() >= deadline
@@ -114,13 +125,6 @@ export class Router {
       clearInterval(timer)
       signal.removeEventListener('abort', abort)
     }
-  }
-
-  async #open(peerId: string, signal: AbortSignal): Promise<Stream> {
-    const peer = peerIdFromString(peerId)
-    if (this.#node.network.libp2p.getConnections(peer).length === 0) throw new Error('it is not connected')
-    const protocol = { id: AGENTS_PROTOCOL, topic: 'agents', openTimeoutMs: OPEN_TIMEOUT_MS }
-    return openFeatureStream(this.#node, peer, protocol, signal)
   }
 }
 

@@ -1,9 +1,11 @@
 import { execute, memberOf } from '../../../consensus/cell-state/index.ts'
-import { AGENTS_PROTOCOL, serveAgents } from '../../../protocols/agents/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { secretsOf } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { Handler } from '../../base/http/serve.ts'
 import type { Route } from '../../base/http/route.ts'
 import { parseRights, type Right } from '../../base/http/right-list.ts'
 import { tokens as tokensFeature } from '../../state/tokens/index.ts'
@@ -11,7 +13,7 @@ import { Gate } from '../../sensing/gate/index.ts'
 import { ticker } from '../../base/host/task.ts'
 import { Batcher, sharedBarrier } from './steps/batcher.ts'
 import { agentSendLarge, agentStepsLarge } from './steps/step-commands.ts'
-import { answerCall, callSchema, type Call } from './calls.ts'
+import { answerBatch, answerCall, type Call } from './calls.ts'
 import { collectiveHandlers } from './collectives.ts'
 import { runsAgents } from './config.ts'
 import type { Context } from './context.ts'
@@ -20,6 +22,7 @@ import { Fetcher } from './fetch.ts'
 import { suspensionOf, tokensInUse } from './grantors.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
+import { callAgents, pingHost } from './peer-routes.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, data, heads, queues, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
@@ -69,11 +72,6 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   tokens.retain(() => tokensInUse(cell.tree, tokens))
   return {
     async start() {
-      await serveAgents({
-        libp2p: node.network.libp2p,
-        isMember: (peer) => (memberOf(cell.tree, peer.toString())?.status ?? 'removed') !== 'removed',
-        answer: async (json) => JSON.stringify(await answer(callSchema.parse(JSON.parse(json)))),
-      })
       void relay.run(stopping.signal)
       ends.push(cell.subscribe(onChange, onChange))
       for (const task of rounds) task.start()
@@ -84,17 +82,32 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
       for (const task of rounds) void task.stop()
       hosting.stop()
       await engine.stop()
-      await node.network.libp2p.unhandle(AGENTS_PROTOCOL)
     },
-    handlers: [...agentHandlers(context), ...collectiveHandlers(context), ...scalingHandlers(context)],
+    handlers: [
+      ...agentHandlers(context),
+      ...collectiveHandlers(context),
+      ...scalingHandlers(context),
+      ...peerHandlers(context, answer, enabled),
+    ],
     tasks: tasksOf(supervisor, engine),
-    answers: {
-      async *agents() {
-        yield own()
-      },
-    },
     checks: () => checkAgents(context),
   }
+}
+
+function peerHandlers(
+  { cell, barrier }: Context,
+  answer: (call: Call) => Promise<unknown>,
+  isEnabled: boolean,
+): Handler[] {
+  const hasSeat = (peerId: string): boolean => (memberOf(cell.tree, peerId)?.status ?? 'removed') !== 'removed'
+  return [
+    servePeer(pingHost, () => isEnabled),
+    servePeer(callAgents, async ({ params }, { peerId }) => {
+      if (!hasSeat(peerId)) await barrier()
+      if (!hasSeat(peerId)) throw new CodedError('E_FORBIDDEN', 'only the members of a cell may call its agents')
+      return answerBatch(params.calls, answer)
+    }),
+  ]
 }
 
 /** The host needs the key of the vault, which a new member gets only after some seconds. */

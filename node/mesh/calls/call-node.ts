@@ -29,6 +29,8 @@ export interface CallOptions {
   caller?: Caller
   /** The time limit for dialling. */
   openMs?: number
+  /** Is called before the first byte is sent. A call that is cancelled earlier has had no effect. */
+  onSend?(): void
 }
 
 /**
@@ -63,6 +65,7 @@ export async function* streamNode<R extends Route>(
   if (body.length > maxBytes)
     throw new CodedError('E_FRAME_TOO_LARGE', `the request has ${body.length} bytes, and the limit is ${maxBytes}`)
   const stream = await open(node, typeof peer === 'string' ? peerIdFromString(peer) : peer, route, options)
+  options.onSend?.()
   const messages = sendCall(stream, head, body, {
     signal: options.signal,
     maxAnswerBytes,

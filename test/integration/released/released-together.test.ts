@@ -104,14 +104,17 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     }
   })
 
-  it('move an agent between them with its state', async () => {
+  it('run an agent, and name the node to upgrade when the agent is to move there', async () => {
     const script = stage.path('counter.js')
     await writeFile(script, 'export default { add: (_, me) => (me.state.total = (me.state.total ?? 0) + 1) }')
-    await did('new', 'agent', 'start', 'counter', script)
-    for (const [at, owner] of ['new', 'old', 'new'].entries()) {
-      await did('new', 'agent', 'move', 'counter', owner)
-      expect(Number(await did('old', 'agent', 'ask', 'counter', 'add'))).to.equal(at + 1)
+    // The leader moves the agent to its own release, because the other member does not answer its pings.
+    await stage.kairos('new', ['agent', 'start', 'counter', script])
+    const add = async (by: string) => {
+      const { stdout } = await stage.kairos(by, ['agent', 'ask', 'counter', 'add', '--id', 'once'], binOf(by))
+      return Number(stdout) === 1
     }
+    await eventually('the agent answers', async () => (await add('new')) || add('old'))
+    expect((await stage.kairos('new', ['agent', 'move', 'counter', 'old'])).stderr).to.include('upgrade old')
   })
 
   it('have the same epochs, and answer each other', async () => {

@@ -1,5 +1,4 @@
 import { admissionCodecs } from '../../../protocols/admission/index.ts'
-import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { auditCodecs } from '../../../protocols/audit/index.ts'
 import { bftCodecs } from '../../../protocols/bft/index.ts'
 import { callCodecs } from '../../../protocols/calls/index.ts'
@@ -40,7 +39,6 @@ export interface Decoder {
 /** Every decoder of a peer's bytes. The fuzz test fails if a new decoder is not listed here. */
 export const DECODERS: readonly Decoder[] = [
   ...admissionCodecs,
-  ...agentsCodecs,
   ...auditCodecs,
   ...bftCodecs,
   ...blocksCodecs,

@@ -30,7 +30,6 @@ import {
 } from '../../../protocols/blocks/codec.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { stretchCodec } from '../../../protocols/journal/stretches.ts'
-import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { INCLUSION } from '../../../protocols/summary/index.ts'
 import { paceCodec } from '../../../protocols/pace/index.ts'
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
@@ -118,8 +117,6 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     entries: [Uint8Array.of(1)],
     hashes: [new Uint8Array(32)],
   }),
-  'agents request': agentsCodecs[0].encode({ calls: ['{"op":"ping"}'] }),
-  'agents answer': agentsCodecs[1].encode({ at: 0, result: 'true' }),
   'copies request': COPIES.requests.encode({ blocks: [new Uint8Array(36).fill(1), new Uint8Array(36).fill(2)] }),
   'copies answer': copiesAnswerCodec.encode({ blocks: ['pinned', 'missing'], sleeps: false }),
   'copies answer of a drained member': drainedAnswerCodec.encode(true),

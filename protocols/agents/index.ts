@@ -1,1 +1,0 @@
-export { agentsCodecs, AGENTS_PROTOCOL, CallSender, serveAgents } from './exchange.ts'
