@@ -1,7 +1,7 @@
 // What the node and the command share to classify rows.
 import { buffer } from 'node:stream/consumers'
 import type { z } from 'zod'
-import { MAX_PARAMETERS, widthOf } from '../../../protocols/learn/index.ts'
+import { MAX_PARAMETERS, widthOf } from './formats.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Model } from '../models/index.ts'
 import { inputsSchema } from './routes.ts'

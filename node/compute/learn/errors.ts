@@ -1,4 +1,4 @@
-import { invalid, refused, unreachable, type ErrorTable } from '../../base/host/error-kinds.ts'
+import { invalid, refused, type ErrorTable } from '../../base/host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
   E_DATA_UNKNOWN: invalid('This node has no data set of that name.', 404),
@@ -9,5 +9,4 @@ export const ERRORS: ErrorTable = {
   E_PLAN_JOINED: refused('The cell has already joined this plan.'),
   E_PLAN_ENDED: refused('The plan has ended.'),
   E_ENCRYPTED_OFF: refused('The operator of the node has not turned encrypted predictions on.'),
-  E_LEARN_BROKEN: unreachable('An exchange with another participant or trustee failed.'),
 }

@@ -1,4 +1,4 @@
-import { widthOf, type Settings } from '../../../protocols/learn/index.ts'
+import { widthOf, type Settings } from './formats.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { NUMBER } from '../../base/storage/csv.ts'
 import { Faults, readTable, type Row } from './csv.ts'

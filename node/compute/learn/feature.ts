@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { both, NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 
 /** The store has this key once the node knows a plan or a data set. */
@@ -17,12 +16,9 @@ export const learn = defineFeature({
   errors: ERRORS,
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
-  queries: { learn: { need: ['learn.read'], columns: [['RUNNING', 0, (row) => row.at('running').text()]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/learn/', '/api/v1/data/'], isNeeded: (node) => node.store('learn').has(USED_KEY) },
-  limits: {
-    actions: { 'learn.read': { isAlsoLocal: true } },
-    streams: { '/kairos/learn/1.0.0': both(NOBODY) },
-  },
+  limits: { actions: { 'learn.read': { isAlsoLocal: true } } },
 })

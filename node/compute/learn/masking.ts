@@ -1,6 +1,6 @@
 import { hkdfSync } from 'node:crypto'
 import { x25519 } from '@noble/curves/ed25519.js'
-import type { Plan } from '../../../protocols/learn/index.ts'
+import type { Plan } from './formats.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { noiseMultiplier } from './accountant.ts'
 import { keyStream, Noise } from './noise.ts'

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { execute } from '../../../consensus/cell-state/index.ts'
-import { LEARN, type LearnRequest } from '../../../protocols/learn/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { models } from '../models/index.ts'
@@ -13,6 +13,7 @@ import { consents, generationIn, planJoin, planRefund, type Cost } from './comma
 import { makeRoomForConsent } from './consent-room.ts'
 import { DataSets, priceOf } from './data-sets.ts'
 import { publicKeyOf } from './masking.ts'
+import { readPost } from './peer-routes.ts'
 import { Peers } from './peers.ts'
 import { Plans } from './plans.ts'
 import { publish } from './result.ts'
@@ -32,7 +33,7 @@ export class Participant {
   readonly data: DataSets
   readonly #node: NodeContext
   readonly #cell: CellState
-  readonly #peers: Peers<LearnRequest>
+  readonly #peers: Peers
   readonly #trainer: Trainer
   readonly #onRound: () => void
 
@@ -40,7 +41,7 @@ export class Participant {
     this.#node = node
     this.#cell = node.cellState!
     this.#onRound = onRound
-    this.#peers = new Peers(node, LEARN, 'learn')
+    this.#peers = new Peers(node)
     this.plans = new Plans(node, this.#peers, (id) => this.runs.has(id))
     this.data = new DataSets(node.store('learn'), this.#cell, (name) => this.#chargedTo(name))
     this.#trainer = new Trainer(node, this.data)
@@ -116,14 +117,13 @@ export class Participant {
     return this.show(id)
   }
 
-  async answer(request: LearnRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array | undefined> {
-    if (request.type === 'offer') return void (await this.plans.accept(request.plan, peer))
-    if (this.plans.all.get(request.plan)?.participants.includes(this.#peers.cellOf(peer) ?? '') !== true)
+  async post(plan: string, round: number, forCell: string, signal: AbortSignal): Promise<Uint8Array | undefined> {
+    if (this.plans.all.get(plan)?.participants.includes(forCell) !== true)
       throw new CodedError('E_PLAN_UNKNOWN', 'this node knows no such plan that includes the requesting cell')
     const held = new AbortController()
     const timer = setTimeout(() => held.abort(), HOLD_MS)
     try {
-      return await this.runs.get(request.plan)?.post(request.round, anySignal([signal, held.signal]))
+      return await this.runs.get(plan)?.post(round, anySignal([signal, held.signal]))
     } finally {
       clearTimeout(timer)
     }
@@ -217,16 +217,21 @@ export class Participant {
 
   /** Any full node of a cell may be the one that joined, so all are asked for the key. */
   async #fetch(id: string, { cell, signer, round, length }: Parameters<Ports['fetch']>[0], signal: AbortSignal) {
-    const request = { type: 'get', plan: id, round } as const
     const ask = async (peer: PeerId) => {
-      const bytes = await this.#peers.call(peer, request, length + 1024, signal)
-      if (bytes.length === 0) throw new CodedError('E_TIMEOUT', 'the post does not exist yet')
+      const bytes = await callNode(
+        this.#node,
+        peer,
+        readPost,
+        { plan: id, round },
+        { signal, maxAnswerBytes: length + 1024 },
+      )
+      if (bytes === null) throw new CodedError('E_TIMEOUT', 'the post does not exist yet')
       return { signer: peer.publicKey!.raw, bytes }
     }
     const peers = signer === undefined ? this.#peers.nodesOf(cell) : [peerOf(signer)]
     return Promise.any(peers.map(ask)).catch(({ errors }: AggregateError) => {
-      const ended: unknown = errors.find((error) => codeOf(error) === 'E_PLAN_ENDED')
-      if (ended !== undefined) throw ended
+      for (const code of ['E_PLAN_ENDED', 'E_MEMBER_OUTDATED'])
+        for (const error of errors) if (codeOf(error) === code) throw error
       return undefined
     })
   }

@@ -1,23 +1,17 @@
 import type { PeerId } from '@libp2p/interface'
-import { callPeer, type Protocol } from '../../../protocols/shared/call.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { fullNodesOf, openFeatureStream } from '../../mesh/membership/index.ts'
+import { fullNodesOf } from '../../mesh/membership/index.ts'
 
 const MAX_NODES = 16
 
-/** Finds and calls the full nodes of other operators. */
-export class Peers<Request> {
+/** Finds the full nodes of other operators. */
+export class Peers {
   readonly #node: NodeContext
-  readonly #protocol: Protocol<Request>
-  readonly #topic: string
 
-  /** @param topic - the query that makes a peer load the feature */
-  constructor(node: NodeContext, protocol: Protocol<Request>, topic: string) {
+  constructor(node: NodeContext) {
     this.#node = node
-    this.#protocol = protocol
-    this.#topic = topic
   }
 
   /** The cells that operators' names or cell names stand for, without repetitions. */
@@ -45,14 +39,5 @@ export class Peers<Request> {
     return fullNodesOf(this.#node, cell)
       .filter((peer) => !peer.equals(peerId))
       .slice(0, MAX_NODES)
-  }
-
-  call(peer: PeerId, request: Request, maxBytes: number, signal: AbortSignal): Promise<Uint8Array> {
-    const { id, brokenCode } = this.#protocol
-    const topic = this.#topic
-    const missing = (cause: unknown) =>
-      new CodedError(brokenCode, `the node does not offer \`kairos ${topic}\``, { cause })
-    const open = (ended: AbortSignal) => openFeatureStream(this.#node, peer, { id, topic, missing }, ended)
-    return callPeer(open, this.#protocol, request, { signal, maxBytes })
   }
 }

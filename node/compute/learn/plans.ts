@@ -1,19 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import type { PeerId } from '@libp2p/interface'
-import {
-  cidOf,
-  faultOf,
-  planCodec,
-  settingsSchema,
-  type LearnRequest,
-  type Plan,
-  type Settings,
-} from '../../../protocols/learn/index.ts'
+import { cidOf, faultOf, planCodec, settingsSchema, type Plan, type Settings } from './formats.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import { USED_KEY } from './feature.ts'
+import { offerPlan } from './peer-routes.ts'
 import type { Peers } from './peers.ts'
 import type { proposePlan } from './routes.ts'
 
@@ -38,10 +32,10 @@ export class Plans {
   readonly #delivered = new Map<string, Set<string>>()
   readonly #node: NodeContext
   readonly #store: Sublevel
-  readonly #peers: Peers<LearnRequest>
+  readonly #peers: Peers
   readonly #isJoined: (id: string) => boolean
 
-  constructor(node: NodeContext, peers: Peers<LearnRequest>, isJoined: (id: string) => boolean) {
+  constructor(node: NodeContext, peers: Peers, isJoined: (id: string) => boolean) {
     this.#node = node
     this.#store = node.store('learn')
     this.#peers = peers
@@ -90,11 +84,11 @@ export class Plans {
     return this.#keep(plan)
   }
 
-  async accept(bytes: Uint8Array, from: PeerId): Promise<void> {
+  async accept(bytes: Uint8Array, fromCell: string): Promise<void> {
     const { membership, clock } = this.#node
     const plan = planCodec.decode(bytes)
     const isForUs = plan.mesh === membership.meshId && plan.participants.includes(membership.self.cell)
-    if (!isForUs || this.#peers.cellOf(from) !== plan.proposer)
+    if (!isForUs || fromCell !== plan.proposer)
       throw new CodedError('E_FORBIDDEN', 'only the proposer may offer a plan, and only to its participants')
     if (plan.expiresMs < clock.latest() || plan.expiresMs > clock.latest() + MAX_AHEAD_MS)
       throw invalid('the time to join the plan is over, or too far ahead')
@@ -106,9 +100,9 @@ export class Plans {
     const plan = this.all.get(id)!
     const delivered = this.#delivered.get(id) ?? new Set()
     this.#delivered.set(id, delivered)
-    const request = { type: 'offer', plan: planCodec.encode(plan) } as const
+    const params = { plan: planCodec.encode(plan) }
     const offer = async (peer: PeerId): Promise<void> => {
-      if (!delivered.has(`${peer}`)) await this.#peers.call(peer, request, 0, signal)
+      if (!delivered.has(`${peer}`)) await callNode(this.#node, peer, offerPlan, params, { signal })
       delivered.add(`${peer}`)
     }
     const reach = async (cell: string): Promise<string[]> => {

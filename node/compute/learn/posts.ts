@@ -1,5 +1,5 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { postCodec, type Post } from '../../../protocols/learn/index.ts'
+import { postCodec, type Post } from './formats.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'

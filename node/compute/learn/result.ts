@@ -1,4 +1,4 @@
-import type { Plan } from '../../../protocols/learn/index.ts'
+import type { Plan } from './formats.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
 import { models } from '../models/index.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { inputFields, shortName } from '../../../protocols/learn/index.ts'
+import { inputFields, shortName } from './formats.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, nothing } from '../../base/http/shapes.ts'
 

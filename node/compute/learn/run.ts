@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { cidOf, parametersOf, type Plan, type Post } from '../../../protocols/learn/index.ts'
+import { cidOf, parametersOf, type Plan, type Post } from './formats.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -309,6 +309,7 @@ export class Run {
   #ask(from: PostRequest, signal: AbortSignal): ReturnType<Ports['fetch']> {
     return this.#ports.fetch(from, signal).catch((error: unknown) => {
       if (codeOf(error) === 'E_PLAN_ENDED') throw new CodedError('E_PLAN_ENDED', `${from.cell} has ended the plan`)
+      if (codeOf(error) === 'E_MEMBER_OUTDATED') this.problem = messageOf(error)
       return undefined
     })
   }

@@ -1,15 +1,15 @@
 import { command, suggest } from '../../../protocols/shared/advice.ts'
-import { LEARN } from '../../../protocols/learn/index.ts'
-import { serveCalls } from '../../../protocols/shared/call.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import type { LearnConfig } from './config.ts'
 import { costOf } from './data-sets.ts'
 import { Evaluator } from './encrypted/evaluator.ts'
 import { encryptedHandlers } from './encrypted/handlers.ts'
 import { Participant } from './participant.ts'
+import { offerPlan, readPost } from './peer-routes.ts'
 import { predictRows } from './result.ts'
 import * as routes from './routes.ts'
 
@@ -40,6 +40,12 @@ function handlersOf(node: NodeContext, participant: Participant): Handler[] {
     serve(routes.joinPlan, ({ params, signal }) => participant.join(params, signal)),
     serve(routes.leavePlan, ({ params }) => participant.leave(params.plan)),
     serve(routes.predict, ({ params, signal }) => predictRows(node, params, signal)),
+    servePeer(offerPlan, ({ params }, { cell }) => plans.accept(params.plan, cell).then(() => null)),
+    servePeer(
+      readPost,
+      async ({ params: { plan, round }, signal }, { cell }) =>
+        (await participant.post(plan, round, cell, signal)) ?? null,
+    ),
   ]
 }
 
@@ -71,8 +77,7 @@ function checksOf({ data, runs }: Participant): Finding[] {
 }
 
 export function create(node: NodeContext, config: LearnConfig): RunningFeature {
-  const { metrics, network } = node
-  const stopped = new AbortController()
+  const { metrics } = node
   const rounds = metrics.counter(
     'kairos_learn_rounds_total',
     'Rounds of federated learning that this node has completed',
@@ -83,22 +88,12 @@ export function create(node: NodeContext, config: LearnConfig): RunningFeature {
   const gauge = metrics.gauge('kairos_learn_running_entries', 'Plans that this node has joined and that have not ended')
   metrics.beforeScrape(() => gauge.set(running()))
   return {
-    async start() {
-      await participant.start()
-      await serveCalls(network.libp2p, LEARN, (...call) => participant.answer(...call), stopped.signal)
-    },
+    start: () => participant.start(),
     async stop() {
-      stopped.abort()
       evaluator?.stop()
-      await network.libp2p.unhandle(LEARN.id)
       await participant.stop()
     },
     handlers: [...handlersOf(node, participant), ...encryptedHandlers(node, evaluator)],
-    answers: {
-      async *learn() {
-        yield { running: running() }
-      },
-    },
     tasks: [{ name: 'offer plans', everyMs: OFFER_EVERY_MS, run: (signal) => participant.plans.maintain(signal) }],
     checks: () => checksOf(participant),
   }

@@ -1,4 +1,4 @@
-import { parametersOf, type Plan, type Settings } from '../../../protocols/learn/index.ts'
+import { parametersOf, type Plan, type Settings } from './formats.ts'
 import { UNIT } from './masking.ts'
 import type { Slices } from './slices.ts'
 

@@ -1,4 +1,4 @@
-import { parametersOf, type Plan } from '../../../protocols/learn/index.ts'
+import { parametersOf, type Plan } from './formats.ts'
 import { noiseMultiplier } from './accountant.ts'
 import type { DataSet, PlanDocument } from './routes.ts'
 import type { Run } from './run.ts'

@@ -1,4 +1,4 @@
-import { parametersOf, type Plan } from '../../../protocols/learn/index.ts'
+import { parametersOf, type Plan } from './formats.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sandbox } from '../sandbox/index.ts'

@@ -1,8 +1,8 @@
-// Additively homomorphic ElGamal on ristretto255, with Schnorr and Chaum–Pedersen proofs (protocols/learn/spec.md).
+// Additively homomorphic ElGamal on ristretto255, with Schnorr and Chaum–Pedersen proofs (docs/internals/learning.md).
 import { createHash, randomBytes } from 'node:crypto'
 import { ristretto255 } from '@noble/curves/ed25519.js'
 import { bytesToNumberLE } from '@noble/curves/utils.js'
-import type { Decryption, Proof } from '../../../protocols/learn/index.ts'
+import type { Decryption, Proof } from './formats.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Slices } from '../learn/index.ts'

@@ -1,5 +1,4 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { served } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 
@@ -12,11 +11,8 @@ export const tally = defineFeature({
   verbs: { tally: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  queries: { tally: { need: ['tally.add'], columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
+  peerRoutes: () => import('./peer-routes.ts'),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/tally/'], isNeeded: (node) => hasStoredState(node, 'tally') },
-  limits: {
-    actions: { 'tally.add': {} },
-    streams: { '/kairos/tally/1.0.0': served(['tally.add']) },
-  },
+  limits: { actions: { 'tally.add': {} } },
 })

@@ -1,7 +1,8 @@
 import { z } from 'zod'
-import { isDistinct, MAX_COUNTERS, MAX_TRUSTEES, shortName } from '../../../protocols/learn/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, nothing } from '../../base/http/shapes.ts'
+import { isDistinct, shortName } from '../learn/index.ts'
+import { MAX_COUNTERS, MAX_TRUSTEES } from './formats.ts'
 
 export const MAX_VALUE = 2 ** 24 - 1
 const tally = z.string().min(1).max(130).describe('CELL/NAME, or NAME for a tally of this cell')

@@ -1,11 +1,11 @@
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
-import { cidOf, type Draft, type Tally } from '../../../protocols/learn/index.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import { sign, verify } from '../../../protocols/shared/signature.ts'
-import type { Slices } from '../learn/index.ts'
+import { cidOf, type Slices } from '../learn/index.ts'
 import { checkShare } from './elgamal.ts'
+import type { Draft, Tally } from './formats.ts'
 
 type Kind = 'share' | 'contribution' | 'receipt'
 

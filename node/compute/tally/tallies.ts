@@ -2,31 +2,29 @@ import { randomBytes } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { generationOf } from '../../../consensus/cell-state/index.ts'
-import {
-  decryptionCodec,
-  holdingsCodec,
-  shareCodec,
-  shortName,
-  TALLY,
-  tallyCodec,
-  type Contribution,
-  type Draft,
-  type Share,
-  type Tally,
-  type TallyRequest,
-} from '../../../protocols/learn/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
-import { Peers, Slices } from '../learn/index.ts'
+import { callNode } from '../../mesh/calls/index.ts'
+import { Peers, shortName, Slices } from '../learn/index.ts'
 import { checkPart, encrypt, totalsOf } from './elgamal.ts'
+import type { Contribution, Draft, Share, Tally } from './formats.ts'
+import * as routes from './peer-routes.ts'
 import type { addToTally, openTally, TallyDocument } from './routes.ts'
 import { checkTally, idOf, isSame, signAs } from './signatures.ts'
-import { digestOf, nameOf, Trustee, type StoredTally } from './trustee.ts'
+import {
+  digestOf,
+  nameOf,
+  Trustee,
+  type Answered,
+  type Asked,
+  type Step,
+  type Steps,
+  type StoredTally,
+} from './trustee.ts'
 
-const MAX_ANSWER_BYTES = 40_000
 const invalid = (message: string, hint?: string) => new CodedError('E_INVALID_INPUT', message, { hint })
 
 /** This node's contribution, kept so that a repeated call sends the same ciphertexts. */
@@ -64,13 +62,13 @@ export function documentOf({
 export class Tallies {
   readonly trustee: Trustee
   readonly #node: NodeContext
-  readonly #peers: Peers<TallyRequest>
+  readonly #peers: Peers
   readonly #lock = new KeyedLock()
 
   constructor(node: NodeContext) {
     const { membership, cellState } = node
     this.#node = node
-    this.#peers = new Peers(node, TALLY, 'tally')
+    this.#peers = new Peers(node)
     this.trustee = new Trustee({
       store: node.store('tally'),
       privateKey: node.privateKey,
@@ -101,7 +99,7 @@ export class Tallies {
       const shares = await Promise.all(nodes.map((peers, at) => this.#share(draft, trustees[at]!, peers, signal)))
       const tally = { draft, shares }
       // This node comes last, so that nobody finds a tally that another trustee does not have.
-      for (let at = shares.length - 1; at >= 0; at--) await this.#ask(tally, at, { type: 'seal', tally }, signal)
+      for (let at = shares.length - 1; at >= 0; at--) await this.#ask(tally, at, 'seal', { tally }, signal)
       return documentOf(this.trustee.all.get(idOf(draft))!)
     })
   }
@@ -122,10 +120,12 @@ export class Tallies {
     const contribution = await this.#lock.run(nameOf(tally.draft), signal, () =>
       this.#contribution(tally, numbers, signal),
     )
-    const receipt = await this.#ask(tally, 0, { type: 'add', id, contribution, receipt: null }, signal)
-    if (receipt.length !== 64) throw new CodedError('E_TALLY_INVALID', `${cell} gave no receipt`)
-    const request = { type: 'add', id, contribution, receipt } as const
-    const sent = await Promise.allSettled(trustees.map((_, at) => at === 0 || this.#ask(tally, at, request, signal)))
+    const receipt = await this.#ask(tally, 0, 'add', { id, contribution, receipt: null }, signal)
+    if (receipt === null) throw new CodedError('E_TALLY_INVALID', `${cell} gave no receipt`)
+    const request = { id, contribution, receipt }
+    const sent = await Promise.allSettled(
+      trustees.map((_, at) => at === 0 || this.#ask(tally, at, 'add', request, signal)),
+    )
     return { name: `${cell}/${name}`, trustees, unreached: trustees.filter((_, at) => sent[at]!.status === 'rejected') }
   }
 
@@ -141,7 +141,7 @@ export class Tallies {
       if (held().totals !== null) return documentOf(held())
       const tally = { draft: held().draft, shares: held().shares! }
       // The tally stays open unless every trustee is reachable and willing.
-      const holdings = await Promise.all(tally.shares.map((_, at) => this.#holdings(tally, at, signal)))
+      const holdings = await Promise.all(tally.shares.map((_, at) => this.#ask(tally, at, 'holdings', { id }, signal)))
       await this.trustee.update(id, { isClosing: true })
       const decryptions = await Promise.all(holdings.map((signers, at) => this.#decrypt(held(), at, signers, signal)))
       await this.trustee.update(id, { totals: await totalsOf(held().sum!, decryptions, new Slices(signal)) })
@@ -169,11 +169,10 @@ export class Tallies {
     const isOwn = cell === membership.self.cell && membership.self.role === 'full'
     let failure: unknown
     for (const peer of [...(isOwn ? [network.libp2p.peerId] : []), ...this.#peers.nodesOf(cell)]) {
-      const bytes = await this.#call(cell, peer, { type: 'find', name }, signal).catch(
+      const tally = await this.#call(cell, peer, 'find', { name }, signal).catch(
         (error: unknown) => void (failure = error),
       )
-      if (bytes === undefined || bytes.length === 0) continue
-      const tally = tallyCodec.decode(bytes)
+      if (!tally) continue
       if (tally.draft.mesh !== membership.meshId || tally.draft.name !== name || tally.draft.trustees[0] !== cell)
         throw new CodedError('E_TALLY_INVALID', `${cell} answered with another tally`)
       await checkTally(tally, (one) => this.#peers.cellOf(one), new Slices(signal))
@@ -186,10 +185,10 @@ export class Tallies {
   async #share(draft: Draft, cell: string, peers: PeerId[], signal: AbortSignal): Promise<Share> {
     let failure: unknown = new CodedError('E_PEER_UNREACHABLE', `no full node of ${cell} is known`)
     for (const peer of peers) {
-      const bytes = await this.#call(cell, peer, { type: 'share', draft }, signal).catch(
+      const share = await this.#call(cell, peer, 'share', { draft }, signal).catch(
         (error: unknown) => void (failure = error),
       )
-      if (bytes !== undefined) return shareCodec.decode(bytes)
+      if (share !== undefined) return share
     }
     throw failure
   }
@@ -225,11 +224,6 @@ export class Tallies {
     return contribution
   }
 
-  async #holdings(tally: Tally, at: number, signal: AbortSignal): Promise<Uint8Array[]> {
-    const answer = await this.#ask(tally, at, { type: 'holdings', id: idOf(tally.draft) }, signal)
-    return holdingsCodec.decode(answer).signers
-  }
-
   /** Passes on the contributions that a trustee has missed, and asks for its part of the decryption. */
   async #decrypt(
     { draft, shares, contributors, sum }: StoredTally,
@@ -240,31 +234,31 @@ export class Tallies {
     const [id, tally] = [idOf(draft), { draft, shares: shares! }]
     for (const { signer } of contributors.filter((one) => !has.some((other) => isSame(one.signer, other)))) {
       const contribution = await this.trustee.contribution(id, signer)
-      await this.#ask(
-        tally,
-        at,
-        { type: 'add', id, contribution, receipt: await this.trustee.receiptFor(id, contribution) },
-        signal,
-      )
+      const receipt = await this.trustee.receiptFor(id, contribution)
+      await this.#ask(tally, at, 'add', { id, contribution, receipt }, signal)
     }
-    const decryption = decryptionCodec.decode(
-      await this.#ask(tally, at, { type: 'decrypt', id, sum: digestOf(sum) }, signal),
-    )
+    const decryption = await this.#ask(tally, at, 'decrypt', { id, sum: digestOf(sum) }, signal)
     await checkPart(decryption, sum!, { id, ...tally.shares[at]! }, new Slices(signal)).catch((error: unknown) => {
       throw blamed(draft.trustees[at]!, error)
     })
     return decryption
   }
 
-  #ask({ draft, shares }: Tally, at: number, request: TallyRequest, signal: AbortSignal): Promise<Uint8Array> {
-    return this.#call(draft.trustees[at]!, peerOf(shares[at]!.signer), request, signal)
+  #ask<S extends Step>({ draft, shares }: Tally, at: number, step: S, asked: Asked<S>, signal: AbortSignal) {
+    return this.#call(draft.trustees[at]!, peerOf(shares[at]!.signer), step, asked, signal)
   }
 
-  async #call(cell: string, peer: PeerId, request: TallyRequest, signal: AbortSignal): Promise<Uint8Array> {
+  async #call<S extends Step>(
+    cell: string,
+    peer: PeerId,
+    step: S,
+    asked: Asked<S>,
+    signal: AbortSignal,
+  ): Promise<Answered<S>> {
     try {
-      if (!peer.equals(this.#node.network.libp2p.peerId))
-        return await this.#peers.call(peer, request, MAX_ANSWER_BYTES, signal)
-      return (await this.trustee.answer(request, peer, signal)) ?? new Uint8Array()
+      if (peer.equals(this.#node.network.libp2p.peerId)) return await (this.trustee as Steps)[step](asked, peer, signal)
+      // oxlint-disable-next-line import/namespace -- the type of the step names the exports
+      return await callNode(this.#node, peer, routes[step], asked as never, { signal })
     } catch (error) {
       throw blamed(cell, error)
     }

@@ -1,26 +1,16 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
-import {
-  decryptionCodec,
-  holdingsCodec,
-  MAX_CONTRIBUTIONS,
-  shareCodec,
-  tallyCodec,
-  type Contribution,
-  type Decryption,
-  type Draft,
-  type Share,
-  type Tally,
-  type TallyRequest,
-} from '../../../protocols/learn/index.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { Slices } from '../learn/index.ts'
+import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { addCiphertexts, checkCiphertexts, decryptPart, newSecret, shareOf, type Ciphertexts } from './elgamal.ts'
+import { MAX_CONTRIBUTIONS, type Contribution, type Decryption, type Draft, type Share, type Tally } from './formats.ts'
+import type * as routes from './peer-routes.ts'
 import { checkTally, idOf, isSame, requireSigned, signAs } from './signatures.ts'
 
 const MIN_CONTRIBUTIONS = 3
@@ -64,14 +54,20 @@ export interface TrusteeInit {
   memberCellOf?(peer: PeerId): string | undefined
 }
 
-type RequestOf<Type> = Extract<TallyRequest, { type: Type }>
+export type Step = keyof typeof routes
+export type Asked<S extends Step> = ParamsOf<(typeof routes)[S]>
+export type Answered<S extends Step> = DocumentOf<(typeof routes)[S]>
+export type Steps = {
+  [S in Step]: (asked: Asked<S>, peer: PeerId, signal: AbortSignal) => Answered<S> | Promise<Answered<S>>
+}
+
 const refused = (message: string, hint?: string) => new CodedError('E_TALLY_REFUSED', message, { hint })
 const keyOf = (id: string, signer: Uint8Array): string => `given/${id}/${Buffer.from(signer).toString('hex')}`
 export const nameOf = ({ trustees, name }: Draft): string => `${trustees[0]}/${name}`
 export const digestOf = (sum: Ciphertexts | null): Uint8Array => sha256(encode(sum))
 
 /** Keeps one share of each tally's key, and uses it for one sum only. */
-export class Trustee {
+export class Trustee implements Steps {
   readonly all = new Map<string, StoredTally>()
   readonly #init: TrusteeInit
   readonly #own: Uint8Array
@@ -97,29 +93,34 @@ export class Trustee {
     return [...this.all].find(([, held]) => isMeant(held))?.[0]
   }
 
-  async answer(request: TallyRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array | undefined> {
-    if (request.type === 'find') {
-      const held = this.all.get(this.opened(request.name) ?? '')
-      return held && tallyCodec.encode({ draft: held.draft, shares: held.shares! })
-    }
-    const [from, slices] = [peer.publicKey!.raw, new Slices(signal)]
-    if (request.type === 'share') {
-      const share = () => this.#lock.run(nameOf(request.draft), signal, () => this.#share(request.draft, peer, slices))
-      return this.#lock.run('share', signal, share)
-    }
-    const id = request.type === 'seal' ? idOf(request.tally.draft) : request.id
-    return this.#lock.run(nameOf(this.#held(id).draft), signal, async () => {
-      const held = this.#held(id)
-      if (request.type === 'add') return this.#add(held, request, from, slices)
-      if (!isSame(from, held.opener))
-        throw new CodedError('E_FORBIDDEN', 'only the node that opened the tally may ask that')
-      if (request.type === 'seal') return this.#seal(held, request.tally, slices)
-      if (request.type === 'decrypt') return this.#decrypt(held, request, slices)
+  find({ name }: Asked<'find'>): Tally | null {
+    const held = this.all.get(this.opened(name) ?? '')
+    return held === undefined ? null : { draft: held.draft, shares: held.shares! }
+  }
+
+  share({ draft }: Asked<'share'>, peer: PeerId, signal: AbortSignal): Promise<Share> {
+    const share = () => this.#lock.run(nameOf(draft), signal, () => this.#share(draft, peer, new Slices(signal)))
+    return this.#lock.run('share', signal, share)
+  }
+
+  add(asked: Asked<'add'>, peer: PeerId, signal: AbortSignal): Promise<Uint8Array | null> {
+    return this.#locked(asked.id, signal, (held) => this.#add(held, asked, peer.publicKey!.raw, new Slices(signal)))
+  }
+
+  seal({ tally }: Asked<'seal'>, peer: PeerId, signal: AbortSignal): Promise<null> {
+    return this.#forOpener(idOf(tally.draft), peer, signal, (held) => this.#seal(held, tally, new Slices(signal)))
+  }
+
+  holdings({ id }: Asked<'holdings'>, peer: PeerId, signal: AbortSignal): Promise<Uint8Array[]> {
+    return this.#forOpener(id, peer, signal, async (held) => {
       // Refusing here keeps the tally open, because the opener stops taking contributions before it asks to decrypt.
       this.#requireSafeSum(held)
-      const direct = held.contributors.filter(({ isDirect }) => isDirect).length
-      return holdingsCodec.encode({ signers: held.contributors.map(({ signer }) => signer), direct })
+      return held.contributors.map(({ signer }) => signer)
     })
+  }
+
+  decrypt(asked: Asked<'decrypt'>, peer: PeerId, signal: AbortSignal): Promise<Decryption> {
+    return this.#forOpener(asked.id, peer, signal, (held) => this.#decrypt(held, asked, new Slices(signal)))
   }
 
   update(id: string, changes: Partial<StoredTally>): Promise<void> {
@@ -139,6 +140,17 @@ export class Trustee {
       if (draft.expiresMs >= now) continue
       await this.#lock.run(nameOf(draft), undefined, () => this.#drop(id))
     }
+  }
+
+  async #locked<T>(id: string, signal: AbortSignal, work: (held: StoredTally) => Promise<T>): Promise<T> {
+    return this.#lock.run(nameOf(this.#held(id).draft), signal, () => work(this.#held(id)))
+  }
+
+  #forOpener<T>(id: string, peer: PeerId, signal: AbortSignal, work: (held: StoredTally) => Promise<T>): Promise<T> {
+    return this.#locked(id, signal, async (held) => {
+      if (isSame(peer.publicKey!.raw, held.opener)) return work(held)
+      throw new CodedError('E_FORBIDDEN', 'only the node that opened the tally may ask that')
+    })
   }
 
   async #drop(id: string): Promise<void> {
@@ -185,12 +197,12 @@ export class Trustee {
     return held
   }
 
-  async #share(draft: Draft, peer: PeerId, slices: Slices): Promise<Uint8Array> {
+  async #share(draft: Draft, peer: PeerId, slices: Slices): Promise<Share> {
     const { mesh, cell, now, cellOf, privateKey } = this.#init
     const id = idOf(draft)
     if (draft.mesh !== mesh || !draft.trustees.includes(cell) || cellOf(peer) !== draft.trustees[0])
       throw new CodedError('E_FORBIDDEN', 'only a full node of the first trustee may open a tally')
-    if (this.all.has(id)) return shareCodec.encode(this.all.get(id)!.share)
+    if (this.all.has(id)) return this.all.get(id)!.share
     if (draft.expiresMs > now() + MAX_AHEAD_MS) throw refused('a tally may last at most 90 days')
     const rivals = this.#rivalsOf(draft)
     if (rivals.some(({ shares }) => shares !== null))
@@ -213,18 +225,19 @@ export class Trustee {
       secret,
       share,
     })
-    return shareCodec.encode(share)
+    return share
   }
 
-  async #seal(held: StoredTally, tally: Tally, slices: Slices): Promise<undefined> {
+  async #seal(held: StoredTally, tally: Tally, slices: Slices): Promise<null> {
     await checkTally(tally, this.#init.cellOf, slices)
     if (!tally.shares.some(({ key }) => isSame(key, held.share.key)))
       throw new CodedError('E_TALLY_INVALID', 'the tally lacks the key of this trustee')
     if (held.shares === null) await this.#save({ ...held, shares: tally.shares })
+    return null
   }
 
   /** The opener accepts a contribution first. Other trustees need its receipt, so that they never hold one that it lacks. */
-  async #add(held: StoredTally, { id, contribution, receipt }: RequestOf<'add'>, from: Uint8Array, slices: Slices) {
+  async #add(held: StoredTally, { id, contribution, receipt }: Asked<'add'>, from: Uint8Array, slices: Slices) {
     const { signer, a, b } = contribution
     const [isOpener, isDirect] = [isSame(held.opener, this.#own), isSame(signer, from)]
     const cell = this.#operatorOf(signer)
@@ -254,18 +267,18 @@ export class Trustee {
       }
       await this.#save({ ...held, ...changes }, [{ type: 'put', key: keyOf(id, signer), value: encode(contribution) }])
     }
-    return isOpener ? this.receiptFor(id, contribution) : undefined
+    return isOpener ? this.receiptFor(id, contribution) : null
   }
 
   /** The sum is that of everything this trustee holds, so the opener cannot leave a contribution out to isolate another. */
-  async #decrypt(held: StoredTally, { id, sum }: RequestOf<'decrypt'>, slices: Slices): Promise<Uint8Array> {
+  async #decrypt(held: StoredTally, { id, sum }: Asked<'decrypt'>, slices: Slices): Promise<Decryption> {
     this.#requireSafeSum(held)
     if (!isSame(sum, digestOf(held.sum)))
       throw new CodedError('E_TALLY_INVALID', 'the trustee holds other contributions')
     const decryption =
       held.decryption ?? (await decryptPart(held.secret!, held.sum!, { id, signer: this.#own }, slices))
     await this.#save({ ...held, decryption, secret: null })
-    return decryptionCodec.encode(decryption)
+    return decryption
   }
 
   async #save(held: StoredTally, writes: Write[] = []): Promise<void> {

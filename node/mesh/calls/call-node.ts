@@ -29,6 +29,8 @@ export interface CallOptions {
   caller?: Caller
   /** The time limit for dialling. */
   openMs?: number
+  /** Replaces the route's limit, if the caller knows that the answer is smaller. */
+  maxAnswerBytes?: number
   /** Is called before the first byte is sent. A call that is cancelled earlier has had no effect. */
   onSend?(): void
 }
@@ -68,7 +70,7 @@ export async function* streamNode<R extends Route>(
   options.onSend?.()
   const messages = sendCall(stream, head, body, {
     signal: options.signal,
-    maxAnswerBytes,
+    maxAnswerBytes: options.maxAnswerBytes ?? maxAnswerBytes,
     ...(route.peers?.isBulk ? { silenceMs: waitMs, waitMs: Infinity } : { silenceMs, waitMs }),
     broken: (cause) => brokenOff(nameOf(node, `${peer}`), route, cause),
   })

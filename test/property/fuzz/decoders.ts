@@ -8,7 +8,8 @@ import { directSyncCodecs } from '../../../protocols/direct-sync/index.ts'
 import { foldersCodecs } from '../../../protocols/folders/index.ts'
 import { hostCodecs } from '../../../protocols/host/index.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
-import { learnCodecs } from '../../../protocols/learn/index.ts'
+import { callFrameCodec } from '../../../protocols/shared/call.ts'
+import { planCodec, postCodec } from '../../../node/compute/learn/formats.ts'
 import { linksCodecs } from '../../../protocols/links/index.ts'
 import { clockReportCodec } from '../../../protocols/clocks/index.ts'
 import { oscillatorsCodec } from '../../../protocols/oscillators/index.ts'
@@ -51,7 +52,9 @@ export const DECODERS: readonly Decoder[] = [
   ...hostCodecs,
   stretchCodec,
   laneCodec,
-  ...learnCodecs,
+  callFrameCodec,
+  planCodec,
+  postCodec,
   ...linksCodecs,
   ...phaseCodecs,
   ...pinsCodecs,

@@ -47,6 +47,7 @@ import { statusCodec } from '../../../protocols/status/index.ts'
 import { answerCodec as syncAnswerCodec, requestCodec as syncRequestCodec } from '../../../protocols/sync/codec.ts'
 import * as time from '../../../protocols/time/codec.ts'
 import { FILE_SAMPLES } from './file-samples.ts'
+import { callFrameCodec } from '../../../protocols/shared/call.ts'
 import { LEARN_SAMPLES } from './learn-samples.ts'
 
 const key = await generateKeyPair('Ed25519')
@@ -98,6 +99,7 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'time question': time.questionCodec.encode({ type: 'stamp', id: 1, sha256: new Uint8Array(32).fill(7) }),
   'time answer': time.answerCodec.encode({ type: 'ping', id: 1, received: 1000.25, sent: 1000.5 }),
   ...LEARN_SAMPLES,
+  'call frame': callFrameCodec.encode({ type: 'part', bytes: new Uint8Array(32).fill(7) }),
   ...FILE_SAMPLES,
   'links question': questionCodec.encode({ type: 'links' }),
   'links answer': linksAnswerCodec.encode({ links: [{ peerId: issuer }, { peerId: subject, via: issuer }] }),

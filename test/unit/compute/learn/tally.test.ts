@@ -5,7 +5,6 @@ import { checkPart, checkShare, encrypt, totalsOf } from '../../../../node/compu
 import { idOf, signAs } from '../../../../node/compute/tally/signatures.ts'
 import { Tallies } from '../../../../node/compute/tally/tallies.ts'
 import { digestOf, Trustee } from '../../../../node/compute/tally/trustee.ts'
-import { decryptionCodec, shareCodec } from '../../../../protocols/learn/index.ts'
 import { CELLS, keyOf } from '../../../helpers/compute/learning.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
@@ -29,8 +28,8 @@ describe('a trustee of a tally', () => {
   }
   const id = idOf(draft)
   let keys, cells, inits, trustees, shares, generation
-  const ask = (to, from, request) =>
-    trustees[to].answer(request, peerIdFromPrivateKey(keys[from]), new AbortController().signal)
+  const ask = (to, from, { type, ...request }) =>
+    trustees[to][type](request, peerIdFromPrivateKey(keys[from]), new AbortController().signal)
   const sum = () => trustees[0].all.get(id).sum
   const decrypt = (to) => ask(to, 0, { type: 'decrypt', id, sum: digestOf(sum()) })
 
@@ -58,7 +57,7 @@ describe('a trustee of a tally', () => {
     const shared = { mesh: 'm', now: () => 0, generation: () => generation, cellOf }
     inits = [0, 1].map((n) => ({ ...shared, store: new MemorySublevel(), privateKey: keys[n], cell: CELLS[n] }))
     trustees = inits.map((init) => new Trustee(init))
-    shares = await Promise.all([0, 1].map(async (n) => shareCodec.decode(await ask(n, 0, { type: 'share', draft }))))
+    shares = await Promise.all([0, 1].map((n) => ask(n, 0, { type: 'share', draft })))
     for (const n of [0, 1]) await ask(n, 0, { type: 'seal', tally: { draft, shares } })
   })
 
@@ -71,7 +70,7 @@ describe('a trustee of a tally', () => {
     expect(await failure(ask(1, 2, { type: 'decrypt', id, sum: digestOf(sum()) }))).to.include(
       'only the node that opened',
     )
-    const parts = [await decrypt(0), await decrypt(1)].map((bytes) => decryptionCodec.decode(bytes))
+    const parts = [await decrypt(0), await decrypt(1)]
     await checkPart(parts[1], sum(), { id, ...shares[1] }, slices)
     const wrong = { ...parts[1], parts: parts[0].parts }
     expect(await failure(checkPart(wrong, sum(), { id, ...shares[1] }, slices))).to.include('not valid')
@@ -97,9 +96,7 @@ describe('a trustee of a tally', () => {
 
     const second = { ...draft, nonce: new Uint8Array(16).fill(1) }
     trustees = inits.map((init) => new Trustee(init))
-    shares = await Promise.all(
-      [0, 1].map(async (n) => shareCodec.decode(await ask(n, 0, { type: 'share', draft: second }))),
-    )
+    shares = await Promise.all([0, 1].map((n) => ask(n, 0, { type: 'share', draft: second })))
     await ask(0, 0, { type: 'seal', tally: { draft: second, shares } })
     own.trustee.all.clear()
     own.trustee.all.set(idOf(second), trustees[0].all.get(idOf(second)))
@@ -141,7 +138,7 @@ describe('a trustee of a tally', () => {
     const [first, second] = [1, 2].map((n) => ({ ...draft, name: 'u', nonce: new Uint8Array(16).fill(n) }))
     const given = await Promise.all([0, 1].map((n) => ask(n, 0, { type: 'share', draft: first })))
     await ask(1, 0, { type: 'share', draft: second })
-    const tally = { draft: first, shares: given.map((bytes) => shareCodec.decode(bytes)) }
+    const tally = { draft: first, shares: given }
     expect(await failure(ask(1, 0, { type: 'seal', tally }))).to.include('does not know the tally')
   })
 

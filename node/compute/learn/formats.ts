@@ -1,13 +1,13 @@
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { z } from 'zod'
-import { defineCodec } from '../shared/codec.ts'
-import { bytes } from '../shared/fields.ts'
-import { sha256 } from '../shared/sha256.ts'
+import { defineCodec } from '../../../protocols/shared/codec.ts'
+import { bytes } from '../../../protocols/shared/fields.ts'
+import { sha256 } from '../../../protocols/shared/sha256.ts'
 
 export const MAX_PARAMETERS = 1_000_000
 const MAX_COLUMNS = 4096
-const MAX_PLAN_BYTES = 262_144
+export const MAX_PLAN_BYTES = 262_144
 
 export const shortName = z
   .string()
@@ -94,17 +94,8 @@ export function cidOf(block: Uint8Array): string {
   return CID.createV1(0x71, createDigest(0x12, sha256(block))).toString()
 }
 
-const id = z.string().regex(/^[a-z2-7]{59}$/)
-const request = z.discriminatedUnion('type', [
-  z.strictObject({ type: z.literal('offer'), plan: bytes(1, MAX_PLAN_BYTES) }),
-  z.strictObject({ type: z.literal('get'), plan: id, round: z.int().min(0).max(10_001) }),
-])
-export type LearnRequest = z.output<typeof request>
-export const LEARN = {
-  id: '/kairos/learn/1.0.0',
-  brokenCode: 'E_LEARN_BROKEN',
-  requests: defineCodec('learn request', MAX_PLAN_BYTES + 1024, request),
-}
+/** The CID of a plan, a model or a tally. */
+export const id = z.string().regex(/^[a-z2-7]{59}$/)
 
 /** A participant's message. Round 0 holds its key, and the round after the last only names the final model. */
 const post = z.strictObject({ model: id, body: bytes(0, 8 * MAX_PARAMETERS), signer: bytes(32), signature: bytes(64) })
