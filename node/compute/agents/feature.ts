@@ -16,6 +16,15 @@ export const agents = defineFeature({
   peerRoutes: () => import('./peer-routes.ts'),
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),
+  queries: {
+    agents: {
+      need: ['agent.read'],
+      columns: [
+        ['OWNED', 8, (row) => row.at('owned').text(), 'number'],
+        ['AWAKE', 0, (row) => row.at('awake').text(), 'number'],
+      ],
+    },
+  },
   service: () => import('./service.ts'),
   onStolen: async (node): Promise<void> => (await import('./store.ts')).protectVault(node),
   onDemand: { paths: ['/api/v1/agents', '/api/v1/collectives'], maps: ['agents', 'collectives', 'agent-code'] },

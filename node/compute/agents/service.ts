@@ -90,6 +90,11 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
       ...peerHandlers(context, answer, enabled),
     ],
     tasks: tasksOf(supervisor, engine),
+    answers: {
+      async *agents() {
+        yield own()
+      },
+    },
     checks: () => checkAgents(context),
   }
 }

@@ -18,6 +18,7 @@ export const learn = defineFeature({
   routes: () => import('./routes.ts'),
   peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
+  queries: { learn: { need: ['learn.read'], columns: [['RUNNING', 0, (row) => row.at('running').text()]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/learn/', '/api/v1/data/'], isNeeded: (node) => node.store('learn').has(USED_KEY) },
   limits: { actions: { 'learn.read': { isAlsoLocal: true } } },

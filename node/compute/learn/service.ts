@@ -94,6 +94,11 @@ export function create(node: NodeContext, config: LearnConfig): RunningFeature {
       await participant.stop()
     },
     handlers: [...handlersOf(node, participant), ...encryptedHandlers(node, evaluator)],
+    answers: {
+      async *learn() {
+        yield { running: running() }
+      },
+    },
     tasks: [{ name: 'offer plans', everyMs: OFFER_EVERY_MS, run: (signal) => participant.plans.maintain(signal) }],
     checks: () => checksOf(participant),
   }

@@ -12,6 +12,7 @@ export const tally = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   peerRoutes: () => import('./peer-routes.ts'),
+  queries: { tally: { need: ['tally.add'], columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/tally/'], isNeeded: (node) => hasStoredState(node, 'tally') },
   limits: { actions: { 'tally.add': {} } },

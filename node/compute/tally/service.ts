@@ -34,6 +34,11 @@ export function create(node: NodeContext): RunningFeature {
       serve(listTallies, () => ({ tallies: list() })),
       ...(node.membership.self.role === 'full' ? steps.map((step) => serveStep(trustee, step)) : []),
     ],
+    answers: {
+      async *tally() {
+        yield { open: open() }
+      },
+    },
     tasks: [{ name: 'delete expired tallies', everyMs: SWEEP_EVERY_MS, run: () => tallies.sweep() }],
   }
 }

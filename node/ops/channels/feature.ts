@@ -13,6 +13,9 @@ export const channels = defineFeature<Channels>({
   routes: () => import('./routes.ts'),
   peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
+  queries: {
+    push: { need: ['folder.sync', 'alert.read'], columns: [['BROWSERS', 0, (row) => row.at('browsers').text()]] },
+  },
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/channels'],

@@ -46,6 +46,11 @@ export function create(node: NodeContext): RunningFeature<Channels> {
       { name: 'channel heartbeats', everyMs: LOOK_MS, run: (signal) => service.beat(signal) },
       { name: 'drop the browsers of removed members', everyMs: LOOK_MS, run: () => browsers.dropRemoved() },
     ],
+    answers: {
+      async *push() {
+        yield { browsers: browsers.all().size }
+      },
+    },
     handlers: [...handlersOf(node, service), ...(node.cellState === undefined ? [] : [serveLightClients(browsers)])],
     checks: () => service.rows().map(findingOf),
   }
