@@ -127,7 +127,8 @@ async function checkLogs({ directory, names, manifest, list, isAsClosed }: Found
   return sequence
 }
 
-const isFromEarlierBoot = (file: string): boolean => statSync(file).ctimeMs < machineTime() - 1000 * uptime()
+/** The times of files come from the machine's clock, and not from that of the mesh. */
+const isFromEarlierBoot = (file: string, now = machineTime()): boolean => statSync(file).ctimeMs < now - 1000 * uptime()
 
 /** A start reads dozens of small files, and `readFile` makes four round trips through the thread pool for each. */
 async function readWhole(file: string): Promise<Buffer> {
