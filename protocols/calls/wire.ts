@@ -12,7 +12,13 @@ const head = z.object({
   /** The method and the declared path, such as `POST /api/v1/names/set`. */
   route: z.string().max(256),
   /** The capability token on whose behalf the node calls. It can only narrow the node's own rights. */
-  token: z.object({ subject: z.string().max(128), rights: z.array(z.string().max(1024)).max(64) }).exactOptional(),
+  token: z
+    .object({
+      name: z.string().max(128).exactOptional(),
+      subject: z.string().max(128),
+      rights: z.array(z.string().max(1024)).max(64),
+    })
+    .exactOptional(),
 })
 export type Head = z.infer<typeof head>
 

@@ -12,6 +12,7 @@ import { createProgram, globalFlags } from '../../node/base/cli/program.ts'
 import type { KeyInfo } from '../../node/base/config/keys.ts'
 import { variableOf } from '../../node/base/config/text.ts'
 import { EXIT, EXIT_MEANINGS } from '../../node/base/host/error-kinds.ts'
+import { declaredLimits } from '../../node/base/host/catalog.ts'
 import { EVERYBODY, type Need } from '../../node/base/host/member-limit.ts'
 import { humanSize } from '../../node/base/cli/text.ts'
 import { limitsOf } from '../../node/base/http/peer-route.ts'
@@ -116,7 +117,8 @@ async function peersPage(): Promise<string> {
   return page('Calls between peers', [
     'A node refuses every route that is not listed here, and every caller that is revoked or no member. In the column “who may call”,\n' +
       '`cell` means the full and light nodes of its own cell. A [limited member](../operate/joining.md#limited-members) also needs one of the listed\n' +
-      'rights. The limits are the size of a request and the calls of one peer at a time. The [specification](../../protocols/calls/spec.md) has the deadlines.',
+      'rights. A light node passes its own calls of a route below `/api/` to a full node, if the `cell` may call it.\n' +
+      'The limits are the size of a request and the calls of one peer at a time. The [specification](../../protocols/calls/spec.md) has the deadlines.',
     table(
       ['route', 'what it does', 'who may call', 'limited members that may call', 'that may answer', 'limits'],
       routes.map((route) => [
@@ -126,6 +128,17 @@ async function peersPage(): Promise<string> {
         needs(needOf(route)),
         needs(route.peers!.needToAnswer ?? []),
         `${humanSize(limitsOf(route).maxBytes)}, ${limitsOf(route).atOnce}`,
+      ]),
+    ),
+    '## Other protocols',
+    'Each of these protocols checks its callers itself. A limited member may use no protocol that is not listed.',
+    table(
+      ['protocol', 'who may call', 'limited members that may call', 'that may answer'],
+      sortedBy([...declaredLimits('streams')], ([id]) => id).map(([id, { callers = 'mesh', from, to }]) => [
+        code(id),
+        callers,
+        needs(from),
+        needs(to),
       ]),
     ),
   ])

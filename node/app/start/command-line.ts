@@ -1,6 +1,7 @@
 import { CommanderError, type Command } from 'commander'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { printable } from '../../base/cli/text.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { setLongTimeout } from '../../../protocols/shared/pause.ts'
 import { refuseDroppedOptions } from './dropped-options.ts'
 import { loaderOf, outlineVerbs, VERBS } from './verb-table.ts'
@@ -11,6 +12,7 @@ import { advise, createIo, type Io, type Streams } from '../../base/cli/io.ts'
 import { createProgram, globalFlags } from '../../base/cli/program.ts'
 import { inTypedWords, isCalled, verbIn } from '../../base/cli/typed-words.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
+import { queryInstead } from '../../base/cli/peer-flag.ts'
 
 /** Calls `runHere`, or runs a later release that the node has installed. @returns the exit code */
 type Launch = (call: { path: string | undefined; isRun: boolean }, runHere: () => Promise<number>) => Promise<number>
@@ -78,6 +80,11 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     return io.exitCode
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
+    const query = queryInstead(io, codeOf(error))
+    if (query !== undefined) {
+      io.note(printable(`${messageOf(error)}, so this is its answer to \`kairos query ${query[1]}\`.`))
+      return await runCommand(query, streams, signal)
+    }
     const verb = verbIn(program, words)
     if (!(error instanceof CommanderError)) return report(io, inTypedWords(failureOf(error, signal), verb))
     // A flag that cannot be read may stand before --json.

@@ -81,7 +81,8 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
     const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
     const takesJson = route.accepts.includes(JSON_TYPE)
     const { path, remaining } = fillPath(route.path, params)
-    const target = takesJson ? path : `${path}${queryOf(remaining, route.repeatsLists)}`
+    const onNode = io.peer === undefined ? '' : `/nodes/${encodeURIComponent(io.peer.name)}`
+    const target = `${onNode}${path}${takesJson ? '' : queryOf(remaining, route.repeatsLists)}`
     known ??= findNode(io)
     const type = takesJson ? JSON_TYPE : undefined
     const sent = openRequest(await known, io.signal, { method: route.method, target, type })

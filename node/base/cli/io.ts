@@ -35,6 +35,8 @@ export interface Io extends Streams {
   isLong: boolean
   /** Set by `--stale`: agreed state is read without a quorum, and JSON output is marked with `stale`. */
   isStale: boolean
+  /** Set by `--peer`: that node answers, and `topic` is the query that stands in if it refuses. */
+  peer?: { name: string; topic: string | undefined }
   /** Prints one document: JSON under `--json`, else the text. */
   document(value: unknown, text: Text): Promise<void>
   /** Prints one item of a stream: an NDJSON line under `--json`, else the text. */
@@ -130,8 +132,10 @@ export function asTypedHere(io: Pick<Io, 'flags' | 'env'>, { text, actions }: Ad
   })
 }
 
-export function programOfThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>): string {
-  return path === undefined || path === env['KAIROS_PATH'] ? 'kairos' : `kairos --path ${shellWord(path)}`
+export function programOfThisNode({ flags: { path }, env, peer }: Pick<Io, 'flags' | 'env' | 'peer'>): string {
+  return peer !== undefined || path === undefined || path === env['KAIROS_PATH']
+    ? 'kairos'
+    : `kairos --path ${shellWord(path)}`
 }
 
 /** Says that a list is not whole, and how to get the rest. `-q` does not silence this, because a script must learn it too. */

@@ -32,13 +32,15 @@ export interface StreamRule {
   from: Need
   /** For a stream that another node opens to it. */
   to: Need
+  /** Tells the reference whom the protocol's own handler serves. */
+  callers?: string
   /** The name that the prefix of the right must cover. */
   resource?: string
 }
 
-export const both = (need: Need): StreamRule => ({ from: need, to: need })
+export const both = (need: Need, callers = 'mesh'): StreamRule => ({ from: need, to: need, callers })
 /** The rule of a protocol that other nodes serve to the limited member, and never open to it. */
-export const served = (need: Need): StreamRule => ({ from: need, to: NOBODY })
+export const served = (need: Need, callers = 'mesh'): StreamRule => ({ from: need, to: NOBODY, callers })
 
 /** Returns the names in a message, which the prefixes of its author must cover. It throws for a malformed message. */
 export type NameReader = (data: Uint8Array) => string[]

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { unescape } from 'node:querystring'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { kindOf } from '../host/errors.ts'
 import { failure } from './answer.ts'
@@ -13,8 +14,13 @@ import { RouteTable } from './route-table.ts'
 import { noRoute, type Target } from './router.ts'
 import { Upgrade, type Handler } from './serve.ts'
 
+/** A path that asks another node, such as `/nodes/nas/api/v1/status`. */
+const ON_NODE = /^\/nodes\/([^/?]+)(\/api\/.*)$/
+
 /** What a listener serves, and to whom. */
 export interface AppOptions {
+  /** The section of the configuration that holds `host` and `port`. Error messages name it. */
+  name: string
   handlers: readonly Handler[]
   /** The default holds the handlers and their routes. */
   table?: RouteTable
@@ -64,7 +70,8 @@ export class App {
   async handle(outgoing: ServerResponse, handOver?: HandOver): Promise<void> {
     const began = performance.now()
     const { log } = this.#context
-    const { method, url = '' } = outgoing.req
+    const { method, url: asked = '' } = outgoing.req
+    const [, onNode, url = asked] = (this.#options.name === 'api' && ON_NODE.exec(asked)) || []
     let route: Route | undefined
     // Only declared paths appear in logs and labels, so that clients cannot make them grow.
     let path = 'other'
@@ -86,7 +93,7 @@ export class App {
       if (target.routes.length === 0) throw noRoute()
       if (isCors && isPreflight(outgoing.req)) reply = preflight(outgoing.req, methodsOf(target))
       else if (route === undefined) throw wrongMethod(outgoing, target)
-      else reply = await this.#call(route, target, outgoing, handOver !== undefined)
+      else reply = await this.#call(route, { ...target, onNode }, outgoing, handOver !== undefined)
       if (reply instanceof Upgrade) handOver!(reply)
     } catch (error) {
       if (kindOf(error).status === 500) log.error('request failed', { path, error })
@@ -109,7 +116,12 @@ export class App {
     if (!isCors) checkOrigin(headers.origin, headers.host, hosts)
   }
 
-  async #call(route: Route, target: Target, outgoing: ServerResponse, isUpgrade: boolean): Promise<Reply | Upgrade> {
+  async #call(
+    route: Route,
+    target: Target & { onNode: string | undefined },
+    outgoing: ServerResponse,
+    isUpgrade: boolean,
+  ): Promise<Reply | Upgrade> {
     const { upgrade } = route.answers
     if (upgrade !== undefined) {
       if (!isUpgrade)
@@ -121,6 +133,7 @@ export class App {
     }
     const caller = route.policy === 'none' ? ANONYMOUS : await this.#dispatcher.authenticate(outgoing.req)
     const call = new HttpCall(route, { caller, target }, outgoing, this.#context)
+    call.onNode = target.onNode && unescape(target.onNode)
     return this.#dispatcher.dispatch(this.#table.handlerOf(route), call)
   }
 }

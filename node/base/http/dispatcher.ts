@@ -51,6 +51,7 @@ export abstract class Exchange<Response> {
   createdCid: string | undefined
   onCid: ((cid: string) => void) | undefined
   nameOf: NameOf | undefined
+  onNode: string | undefined
 
   constructor(route: Route, caller: Caller) {
     this.route = route

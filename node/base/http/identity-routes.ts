@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { defineRoute } from './route.ts'
 import { memberLimit, nothing } from './shapes.ts'
+import { FOR_OWNERS } from './peer-route.ts'
 
 const protocolVersion = z.number().int()
 
@@ -31,6 +32,7 @@ export const showId = defineRoute({
   path: '/api/v1/id',
   policy: 'read',
   action: 'status.read',
+  peers: FOR_OWNERS,
   summary: 'Returns the identity of this node.',
   params: nothing,
   answers: { document: nodeDocument },
@@ -41,6 +43,7 @@ export const showVersion = defineRoute({
   path: '/api/v1/version',
   policy: 'read',
   isOpenToTokens: true,
+  peers: FOR_OWNERS,
   summary: 'What it runs.',
   params: nothing,
   answers: { document: versionDocument },

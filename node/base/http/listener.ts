@@ -23,8 +23,6 @@ const MAX_UPGRADED = 16_384
 const STOP_GRACE_MS = 1000
 
 export interface ListenerOptions extends AppOptions, Scheduled {
-  /** The section of the configuration that holds `host` and `port`. Error messages name it. */
-  name: string
   host: string
   /** 0 takes a free port. */
   port: number

@@ -18,6 +18,8 @@ export interface PeerRule {
   needToAnswer?: readonly string[] | 'everybody'
   /** The call does no harm if it runs twice, so it may go to another node after it has broken off. A GET always is. */
   isRepeatable?: true
+  /** A light node runs its own handler, which calls the cell. Otherwise it passes a route of the `cell` on as it is. */
+  isPreparedLocally?: true
   /** The answer is content, so it counts against the limits of the line. */
   isBulk?: true
   /** The size of the parameters. */
@@ -34,7 +36,15 @@ export interface PeerRule {
 
 const DEFAULTS = { maxBytes: 16_384, maxAnswerBytes: 1_048_576, atOnce: 32, silenceMs: 30_000, waitMs: 600_000 }
 
-export const limitsOf = ({ peers }: Route): typeof DEFAULTS => ({ ...DEFAULTS, ...peers })
+/** The rule of the routes behind `--peer`, with which the owner of a full node looks after every node of its cell. */
+export const FOR_OWNERS: PeerRule = { from: 'full nodes of the cell', need: [], needToAnswer: 'everybody' }
+
+export function limitsOf(route: Route): typeof DEFAULTS {
+  if (isForPeersOnly(route)) return { ...DEFAULTS, ...route.peers }
+  const maxBytes = route.method === 'GET' ? DEFAULTS.maxBytes : (route.maxBodyBytes ?? 1_048_576)
+  return { ...DEFAULTS, maxBytes, maxAnswerBytes: 16_777_216, ...route.peers }
+}
+
 export const isRepeatable = ({ method, peers }: Route): boolean => method === 'GET' || peers?.isRepeatable === true
 export const isForPeersOnly = ({ path }: Route): boolean => path.startsWith(PEER_PATH)
 

@@ -59,7 +59,7 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   onlyPrefix?: string
   /** Every valid capability token may call the route, which then has no action. */
   isOpenToTokens?: true
-  /** Lets other nodes call the route. A light node that lacks a handler passes a route of the `cell` to a full node. */
+  /** Lets other nodes call the route. A light node passes a route of the `cell` to a full node. */
   peers?: PeerRule
   /** The journal records calls to `admin` routes unless this is set. */
   isUnnoted?: true

@@ -8,6 +8,8 @@ import type { DocumentOf, ParamsOf, Route, RowOf } from './route.ts'
 export interface Call<P = Record<string, unknown>> {
   params: P
   caller: Caller
+  /** The node that is to answer, if the path began with `/nodes/NAME`. */
+  onNode?: string | undefined
   /** @param name - in lower case */
   header(name: string): string | undefined
   /** The bytes of an upload. The iterator throws if the sender stalls. */

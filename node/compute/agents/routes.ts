@@ -146,6 +146,7 @@ export const stopAgent = defineRoute({
 export const askAgent = defineRoute({
   ...calling,
   path: '/api/v1/agents/ask',
+  peers: { from: 'cell' },
   summary: 'Calls a method of an agent, and returns its reply once the step is committed.',
   params: z.strictObject({ name: member, ...message, timeoutMs }),
   answers: { document: z.object({ reply: value }) },
@@ -156,6 +157,7 @@ const suspension = z.string().exactOptional().describe('Why it is suspended, if 
 export const sendToAgent = defineRoute({
   ...calling,
   path: '/api/v1/agents/send',
+  peers: { from: 'cell' },
   summary: 'Stores a message in the mailbox of an agent.',
   params: z.strictObject({ name: member, ...message }),
   answers: { document: z.object({ name: z.string(), isRepeated: z.boolean(), suspension }) },
@@ -165,6 +167,7 @@ export const listAgents = defineRoute({
   ...reading,
   path: '/api/v1/agents',
   resources: () => [],
+  peers: { from: 'cell' },
   summary: 'Lists the agents that belong to no collective, or the members of one.',
   params: z.strictObject({ collective: name.exactOptional().describe('List the members of this collective'), stale }),
   answers: { document: z.object({ agents: z.array(agentRow), stale: staleMark }) },
@@ -173,6 +176,7 @@ export const listAgents = defineRoute({
 export const showAgent = defineRoute({
   ...reading,
   path: '/api/v1/agents/get',
+  peers: { from: 'cell' },
   summary: 'Returns an agent with its state and timers.',
   params: z.strictObject({ name: member, stale }),
   answers: {
@@ -188,6 +192,7 @@ export const showAgent = defineRoute({
 export const readAgentLogs = defineRoute({
   ...reading,
   path: '/api/v1/agents/logs',
+  peers: { from: 'cell' },
   summary: 'Returns the last lines that an agent has logged on its current node.',
   params: z.strictObject({ name: member, after: z.number().min(0).default(0).describe('The cursor of a line') }),
   answers: {
@@ -207,6 +212,7 @@ const failedRow = z.object({
 export const listFailed = defineRoute({
   ...reading,
   path: '/api/v1/agents/failed',
+  peers: { from: 'cell' },
   summary: 'Lists the messages and effects of an agent that were set aside.',
   params: z.strictObject({ name: member, stale }),
   answers: { document: z.object({ failed: z.array(failedRow), stale: staleMark }) },
@@ -292,6 +298,7 @@ export const autoscaleCollective = defineRoute({
 export const sendToCollective = defineRoute({
   ...calling,
   path: '/api/v1/collectives/send',
+  peers: { from: 'cell' },
   summary: 'Stores a message in the queue of a collective that scales by itself. One member handles it.',
   params: z.strictObject({ name, ...message }),
   answers: { document: z.object({ name: z.string(), isRepeated: z.boolean() }) },
@@ -309,6 +316,7 @@ export const listCollectives = defineRoute({
   ...reading,
   path: '/api/v1/collectives',
   resources: () => [],
+  peers: { from: 'cell' },
   summary: 'Lists the collectives.',
   params: z.strictObject({ stale }),
   answers: { document: z.object({ collectives: z.array(collectiveRow), stale: staleMark }) },
@@ -332,6 +340,7 @@ export type Verdict = z.output<typeof verdict>
 export const askCollective = defineRoute({
   ...calling,
   path: '/api/v1/collectives/ask',
+  peers: { from: 'cell' },
   summary: 'Asks all members one question, or deals out items, and reduces the answers.',
   params: z.strictObject({
     name,
@@ -350,6 +359,7 @@ export type Question = z.output<typeof question>
 export const showQuestion = defineRoute({
   ...reading,
   path: '/api/v1/collectives/question',
+  peers: { from: 'cell' },
   summary: 'Returns the last question that this node has put to a collective since it started, with the answers.',
   params: z.strictObject({ name }),
   answers: { document: z.object({ question: question.nullable() }) },

@@ -115,6 +115,7 @@ export const listFunctions = defineRoute({
   ...reading,
   resources: () => [],
   path: '/api/v1/functions',
+  peers: { from: 'cell' },
   summary: 'The current version of each function.',
   params: z.strictObject({ stale }),
   answers: { document: z.object({ functions: z.array(versionRow), stale: staleMark }) },
@@ -123,6 +124,7 @@ export const listFunctions = defineRoute({
 export const showFunctionHistory = defineRoute({
   ...reading,
   path: '/api/v1/functions/history',
+  peers: { from: 'cell' },
   summary: 'The last ten versions of a function, the newest first.',
   params: z.strictObject({ name, stale }),
   answers: { document: z.object({ versions: z.array(versionRow), stale: staleMark }) },
@@ -131,6 +133,7 @@ export const showFunctionHistory = defineRoute({
 export const showFunctionUrl = defineRoute({
   ...reading,
   path: '/api/v1/functions/url',
+  peers: { from: 'cell' },
   summary: 'The address under which this node serves a function.',
   params: z.strictObject({ name, stale }),
   answers: {
@@ -145,6 +148,7 @@ export const showFunctionUrl = defineRoute({
 export const readFunctionLogs = defineRoute({
   ...reading,
   path: '/api/v1/functions/logs',
+  peers: { from: 'cell' },
   summary: 'The last lines that a function has logged on this node.',
   params: z.strictObject({ name, after: count.default(0).describe('Only lines with a higher cursor') }),
   answers: { document: z.object({ lines: z.array(z.object({ cursor: count, time: isoTime, text: z.string() })) }) },

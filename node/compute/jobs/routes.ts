@@ -71,6 +71,7 @@ export const runJob = defineRoute({
   policy: 'admin',
   action: 'job.run',
   waitsFor: 'the job to end',
+  peers: { from: 'cell', waitMs: Infinity },
   summary:
     'Submits a job, or answers it from a remembered result. A token also needs content.read for what the job reads.',
   params: request.extend({
@@ -86,6 +87,7 @@ export const planJob = defineRoute({
   path: '/api/v1/jobs/plan',
   policy: 'read',
   action: 'job.read',
+  peers: { from: 'cell' },
   summary: 'Says where a job would run now, and why not elsewhere. Nothing is submitted.',
   params: request,
   answers: {
@@ -105,6 +107,7 @@ export const listJobs = defineRoute({
   policy: 'read',
   action: 'job.read',
   ...ownJobs,
+  peers: { from: 'cell' },
   summary: 'Lists the jobs of the cell, oldest first.',
   params: z.strictObject({ state: state.exactOptional().describe('Only jobs in this state'), stale }),
   answers: { rows: job },
@@ -116,6 +119,7 @@ export const showJob = defineRoute({
   policy: 'read',
   action: 'job.read',
   ...ownJobs,
+  peers: { from: 'cell', waitMs: Infinity },
   summary: 'Shows a job, and why it waits or how it ended.',
   params: z.strictObject({ id, waitSeconds, stale }),
   answers: { document: job },
@@ -127,6 +131,7 @@ export const jobLogs = defineRoute({
   policy: 'read',
   action: 'job.read',
   ...ownJobs,
+  peers: { from: 'cell' },
   summary: 'Returns what a job has written to stderr, also while it runs.',
   params: z.strictObject({ id }),
   answers: { document: z.object({ id: z.string(), state, stderr: z.string(), result: cid }) },
@@ -137,6 +142,7 @@ export const cancelJob = defineRoute({
   path: '/api/v1/jobs/cancel',
   policy: 'admin',
   action: 'job.run',
+  peers: { from: 'cell' },
   summary: 'Cancels a job that waits or runs.',
   subject: ['id'],
   params: z.strictObject({ id }),

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
 import { lineOfText, nothing, cidPath as path, stale } from '../../base/http/shapes.ts'
 import { gcRow, lsRow, repoStatDocument, statDocument, verifyRow } from './schemas.ts'
+import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 const onePath = z.strictObject({ path, stale })
 const byteCount = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
@@ -74,6 +75,7 @@ export const showRepo = defineRoute({
   path: '/api/v1/repo',
   policy: 'read',
   action: 'status.read',
+  peers: FOR_OWNERS,
   summary: 'Returns the usage and quota of this node’s block store.',
   params: nothing,
   answers: { document: repoStatDocument },

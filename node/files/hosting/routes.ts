@@ -9,6 +9,7 @@ export const showHosting = defineRoute({
   path: '/api/v1/hosting',
   policy: 'read',
   action: 'host.read',
+  peers: { from: 'cell' },
   summary: 'Lists the tenants of this cell and its hosts.',
   params: nothing,
   answers: { document: hostingDocument },

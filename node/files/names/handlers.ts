@@ -41,11 +41,9 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 
 /** Routes of names. */
 export function createHandlers(route: typeof routes, node: NodeContext, names: Names): Handler[] {
-  const own = changing(route, node, names)
-  if (node.membership.self.role !== 'light') return [...reading(route, names), ...own]
-  // The other changes go to the cell as they are.
-  const imports = own.filter((handler) => handler.route.peers === undefined)
-  return [...reading(route, names), ...imports, ...changingAsLightClient(route, node)]
+  // Of two handlers of a route, the later one counts.
+  const asLightClient = node.membership.self.role === 'light' ? changingAsLightClient(route, node) : []
+  return [...reading(route, names), ...changing(route, node, names), ...asLightClient]
 }
 
 function reading(route: typeof routes, { own, proofs, resolver, ipns, nameOf }: Names): Handler[] {

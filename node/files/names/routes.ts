@@ -33,6 +33,7 @@ export const listNames = defineRoute({
   policy: 'read',
   action: 'name.read',
   resources: () => [],
+  peers: { from: 'cell' },
   summary: 'Lists one page of the cell’s names, in sorted order.',
   params: z.strictObject({
     start: z.string().max(64).exactOptional().describe('Only names with this prefix'),
@@ -71,7 +72,7 @@ export const setName = defineRoute({
   policy: 'admin',
   action: 'name.set',
   resources: ({ name }) => [name],
-  peers: { from: 'cell' },
+  peers: { from: 'cell', isPreparedLocally: true },
   summary: 'Points a name at content, and pins that content. If two changes conflict, the second is refused.',
   params: z.strictObject({
     name: givenName,
@@ -99,6 +100,7 @@ export const listFollowed = defineRoute({
   policy: 'read',
   action: 'name.read',
   resources: () => [],
+  peers: { from: 'cell' },
   summary: 'The names that pins follow.',
   params: z.strictObject({ stale }),
   answers: { rows: followRow },
@@ -232,6 +234,7 @@ export const exportNames = defineRoute({
   policy: 'read',
   action: 'name.read',
   resources: () => [],
+  peers: { from: 'cell' },
   summary: 'Exports every name with its versions, in the format that `import` accepts.',
   params: z.strictObject({ stale }),
   answers: { rows: nameExportRow },

@@ -26,9 +26,9 @@ export const pins = defineFeature({
   limits: {
     actions: { 'pin.read': {}, 'pin.write': {} },
     streams: {
-      '/kairos/pins/1.0.0': served(['pin.read', 'pin.write']),
+      '/kairos/pins/1.0.0': served(['pin.read', 'pin.write'], 'cell'),
       '/kairos/copies/1.0.0': served(['content.read', 'folder.sync', 'pin.write', 'signal.keep']),
-      '/kairos/audit/1.0.0': both(NOBODY),
+      '/kairos/audit/1.0.0': both(NOBODY, 'every node of the cell'),
     },
   },
 })

@@ -25,6 +25,7 @@ import {
   repairPlanDocument,
   replicationOrder,
 } from './schemas.ts'
+import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 // It has a file of its own so that `kairos add` does not build the other routes.
 export { addContent } from './add/add-route.ts'
@@ -65,6 +66,7 @@ export const listPins = defineRoute({
   path: '/api/v1/pins',
   policy: 'read',
   action: 'pin.read',
+  peers: FOR_OWNERS,
   summary: 'One page of the pins that were agreed on.',
   params: z.strictObject({
     ...pinFilter,
@@ -144,6 +146,7 @@ export const showPinStatus = defineRoute({
   policy: 'read',
   action: 'pin.read',
   waitsFor: 'the nodes that hold it',
+  peers: FOR_OWNERS,
   summary: 'Returns the status of one pin on every node that it is allocated to.',
   params: z.strictObject({ path, local, stale }),
   answers: { document: pinStatusDocument },
@@ -155,6 +158,7 @@ export const listPinStatuses = defineRoute({
   policy: 'read',
   action: 'pin.read',
   waitsFor: 'the nodes that hold the pins',
+  peers: FOR_OWNERS,
   summary: 'Returns the status of one page of pins.',
   params: z.strictObject({
     ...pinFilter,
@@ -192,6 +196,7 @@ export const planRepairs = defineRoute({
   path: '/api/v1/pins/plan',
   policy: 'read',
   action: 'pin.read',
+  peers: { from: 'cell' },
   summary: 'What repair and rebalance would move now; nothing is changed.',
   params: z.strictObject({
     limit: z.int().min(1).max(1_000_000).default(1000).describe('The most moves, and the most short pins'),
@@ -205,6 +210,7 @@ export const exportPins = defineRoute({
   path: '/api/v1/state/export',
   policy: 'read',
   action: 'pin.read',
+  peers: { from: 'cell' },
   summary: 'Every pin, oldest first, one per line.',
   params: z.strictObject({ stale }),
   answers: { rows: pinExportRow },

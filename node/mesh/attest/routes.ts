@@ -33,6 +33,7 @@ export const attestNode = defineRoute({
   path: '/api/v1/attest/{node}',
   policy: 'read',
   action: 'status.read',
+  peers: { from: 'cell' },
   summary: 'Compares a fresh quote of a member’s TPM with the accepted measurements.',
   params: z.strictObject({ node, stale }),
   answers: { document: attestation },

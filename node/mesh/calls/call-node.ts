@@ -79,7 +79,8 @@ export async function* streamNode<R extends Route>(
 
 function headOf(route: Route, caller: Caller | undefined): Head {
   if (caller?.may === undefined) return { route: keyOf(route) }
-  return { route: keyOf(route), token: { subject: caller.subject ?? '', rights: (caller.rights ?? []).map(rightText) } }
+  const { tokenName: name, subject = '', rights = [] } = caller
+  return { route: keyOf(route), token: { ...(name !== undefined && { name }), subject, rights: rights.map(rightText) } }
 }
 
 async function open(node: CallingNode, peer: PeerId, { peers }: Route, options: CallOptions): Promise<Stream> {

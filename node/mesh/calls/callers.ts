@@ -10,9 +10,9 @@ import type { Callers } from '../../base/http/peer-route.ts'
 import { splitRight, type Right } from '../../base/http/right-list.ts'
 import type { Route } from '../../base/http/route.ts'
 
-const tokens = optionalService<{ callerOf(holder: { name: string; subject: string; rights: Right[] }): Caller }>(
-  'tokens',
-)
+const tokens = optionalService<{
+  callerOf(holder: { name: string; subject: string; rights: Right[]; tokenName: string | undefined }): Caller
+}>('tokens')
 
 const CALLERS: Record<Callers, { words: string; has(peer: Member, isOfCell: boolean): boolean }> = {
   'full nodes of the cell': {
@@ -51,10 +51,12 @@ export async function callerOf(node: NodeContext, peer: Member, token: Head['tok
   const held = (await node.load(tokens)).callerOf({
     name,
     subject: token.subject,
+    tokenName: token.name,
     rights: token.rights.map(splitRight),
   })
   return {
-    ...own,
+    ...held,
+    peer,
     may: (action, resource) => (own.may?.(action, resource) ?? true) && held.may!(action, resource),
     refusal: (action, resource) => own.refusal?.(action, resource) ?? held.refusal!(action, resource),
   }

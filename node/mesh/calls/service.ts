@@ -15,7 +15,7 @@ import { isRoute, type Route } from '../../base/http/route.ts'
 import { decodeBody, encodeBody, keyOf } from './bodies.ts'
 import { outdated } from './call-node.ts'
 import { callerOf, requireMayCall } from './callers.ts'
-import { forwardFromLightNode } from './forward.ts'
+import { createReroute } from './forward.ts'
 
 /** The streams of one connection, which is also the limit of the muxer. */
 const MAX_STREAMS = 256
@@ -25,7 +25,7 @@ const START_WAIT_MS = 5000
 
 export function create(node: NodeContext): RunningFeature {
   const server = new CallServer(node)
-  if (node.membership.self.role === 'light') node.api.reroute(forwardFromLightNode(node))
+  node.api.reroute(createReroute(node))
   return createHandler(node.network.libp2p, [CALLS_PROTOCOL, BULK_CALLS_PROTOCOL], {
     maxStreams: MAX_STREAMS,
     respond: (stream, peer, signal) => receiveCall(stream, signal, (call) => server.answer(call, stream, peer, signal)),

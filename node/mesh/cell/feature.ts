@@ -28,5 +28,10 @@ export const cell = defineFeature({
   events: ['cell'],
   eventRights: { cell: { action: 'status.read' } },
   service: () => import('./handlers.ts'),
-  limits: { streams: { '/kairos/raft/1.0.0': both(NOBODY), '/kairos/links/1.0.0': both(NOBODY) } },
+  limits: {
+    streams: {
+      '/kairos/raft/1.0.0': both(NOBODY, 'full nodes of the cell'),
+      '/kairos/links/1.0.0': both(NOBODY, 'full nodes of the cell'),
+    },
+  },
 })

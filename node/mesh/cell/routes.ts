@@ -34,6 +34,7 @@ export const listMembers = defineRoute({
   path: '/api/v1/members',
   policy: 'read',
   action: 'status.read',
+  peers: { from: 'cell' },
   summary: 'Lists the members of the cell with a linearizable read, or from this node’s own copy with `stale`.',
   params: z.strictObject({
     stale: z.boolean().default(false).describe('Read this node’s own copy, which works without a quorum'),

@@ -40,7 +40,7 @@ export const chain = defineFeature({
       '/kairos/sync/1.3.0': both(EVERYBODY),
       '/kairos/recovery/1.0.0': both(EVERYBODY),
       '/kairos/inclusion/1.0.0': served(EVERYBODY),
-      '/kairos/bft/1.0.0': both(NOBODY),
+      '/kairos/bft/1.0.0': both(NOBODY, 'full nodes'),
     },
     gossip: {
       // Only a site may ask for epochs. It could start them by changing its signal anyway.

@@ -3,6 +3,7 @@ import { MIN_RATE_BYTES, rateHours } from '../../base/config/sections-node.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, nothing, peer } from '../../base/http/shapes.ts'
 import { peerRow, pingRow } from './schemas.ts'
+import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 export const listPeers = defineRoute({
   method: 'GET',
@@ -29,6 +30,7 @@ export const showPeerOverview = defineRoute({
   path: '/api/v1/peers/overview',
   policy: 'read',
   action: 'status.read',
+  peers: FOR_OWNERS,
   summary: 'The most notable members, such as absent full nodes, and the number of members in each cell.',
   params: z.strictObject({
     search: z.string().max(256).exactOptional().describe('Only the members whose name or cell contains this text'),

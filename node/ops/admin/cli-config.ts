@@ -1,6 +1,7 @@
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
+import { peerFlag } from '../../base/cli/peer-flag.ts'
 
 const load = () =>
   Promise.all([
@@ -28,16 +29,24 @@ function registerShow(config: Command, io: Io): void {
   const command = config
     .command('show')
     .description('list every key with its effective value; secrets are hidden')
-    .option('--sources', 'show where each value comes from: variable, file or default')
+    .addOption(new Option('--sources', 'show where each value comes from: variable, file or default').conflicts('peer'))
     .action(async ({ sources: wanted }: { sources?: true }) => {
       const [{ loadConfig }, { resolvePaths }, yaml] = await load()
+      if (io.peer !== undefined) {
+        const [{ createClient }, { showConfig }] = await Promise.all([
+          import('../../base/cli/client.ts'),
+          import('./routes.ts'),
+        ])
+        const document = await createClient(io).ask(showConfig)
+        return io.document(document, () => yaml.stringify(document))
+      }
       const { redact } = await import('../../base/http/redact.ts')
       const path = resolvePaths({ path: io.flags.path, env: io.env }).config
       const { config, sources } = await loadConfig({ path, env: io.env })
       const document = wanted === undefined ? redact(config) : sources
       await io.document(document, () => yaml.stringify(document))
     })
-  examples(command, 'kairos config show --sources')
+  examples(peerFlag(command, io), 'kairos config show --sources', 'kairos config show --peer nas')
 }
 
 function registerGet(config: Command, io: Io): void {

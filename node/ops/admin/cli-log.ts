@@ -2,9 +2,10 @@ import { Argument, type Command } from 'commander'
 import { setLogLevel, showLog, tailLog } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { examples, type Register } from '../../base/cli/program.ts'
+import { defaultVerb, examples, type Register } from '../../base/cli/program.ts'
 import { printable, table } from '../../base/cli/text.ts'
 import { LOG_LEVELS, type LogLevel } from '../../base/config/sections-source.ts'
+import { peerFlag } from '../../base/cli/peer-flag.ts'
 
 type Line = Record<string, unknown>
 
@@ -16,8 +17,7 @@ export const register: Register = (program, io) => {
 }
 
 function registerTail(log: Command, io: Io): void {
-  const command = log
-    .command('tail')
+  const command = peerFlag(defaultVerb(log, 'tail'), io)
     .description('print the last lines, then follow the log until Ctrl-C')
     .option('--no-follow', 'print the last lines and exit')
     .action(async ({ follow }: { follow: boolean }) => {
@@ -25,7 +25,7 @@ function registerTail(log: Command, io: Io): void {
       const lines = follow ? client.rows(tailLog) : (await client.ask(showLog)).lines
       for await (const line of lines) await io.row(line, () => describe(line))
     })
-  examples(command, 'kairos log tail --no-follow --json')
+  examples(command, 'kairos log tail --no-follow --json', 'kairos log --peer nas')
 }
 
 function registerLevel(log: Command, io: Io): void {

@@ -1,11 +1,13 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
+import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 export const showConfig = defineRoute({
   method: 'GET',
   path: '/api/v1/config',
   policy: 'read',
+  peers: FOR_OWNERS,
   summary: 'The configuration in effect, without secrets.',
   params: nothing,
   answers: { document: z.record(z.string(), z.unknown()) },
@@ -58,6 +60,7 @@ export const showLog = defineRoute({
   method: 'GET',
   path: '/api/v1/log',
   policy: 'admin',
+  peers: FOR_OWNERS,
   summary: 'The last log lines.',
   params: nothing,
   answers: { document: z.object({ lines: z.array(logLine) }) },
@@ -67,6 +70,7 @@ export const tailLog = defineRoute({
   method: 'GET',
   path: '/api/v1/log/tail',
   policy: 'admin',
+  peers: FOR_OWNERS,
   summary: 'Streams the last log lines, then each new line.',
   params: nothing,
   answers: { rows: logLine },

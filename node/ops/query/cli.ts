@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from 'commander'
 import { MAX_NODES } from './endpoint.ts'
 import { queryMesh } from './routes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -37,6 +38,8 @@ const FLAGS = {
 }
 /** The values of these flags may contain commas. */
 const REPEATED = ['--peer', '--label', '--where']
+/** The help shows these topics. The others serve the nodes themselves, and `query.topics` lists them. */
+const FOR_PEOPLE = ['status', 'host', 'doctor', 'peers', 'pins', 'block', 'names', 'coherence', 'epochs']
 const CLEAR_SCREEN = '\u001b[H\u001b[2J'
 
 export const register: Register = (program, io) => {
@@ -45,6 +48,7 @@ export const register: Register = (program, io) => {
     .description('query members of the mesh; a member that does not answer is listed with its error')
   const typedRoute = { ...queryMesh, params: queryMesh.params.omit({ peers: true, asText: true }) }
   const paramsOf = routeFlags(command, typedRoute, { arguments: ['what', 'cid'], flags: FLAGS })
+  command.registeredArguments[0]!.choices(FOR_PEOPLE).argParser(topicArgument)
   for (const option of command.options) if (REPEATED.includes(option.long!)) option.argParser(repeatedArgument)
   command
     .option('--sum', 'sum the answers by cell, and name the nodes that fail, differ or are in a bad state')
@@ -71,6 +75,11 @@ export const register: Register = (program, io) => {
     'kairos query pins --all --where status=pin_error',
     'kairos query coherence --all --json',
   )
+}
+
+function topicArgument(text: string): string {
+  if (Object.hasOwn(declaredTable('queries'), text)) return text
+  throw new InvalidArgumentError(`Allowed choices are ${FOR_PEOPLE.join(', ')}.`)
 }
 
 /** One name alone is dialled directly. Anything else chooses among the members. */

@@ -54,6 +54,7 @@ export const listReplacements = defineRoute({
   path: '/api/v1/replacements',
   policy: 'read',
   action: 'status.read',
+  peers: { from: 'cell' },
   summary: 'Lists the replacements that are under way, from this node’s own copy of the state.',
   params: nothing,
   answers: { document: z.object({ replacements: z.array(replacementRow) }) },

@@ -1,9 +1,11 @@
+import { Option } from 'commander'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import { asTypedHere, forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
 import { HEALTH_WORDS, judgeHealth } from './health.ts'
+import { peerFlag } from '../../base/cli/peer-flag.ts'
 
 const MAX_TIPS = 3
 /** The indentation of the lines below a verdict. */
@@ -14,7 +16,9 @@ export const register: Register = (program, io) => {
     .command('doctor')
     .description('check this node, running or not, and suggest remedies; exit code 5 if something is wrong')
     .option('--all', 'also list the advice and the checks that passed')
-    .option('--bundle <file>', 'also write a support bundle, which contains no secrets')
+    .addOption(
+      new Option('--bundle <file>', 'also write a support bundle, which contains no secrets').conflicts('peer'),
+    )
     .action(async ({ all, bundle }: { all?: true; bundle?: string }) => {
       const [{ examine }, { writeBundle }] = await Promise.all([
         import('./doctor/examine.ts'),
@@ -32,8 +36,15 @@ export const register: Register = (program, io) => {
       await io.document({ healthy, findings, ...(incidents.length > 0 && { incidents }) }, (width = Infinity) =>
         (all ? report : summary)(io, shown, width),
       )
+      if (io.peer !== undefined && !io.flags.json && shown.some(({ remedy }) => remedy !== undefined))
+        io.note(`The advice is meant for the machine of ${printable(io.peer.name)}.`)
     })
-  examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')
+  examples(
+    peerFlag(command, io, 'doctor'),
+    'kairos doctor',
+    'kairos doctor --peer nas',
+    'kairos doctor --bundle report.json',
+  )
 }
 
 /** The problems, the verdict, and what would make the node safer in one sentence. */

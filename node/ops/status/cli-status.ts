@@ -13,6 +13,7 @@ import { humanDuration, humanSize, list, printable } from '../../base/cli/text.t
 import { forThisNode } from '../../base/cli/io.ts'
 import { describeMeshSync, describeOwnSync } from './sync-text.ts'
 import { watch } from '../../base/cli/watch.ts'
+import { peerFlag } from '../../base/cli/peer-flag.ts'
 
 export const register: Register = (program, io) => {
   const command = program
@@ -29,11 +30,17 @@ export const register: Register = (program, io) => {
         if (flags.long || io.flags.json || io.flags.quiet)
           return { document: status, text: (width) => describe(status, width) }
         const { formatShortStatus, loadMeshView } = await import('./short-status.ts')
-        const view = await loadMeshView(client)
+        const view = await loadMeshView(client, status.role)
         return { document: status, text: (width) => forThisNode(io, formatShortStatus(status, view, width)) }
       })
     })
-  examples(command, 'kairos status', 'kairos status -l', 'kairos status --json')
+  examples(
+    peerFlag(command, io, 'status'),
+    'kairos status',
+    'kairos status --peer nas',
+    'kairos status -l',
+    'kairos status --json',
+  )
 }
 
 function describe(status: StatusDocument, width: number | undefined): string {

@@ -35,14 +35,14 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.showId, () => operations.id()),
       serve(route.showVersion, () => operations.version()),
       serve(route.showStatus, () => operations.status()),
-      serve(route.runDoctor, async () => {
-        const findings = await operations.doctor()
+      serve(route.runDoctor, async ({ caller, onNode }) => {
+        // On the node's own machine, the command checks the files itself.
+        const findings = await ((caller.peer ?? onNode) === undefined ? operations.doctor() : examineAll(node))
         const incidents = listIncidents(node, findings)
         return { findings, ...(incidents.length > 0 && { incidents }) }
       }),
       serve(route.showHealth, async () => {
-        const { examineOwnFiles } = await import('./doctor/examine.ts')
-        const findings = (await Promise.all([examineOwnFiles(node.paths), operations.doctor()])).flat()
+        const findings = await examineAll(node)
         return judgeHealth([...findings, ...listIncidents(node, findings)])
       }),
       serve(route.watchEvents, (call) => {
@@ -67,4 +67,9 @@ function checkSocket(problem: string | undefined): Finding[] {
 function lastEventId(header: (name: string) => string | undefined): number | undefined {
   const id = header('last-event-id') ?? ''
   return /^\d{1,15}$/.test(id) ? Number(id) : undefined
+}
+
+async function examineAll({ paths, operations }: NodeContext): Promise<Finding[]> {
+  const { examineOwnFiles } = await import('./doctor/examine.ts')
+  return (await Promise.all([examineOwnFiles(paths), operations.doctor()])).flat()
 }

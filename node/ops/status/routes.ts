@@ -5,6 +5,7 @@ import { nothing } from '../../base/http/shapes.ts'
 import { readinessDocument, statusDocument } from './schemas.ts'
 import { HEALTH_STATES } from './health.ts'
 import { STATUS } from './endpoint.ts'
+import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 export const showAlive = defineRoute({
   method: 'GET',
@@ -41,6 +42,7 @@ export const showStatus = defineRoute({
   ...STATUS,
   policy: 'read',
   action: 'status.read',
+  peers: FOR_OWNERS,
   summary: 'Returns the status of this node and the mesh.',
   params: nothing,
   answers: { document: statusDocument },
@@ -50,6 +52,7 @@ export const runDoctor = defineRoute({
   method: 'GET',
   path: '/api/v1/doctor',
   policy: 'read',
+  peers: FOR_OWNERS,
   summary: 'Checks of the running node, each with its remedy.',
   params: nothing,
   answers: {
@@ -67,6 +70,7 @@ export const showHealth = defineRoute({
   method: 'GET',
   path: '/api/v1/health',
   policy: 'read',
+  peers: FOR_OWNERS,
   summary: 'The verdict of all checks, as `kairos doctor`, `kairos status` and the page give it.',
   params: nothing,
   answers: {

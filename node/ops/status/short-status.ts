@@ -25,7 +25,7 @@ export interface MeshView {
   members: DocumentOf<typeof listMembers>['members'] | undefined
 }
 
-export async function loadMeshView(client: Client): Promise<MeshView> {
+export async function loadMeshView(client: Client, role: string): Promise<MeshView> {
   // Scripts poll `kairos status`, and loading the schemas of these routes would double its time.
   const ifKnown = <R extends Route>(path: string, params?: GivenParams<R>): Promise<DocumentOf<R> | undefined> =>
     client.ask<R>({ method: 'GET', path: `/api/v1/${path}`, accepts: [] }, params).catch((error: unknown) => {
@@ -36,7 +36,8 @@ export async function loadMeshView(client: Client): Promise<MeshView> {
     ifKnown<typeof showHealth>('health'),
     ifKnown<typeof showPeerOverview>('peers/overview', { limit: MAX_PEERS }),
     ifKnown<typeof showOverview>('coherence/overview'),
-    ifKnown<typeof listMembers>('members', { stale: true }),
+    // A light node would have to ask its cell, which may be away.
+    role !== 'full' ? undefined : ifKnown<typeof listMembers>('members', { stale: true }),
   ])
   return { health, peers, sync, members: listed?.members }
 }

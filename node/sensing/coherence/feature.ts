@@ -26,7 +26,7 @@ export const coherence = defineFeature({
   service: () => import('./handlers.ts'),
   limits: {
     actions: { 'coherence.read': { isAlsoLocal: true } },
-    streams: { '/kairos/phases/1.0.0': served(SIGNAL_WRITERS) },
+    streams: { '/kairos/phases/1.0.0': served(SIGNAL_WRITERS, 'every node of the cell') },
     gossip: {
       // Every member finds the summaries in the chain anyway.
       '/kairos/summary/1/': { hear: EVERYBODY, publish: NOBODY },

@@ -3,6 +3,7 @@ import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
 import { syncOverview } from './overview/schema.ts'
 import { coherenceDocument, coherencePoint } from './schemas.ts'
+import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 export const showCoherence = defineRoute({
   method: 'GET',
@@ -19,6 +20,7 @@ export const showOverview = defineRoute({
   path: '/api/v1/coherence/overview',
   policy: 'read',
   action: 'coherence.read',
+  peers: FOR_OWNERS,
   summary:
     'T_sync and T_global for people to read: of the sensors if any feeds the chain, and otherwise of the clocks.',
   params: z.strictObject({

@@ -85,6 +85,7 @@ export const listMemory = defineRoute({
   path: '/api/v1/memory',
   policy: 'read',
   action: 'journal.read',
+  peers: { from: 'cell' },
   summary: 'Lists the pinned roots of the cell’s memory, with its settings.',
   params: nothing,
   answers: { document: keptMemory },

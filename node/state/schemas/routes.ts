@@ -39,6 +39,7 @@ export const listSchemas = defineRoute({
   policy: 'read',
   action: 'schema.read',
   resources: () => [],
+  peers: { from: 'cell' },
   summary: 'Lists the schemas of the cell with their versions and bindings.',
   params: z.strictObject({ stale }),
   answers: { document: z.object({ schemas: z.array(schemaRow), stale: staleMark }) },

@@ -3,19 +3,10 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { expect } from 'chai'
-import { MemoryDatastore } from 'datastore-core'
 import { CID } from 'multiformats/cid'
-import { resolvePaths } from '../../../node/base/config/paths.ts'
-import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
-import { createLog } from '../../../node/base/telemetry/log.ts'
-import { loadConfig } from '../../../node/app/start/configuration.ts'
-import { requireMembership } from '../../../node/mesh/membership/files.ts'
-import { createMembership } from '../../../node/mesh/membership/membership.ts'
 import { createLanes } from '../../../node/mesh/network/index.ts'
 import { askForNeighbours } from '../../../node/mesh/network/patches/kad-dht.ts'
 import { streamRule } from '../../../node/mesh/network/limit-rules.ts'
-import { createNetwork } from '../../../node/mesh/network/network.ts'
-import { networkConfig } from '../../../node/mesh/network/settings.ts'
 import type { Network } from '../../../node/mesh/network/types.ts'
 import { BLOCKS_PROTOCOL, BlocksClient } from '../../../protocols/blocks/index.ts'
 import { streamNode } from '../../../node/mesh/calls/index.ts'
@@ -25,7 +16,7 @@ import { askPins } from '../../../protocols/pins/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
-import { MemorySublevel } from '../../helpers/storage/memory-sublevel.ts'
+import { withoutOwnCheck } from '../../helpers/network/bare-member.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { pinnedOnlyIfAsked } from '../../helpers/content/add-flags.ts'
@@ -35,26 +26,6 @@ const SENSOR = ['signal.write:hall', 'kv.read:hall/', 'kv.write:hall/']
 const WRITER = ['content.add', 'content.read', 'pin.read', 'pin.write', 'reg.write', 'name.read', 'name.set:own-']
 const PROBE = ['content.add', 'pin.read', 'kv.read:hall/', 'kv.write:hall/']
 const { signal } = new AbortController()
-
-/** The network of a limited node that does not check its own limit, so that only its peers can refuse. */
-async function withoutOwnCheck(path: string): Promise<{ network: Network; meshId: string }> {
-  const paths = resolvePaths({ path, env: {} })
-  const { config } = await loadConfig({ path: paths.config, env: {} })
-  const [privateKey, store] = [await loadNodeKey(paths.key), new MemorySublevel()]
-  const membership = createMembership({ privateKey, ...(await requireMembership(paths)), name: config.name, store })
-  delete membership.self.allow
-  const logger = createLog({ level: 'silent', format: 'text' })
-  const parts = { privateKey, membership, store, logger, datastore: new MemoryDatastore(), topics: [] }
-  const network = await createNetwork({
-    ...parts,
-    role: 'light',
-    config: networkConfig(config),
-    userAgent: 'test',
-    version: '0.0.0',
-  })
-  await network.start()
-  return { network, meshId: membership.meshId }
-}
 
 const failureOf = (work: Promise<unknown>): Promise<string> => work.then(() => 'it was allowed', messageOf)
 

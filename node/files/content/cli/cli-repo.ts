@@ -8,16 +8,18 @@ import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { percent } from '../../../base/cli/progress.ts'
 import { showGc, showVerify } from '../repo-rows.ts'
 import { humanSize, list } from '../../../base/cli/text.ts'
+import { peerFlag } from '../../../base/cli/peer-flag.ts'
 
 export const register: Register = (program, io) => {
   const repo = program.command('repo').description('manage the block store of this node')
   examples(repo, 'kairos repo stat')
-  routeVerb(repo, io, showRepo, {
+  const stat = routeVerb(repo, io, showRepo, {
     name: 'stat',
     description: 'show the usage and quota of the block store',
     examples: ['kairos repo stat', 'kairos repo stat --json'],
     text: statText,
   })
+  peerFlag(stat, io, 'host')
   registerGc(repo, io)
   registerVerify(repo, io)
 }

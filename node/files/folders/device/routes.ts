@@ -8,6 +8,7 @@ import { nothing } from '../../../base/http/shapes.ts'
 import { directStatus } from './direct-routes.ts'
 import { retention } from './history-routes.ts'
 import { only } from './selection-routes.ts'
+import { FOR_OWNERS } from '../../../base/http/peer-route.ts'
 
 export { listFolderChanges } from './change-routes.ts'
 export { setFolderDirectSync } from './direct-routes.ts'
@@ -139,6 +140,7 @@ export const listFolders = defineRoute({
   policy: 'read',
   action: 'folder.read',
   resources: () => [],
+  peers: FOR_OWNERS,
   summary: 'The folders that this device syncs.',
   params: nothing,
   answers: { document: z.object({ folders: z.array(folder) }) },
@@ -150,6 +152,7 @@ export const showFolder = defineRoute({
   policy: 'read',
   action: 'folder.read',
   ...byName,
+  peers: FOR_OWNERS,
   summary: 'Scans a folder, and reports its state, conflicts, skipped files, nodes and copies.',
   params: z.strictObject({
     name,

@@ -46,6 +46,7 @@ import { staleFlag } from '../../../base/cli/stale.ts'
 import { printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { showVerify } from '../../content/index.ts'
+import { peerFlag } from '../../../base/cli/peer-flag.ts'
 
 export const register: Register = (program, io) => {
   const pin = program.command('pin').description('manage pins, the content that the cell keeps')
@@ -344,7 +345,7 @@ function registerStatus(pin: Command, io: Io): void {
       'only pins with a copy in one of these states, such as pinning,pin_error',
       statusesArgument,
     )
-  spelled(lookFlags(command, io), { statuses: '--filter' }).action(
+  spelled(lookFlags(peerFlag(command, io, 'pins'), io), { statuses: '--filter' }).action(
     async (text: string | undefined, flags: LookFlags) => {
       const client = createClient(io)
       const show = (rows: PinStatusDocument[]) =>

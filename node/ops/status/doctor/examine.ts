@@ -25,6 +25,11 @@ const UNKNOWN_ACCESS = 'Windows does not tell who else can read it'
 
 /** What can be seen from outside, then what the node says of itself when it runs. Never throws for what it finds. */
 export async function examine(io: Io, onIncidents: (incidents: Finding[]) => void): Promise<Finding[]> {
+  if (io.peer !== undefined) {
+    const { findings, incidents = [] } = await createClient(io).ask(runDoctor)
+    onIncidents(incidents)
+    return findings
+  }
   const paths = resolvePaths({ path: io.flags.path, env: io.env })
   // Every other check would fail for the same reason, and advise a new node.
   if (io.flags.api === undefined && (await readdir(paths.root).then(({ length }) => length === 0, isMissing)))

@@ -15,6 +15,7 @@ import { trashVerbs } from './cli-trash.ts'
 import * as routes from '../routes.ts'
 import { extractedText, foldersText, membersText, statusText } from '../text.ts'
 import { typedPath } from '../../../../base/system/names.ts'
+import { peerFlag } from '../../../../base/cli/peer-flag.ts'
 
 const absolute = async <T extends { directory: string }>(given: T): Promise<T> => ({
   ...given,
@@ -120,7 +121,7 @@ function statusVerb(folder: Command, io: Io): void {
       )
       return io.document({ folders }, () => folders.map(statusText).join('\n\n') || foldersText([]))
     })
-  examples(command, 'kairos folder status', 'kairos folder status photos --wait')
+  examples(peerFlag(command, io), 'kairos folder status', 'kairos folder status photos --wait')
 }
 
 function readVerbs(folder: Command, io: Io): void {
