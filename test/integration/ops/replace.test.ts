@@ -40,8 +40,8 @@ describe('the replacement of a member', function () {
     for (let value = 7000.5; await push(value); await sleep(100)) written.values.push(value++)
     for (; ; await sleep(300)) {
       const args = ['add', '-Q', '-', '--pin']
-      const { code, stdout } = await mesh.stage.kairos('old', args, { input: `late ${written.pins.length}` })
-      if (code !== 0) return written
+      const { code, stdout, stderr } = await mesh.stage.kairos('old', args, { input: `late ${written.pins.length}` })
+      if (code !== 0 || stderr.includes('not pinned yet')) return written
       written.pins.push(stdout.trim())
     }
   }
@@ -80,6 +80,7 @@ describe('the replacement of a member', function () {
     const warnings = async () => String((await document(mesh.stage.path('old'), 'status'))?.warnings)
     await eventually('the old node learns of its end', async () => (await warnings()).includes('E_CERT_REVOKED'))
     expect(await warnings()).not.to.include('kairos recover')
+    expect((await mesh.stage.kairos('old', ['add', '-'], { input: 'too late' })).stderr).to.include('was removed')
     await mesh.end('old')
   })
 

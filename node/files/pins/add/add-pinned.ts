@@ -16,7 +16,7 @@ import { untilPinned } from '../wait.ts'
 import { WITHOUT_PIN } from './add-route.ts'
 import type { PinningAddOptions, PinningContentOperations } from '../types.ts'
 
-type PinningParts = Pick<Parts, 'content' | 'membership' | 'log' | 'clock'> & { pins: PinService }
+type PinningParts = Pick<Parts, 'content' | 'membership' | 'log' | 'clock' | 'refusals'> & { pins: PinService }
 
 /** Whoever adds content wants all of it kept, even if an earlier pin of it was direct or had an expiry. */
 const WHOLE_AND_LASTING = { mode: 'recursive', expiresInSeconds: 'never' } as const
@@ -25,7 +25,7 @@ type Root = [cid: string, options: PinOptions]
 
 /** Content whose `add` also pins. */
 export function pinningContent(
-  parts: Pick<Parts, 'content' | 'membership' | 'log' | 'clock' | 'pins'>,
+  parts: Pick<Parts, 'content' | 'membership' | 'log' | 'clock' | 'refusals' | 'pins'>,
 ): PinningContentOperations {
   const { content, pins } = parts
   return {
@@ -89,7 +89,7 @@ function isRoot({ path }: AddRow, { wrapWithDirectory }: AddOptions): boolean {
 
 /** Adds all pins before it waits for any of them. What the cell cannot agree on now is pinned later. */
 async function* pinAll(
-  { pins: { operations, beforePin, doneSignal, deferred }, membership }: PinningParts,
+  { pins: { operations, beforePin, doneSignal, deferred }, membership, refusals }: PinningParts,
   roots: readonly Root[],
   { allocations, wait }: { allocations: string[]; wait: PinWait | undefined },
   signal: AbortSignal,
@@ -106,6 +106,8 @@ async function* pinAll(
         if (codeOf(error) === 'E_FORBIDDEN') throw withHint(error, WITHOUT_PIN)
         // Content is published only while its owner waits for the answer.
         if (!isCellAway(error) || options.marksPublic === true) throw error
+        if (refusals.ofThisNode().some(({ code }) => code === 'E_CERT_REVOKED' || code === 'E_MEMBER_LEFT'))
+          throw withHint(error, 'this node was removed from its cell, so add the content on another node')
         away = error
       }
     await deferred.keep(pinCidOfText(root), options, signal)
