@@ -45,10 +45,10 @@ export const MAX_LEASES_PER_PEER = 16
 export const MAX_STREAMS = 16
 /** Dialling, negotiating and the first frame. */
 export const OPEN_TIMEOUT_MS = 10_000
-/** The stream is reset if the other side does not accept a frame, or does not open its window, within this time. */
+/** A push ends if the other side takes no byte, or does not open its window, within this time. */
 export const STALL_MS = 20_000
-/** A stream that has taken this much of a frame within STALL_MS gets that time again. */
-export const MIN_PROGRESS_BYTES = 262_144
+/** The same for answers. A reader under a limit of its line can leave a full socket unread for minutes. */
+export const ANSWER_STALL_MS = 600_000
 /** A stream on which nothing is wanted is closed by its opener, and after twice this by the other side. */
 export const IDLE_MS = 15_000
 /** A peer that could not be reached is not tried again for so long. */

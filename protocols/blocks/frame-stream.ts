@@ -6,7 +6,7 @@ import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
 import { refusalOf } from '../shared/fields.ts'
 import { answerCodec } from './codec.ts'
-import { MIN_PROGRESS_BYTES, REFUSAL_LINGER_MS, STALL_MS } from './constants.ts'
+import { REFUSAL_LINGER_MS, STALL_MS } from './constants.ts'
 
 /** Hands one frame to the stream. @returns false when the peer is slower than we are */
 export function sendFrame(stream: Stream, parts: readonly Uint8Array[]): boolean {
@@ -17,19 +17,24 @@ export function sendFrame(stream: Stream, parts: readonly Uint8Array[]): boolean
 /**
  * Sends one frame and waits until it has left our memory.
  *
- * @throws {CodedError} E_BLOCKS_STALLED when the peer takes next to nothing for STALL_MS, E_STREAM_CLOSED, E_ABORTED
+ * @throws {CodedError} E_BLOCKS_STALLED when the peer takes nothing for `stallMs`, E_STREAM_CLOSED, E_ABORTED
  */
-export async function writeFrame(stream: Stream, parts: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+export async function writeFrame(
+  stream: Stream,
+  parts: readonly Uint8Array[],
+  signal: AbortSignal,
+  stallMs = STALL_MS,
+): Promise<void> {
   if (sendFrame(stream, parts)) return
   for (;;) {
-    const [stalled, unsentBytes] = [AbortSignal.timeout(STALL_MS), stream.writeBufferLength]
+    const [stalled, unsentBytes] = [AbortSignal.timeout(stallMs), stream.writeBufferLength]
     try {
       return await drained(stream, anySignal([signal, stalled]))
     } catch (error) {
       if (!stalled.aborted) throw error
       // A limit on uploads, shared by several peers, can make one frame take longer.
-      if (unsentBytes - stream.writeBufferLength >= MIN_PROGRESS_BYTES) continue
-      throw new CodedError('E_BLOCKS_STALLED', `the peer took nothing for ${STALL_MS / 1000} s`)
+      if (stream.writeBufferLength < unsentBytes) continue
+      throw new CodedError('E_BLOCKS_STALLED', `the peer took nothing for ${stallMs / 1000} s`)
     }
   }
 }

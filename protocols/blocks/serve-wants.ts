@@ -6,7 +6,7 @@ import { CodedError } from '../shared/errors.ts'
 import type { Pace } from '../shared/token-bucket.ts'
 import type { ByteBudget } from './byte-budget.ts'
 import { answerCodec, type Block, type Request } from './codec.ts'
-import { BATCH_BYTES, MAX_BLOCK_BYTES } from './constants.ts'
+import { ANSWER_STALL_MS, BATCH_BYTES, MAX_BLOCK_BYTES } from './constants.ts'
 import { costOf } from './cost.ts'
 import { writeFrame } from './frame-stream.ts'
 import { WantQueue } from './want-queue.ts'
@@ -116,7 +116,7 @@ class Answering {
       const waitMs = this.#service.pace(peer, costOf(sizes, absent.length), performance.now())
       if (waitMs > 0) await delay(waitMs, undefined, { signal })
       this.#queue.answered(blocks.length + absent.length)
-      await writeFrame(stream, answerCodec.encode({ type: 'blocks', blocks, absent }), signal)
+      await writeFrame(stream, answerCodec.encode({ type: 'blocks', blocks, absent }), signal, ANSWER_STALL_MS)
       const bytes = sizes.reduce((sum, size) => sum + size, 0)
       if (sizes.length > 0) this.#service.sent(sizes.length, bytes)
     } finally {

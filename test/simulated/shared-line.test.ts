@@ -37,6 +37,30 @@ describe('a household with a slow line or an absent holder', function () {
     await eventually('nas has it all', async () => (await copyAt('nas', cid)).status === 'pinned', 5000)
   })
 
+  for (const [node, key] of [
+    ['nas', 'download'],
+    ['desk', 'upload'],
+  ])
+    it(`reads many unpinned files at once under a limit of ${key}s`, async () => {
+      await mesh.did(node, 'config', 'set', `network.${key}_rate_bytes`, '128KiB')
+      const files = Array.from({ length: 12 }, () => randomBytes(500_000).toString('hex'))
+      const cids: string[] = []
+      for (const input of files)
+        cids.push((await mesh.stage.did('desk', ['add', '-', '-Q', '--no-pin'], { input })).trim())
+      const read = await Promise.all(cids.map((cid) => mesh.stage.did('nas', ['cat', cid], { timeoutMs: 280_000 })))
+      expect(read.every((text, at) => text === files[at])).to.equal(true)
+    })
+
+  it('tells content that nobody has from content whose holder is away', async () => {
+    const unknown = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
+    const refusal = async (cid) => (await mesh.stage.kairos('nas', ['cat', cid], { timeoutMs: 60_000 })).stderr
+    expect(await refusal(unknown)).to.include('no node of the mesh has it')
+    const cid = await pin(10, '--rmin', '1', '--rmax', '1', '--wait')
+    await mesh.end('desk')
+    expect(await refusal(cid)).to.include('it is pinned on desk, which is away')
+    expect(await refusal(unknown)).to.include('no connected node has it, and desk cannot be asked')
+  })
+
   it('does not wait for a holder that is known to be away', async () => {
     await mesh.join('attic', 'desk')
     await mesh.signers('desk', ['desk', 'nas', 'attic'])

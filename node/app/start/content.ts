@@ -1,4 +1,6 @@
 import type { CID } from 'multiformats/cid'
+import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { someOf } from '../../base/cli/text.ts'
 import { NO_CONTENT } from '../../files/content/disabled.ts'
 import type { Content } from '../../files/content/index.ts'
 import { holds, requireRight } from '../../base/host/member-limit.ts'
@@ -33,6 +35,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       log,
       now: services.clock.system,
       provide: (root) => network.provide(root),
+      describeAbsence: (root) => describeAbsence(services, root),
       resolveName: (path, signal) => runtime.features.use(names).resolvePath(path, signal),
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
@@ -52,6 +55,18 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
     })
   })
   return runtime.late.content
+}
+
+/** Tells content that nobody has from content whose holder is away. */
+function describeAbsence({ cell, membership, network }: Agreeing, root: CID): string {
+  const present = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
+  const name = (peerIds: readonly string[]): string => someOf(peerIds.map((one) => membership.recall(one)?.name ?? one))
+  const holders = (cell && pinOf(cell.state.tree, root.toV1().toString())?.allocations) ?? []
+  const absent = holders.filter((one) => !present.has(one))
+  if (absent.length > 0) return `it is pinned on ${name(absent)}, which ${absent.length > 1 ? 'are' : 'is'} away`
+  const others = membership.members().filter(({ peerId, role }) => !present.has(peerId) && /full|light/.test(role))
+  if (others.length === 0) return 'no node of the mesh has it'
+  return `no connected node has it, and ${name(others.map(({ peerId }) => peerId))} cannot be asked`
 }
 
 /** Starts keeping pinned content. A member of a cell also keeps the content of the chain's epochs. */

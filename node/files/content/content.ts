@@ -167,6 +167,7 @@ class ContentService implements Content {
       libp2p,
       client: blocks.client,
       log,
+      describeAbsence: this.#init.describeAbsence,
       onFetched: (bytes) => members?.transferred?.('fetched', 1, bytes),
       ...(blockTimeoutMs === undefined ? {} : { blockTimeoutMs }),
     })

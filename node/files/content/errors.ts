@@ -23,7 +23,7 @@ export const ERRORS: ErrorTable = {
   E_BLOCKS_LIMIT: invalid('More blocks were wanted or pushed at once than the protocol allows.'),
   E_BLOCKS_PROTOCOL: invalid('A block stream violates the protocol.'),
   E_BLOCKS_WRONG: invalid('A peer sent a block that does not match its CID.'),
-  E_BLOCKS_STALLED: unhealthy('The peer accepted or stored no block for 20 seconds.'),
+  E_BLOCKS_STALLED: unhealthy('The peer accepted or stored no block for too long.'),
   E_BLOCK_CORRUPT: io('A stored block was damaged or its file is missing; the node no longer has it.'),
   E_BLOCK_UNREADABLE: io('The disk failed to read a stored block. The node keeps it and tries again.'),
   E_BLOCK_TOO_LARGE: invalid('A block is over the limit of 2 MiB.', 413),

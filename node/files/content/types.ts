@@ -33,6 +33,8 @@ export interface ContentInit {
   onFatal?: (error: CodedError) => void
   /** What other members may do with the blocks here; nobody pushes when absent. */
   members?: Omit<MemberPorts, 'lease'>
+  /** Completes the error for content that nobody has sent. */
+  describeAbsence?: (root: CID) => string
   /** Tells the DHT that this node holds a root. */
   provide?: (root: CID) => void
   /** Turns `@NAME[/path]` into `CID[/path]`. */
@@ -54,7 +56,7 @@ export interface ContentLimits {
 
 export interface OriginOptions extends Pick<
   FetchOptions,
-  'isRemote' | 'isReadOnly' | 'maySearch' | 'onProblem' | 'onBusy'
+  'isRemote' | 'isReadOnly' | 'maySearch' | 'silenceMs' | 'onProblem' | 'onBusy'
 > {
   /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
   members?: readonly string[]

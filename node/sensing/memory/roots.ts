@@ -2,7 +2,6 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { MEMORY_PIN_NAME } from '../../../consensus/cell-state/index.ts'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Lease } from '../../files/content/index.ts'
@@ -80,7 +79,7 @@ export async function listRoots(node: NodeContext, signal: AbortSignal): Promise
     const holders = [pin.owner, ...pin.allocations].filter(
       (one) => one !== node.membership.self.peerId && !isAway(node, one),
     )
-    const fetch: Get = (cid) => createGet(node, holders, anySignal([signal, AbortSignal.timeout(ROOT_MS)]))(cid)
+    const fetch: Get = (cid) => node.content.fetch([], { members: holders, silenceMs: ROOT_MS })(cid, signal)
     const get: Get = async (cid) =>
       (await node.content.stored(cid)) ?? (holders.length > 0 ? fetch(cid) : new Uint8Array())
     const found = await readBlock(CID.parse(pin.cid), get).catch(() => undefined)

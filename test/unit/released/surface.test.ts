@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { Command } from 'commander'
 import { ROUTES } from '../../helpers/api/routes.ts'
 import { createProgram } from '../../../node/base/cli/program.ts'
+import { declaredTable } from '../../../node/base/host/catalog.ts'
 import { skillsOf } from '../../../node/compute/agents/index.ts'
 import { ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/app/start/configuration.ts'
@@ -20,7 +21,9 @@ describe(`what release ${LAST_RELEASE} offered`, () => {
       expect(command, name).to.not.equal(undefined)
       args.forEach((arg, index) => expect(takes(command!, index, arg), `${name} ${arg}`).to.equal(true))
       choices?.forEach((allowed, index) => {
-        const today = command!.registeredArguments[index]?.argChoices ?? allowed
+        // The help of `query` lists only a few of its topics.
+        const topics = name === 'kairos query' && index === 0 ? Object.keys(declaredTable('queries')) : undefined
+        const today = topics ?? command!.registeredArguments[index]?.argChoices ?? allowed
         expect(today ?? [], `choices of ${name}`).to.include.members(allowed ?? [])
       })
       for (const [flags, option] of Object.entries(options)) checkOption(name, command!, flags, option)

@@ -1,5 +1,4 @@
 import { CID } from 'multiformats/cid'
-import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { checkName } from '../../../../protocols/shared/content-path.ts'
 import { decodeNode, readFile, type Content, type GetBlock, type UnixFsNode } from '../../../files/content/index.ts'
 import { glyphIn } from '../../../sensing/glyphs/index.ts'
@@ -8,7 +7,7 @@ import { hasBinaryName } from '../text/decode.ts'
 import type { Pinned } from './catalog.ts'
 import { maxBytesOf, type Draft, type Work } from './source.ts'
 
-const FETCH_TIMEOUT_MS = 10_000
+export const FETCH_SILENCE_MS = 10_000
 const MAX_PATH_CHARS = 1024
 /** Blocks can be linked many times, so a small DAG can take for ever to read. These limits end such a walk. */
 const MAX_FILE_BLOCKS = 16_384
@@ -17,9 +16,6 @@ const MAX_SHARD_PARTS = 65_536
 const [RAW, DAG_PB] = [0x55, 0x70]
 
 class Unavailable extends Error {}
-
-export const fetchDeadline = (signal: AbortSignal): AbortSignal =>
-  anySignal([signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])
 
 type Reading = Pick<Draft, 'kind' | 'size' | 'skipped' | 'bytes'>
 
@@ -39,7 +35,7 @@ export class PinReader {
     this.#pin = pin
     this.#content = content
     this.#work = work
-    this.#fetch = fetches ? content.fetching() : undefined
+    this.#fetch = fetches ? content.fetching({ silenceMs: FETCH_SILENCE_MS }) : undefined
   }
 
   /** Yields the files and directories that `isIndexed` does not know, and the top last. */
@@ -148,8 +144,7 @@ export class PinReader {
   async #get(cid: CID): Promise<Uint8Array> {
     try {
       const bytes =
-        (await this.#content.stored(cid).catch(() => undefined)) ??
-        (await this.#fetch?.(cid, fetchDeadline(this.#work.signal)))
+        (await this.#content.stored(cid).catch(() => undefined)) ?? (await this.#fetch?.(cid, this.#work.signal))
       if (bytes !== undefined) return bytes
     } catch {
       this.#fetch = undefined

@@ -4,7 +4,7 @@ import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, type Resource } from '../../../base/http/rights.ts'
 import type { Shelf } from '../store/shelf.ts'
 import type { Catalog, Pinned } from './catalog.ts'
-import { fetchDeadline, PinReader } from './pin-reader.ts'
+import { FETCH_SILENCE_MS, PinReader } from './pin-reader.ts'
 import { put, stampOf, type AccessPath, type Source, type Work } from './source.ts'
 
 /** A pin that found no room or lacked a block is read again after this time, or when this node has pinned it. */
@@ -122,7 +122,7 @@ export class PinSource implements Source {
       await this.shelf.flush(work.slice)
       // Pins that nobody has then cost one time-out together.
       const batch = remote.slice(at, at + BATCH)
-      const fetch = (cid: string) => content.fetching()(CID.parse(cid), fetchDeadline(work.signal))
+      const fetch = (cid: string) => content.fetching({ silenceMs: FETCH_SILENCE_MS })(CID.parse(cid), work.signal)
       const roots = work.room() > 0 ? await Promise.allSettled(batch.map(fetch)) : []
       for (const [index, cid] of batch.entries())
         done.push(await this.#index(cid, roots[index]?.status === 'fulfilled', work))

@@ -2,7 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { BlocksClient } from '../../../../protocols/blocks/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { ASK_CHECK_MS, IDLE_HEDGE_MS, PEER_SILENCE_MS, SILENT_HEDGE_MS } from '../constants.ts'
+import { ASK_CHECK_MS, IDLE_HEDGE_MS, PEER_SILENCE_MS, REASK_MS, SILENT_HEDGE_MS } from '../constants.ts'
 import type { FetchProblem } from './fetch-problem.ts'
 import type { Holder, Holders } from './holders.ts'
 
@@ -14,10 +14,14 @@ export interface BlockFetchInit {
   put(bytes: Uint8Array): Promise<void>
   /** Gets the block from anyone. @throws when nobody sends it in time */
   search(signal: AbortSignal): Promise<Uint8Array>
+  /** Returns the connected peers, which are asked in turn while a search takes long. */
+  listPeers(): PeerId[]
   onProblem(code: FetchProblem['code'], message: string): void
   /** The block has not come yet, but a holder that was asked for it is sending. */
   onBusy?: (() => void) | undefined
 }
+
+const MAX_GUESSES = 64
 
 type Outcome = { bytes: Uint8Array } | { failed: unknown } | 'nothing'
 
@@ -32,12 +36,16 @@ interface Ask {
  * Fetches one block from the first peer that sends it. It asks the least busy holder first. If that one lacks the
  * block, fails or is silent, it asks the next, and finally everybody, so a slow peer's wants move to others. The
  * remaining requests are cancelled once the block arrives.
+ *
+ * A search cannot tell a block that arrives slowly from one that nobody has, and starts it again and again. A search that takes
+ * long therefore also asks each peer directly, and ends as soon as one of them is sending.
  */
 export class BlockFetch {
   readonly #init: BlockFetchInit
   readonly #asks = new Set<Ask>()
   readonly #tried = new Set<Holder>()
-  #hasSearched = false
+  readonly #guessed = new Set<string>()
+  #search: Ask | undefined
   #isEnded = false
   #failure: unknown
 
@@ -57,7 +65,7 @@ export class BlockFetch {
         this.#askMore()
         if (this.#asks.size === 0) throw this.#failure
         const outcome = await this.#next()
-        if (outcome === undefined && this.#isAnySending()) this.#init.onBusy?.()
+        if (outcome === undefined && this.#isAnySending()) this.#noteSending()
         if (typeof outcome !== 'object') continue
         if ('bytes' in outcome) return outcome.bytes
         this.#failure = outcome.failed
@@ -67,6 +75,12 @@ export class BlockFetch {
       this.#isEnded = true
       this.#cancelAll()
     }
+  }
+
+  #noteSending(): void {
+    this.#init.onBusy?.()
+    this.#search?.cancel.abort()
+    this.#search = undefined
   }
 
   #cancelAll(): void {
@@ -79,6 +93,15 @@ export class BlockFetch {
     const holder = this.#init.holders.next(this.#tried, (other) => isSilent || this.#isIdle(other))
     if (holder !== undefined && (isSilent || this.#isOld())) this.#ask(holder)
     else if (isSilent) this.#lookAround()
+  }
+
+  #guess(search: Ask): void {
+    if (performance.now() - search.sinceMs < REASK_MS || this.#guessed.size >= MAX_GUESSES) return
+    const asked = [...this.#asks].map(({ holder }) => `${holder?.peer}`)
+    const peer = this.#init.listPeers().find((one) => !this.#guessed.has(`${one}`) && !asked.includes(`${one}`))
+    if (peer === undefined) return
+    this.#guessed.add(`${peer}`)
+    this.#ask({ peer, isMute: false }, true)
   }
 
   /** True without any asks. A search is silent by nature. */
@@ -125,7 +148,7 @@ export class BlockFetch {
   }
 
   /** Starts synchronously, so that the next block of the same turn sees which peer this one has asked. */
-  #start(holder: Holder | undefined, work: (signal: AbortSignal) => Promise<Outcome>): void {
+  #start(holder: Holder | undefined, work: (signal: AbortSignal) => Promise<Outcome>): Ask {
     const cancel = new AbortController()
     const { promise, resolve, reject } = Promise.withResolvers<Outcome>()
     promise.catch(() => {})
@@ -134,11 +157,12 @@ export class BlockFetch {
     work(cancel.signal)
       .finally(() => this.#asks.delete(ask))
       .then(resolve, reject)
+    return ask
   }
 
-  #ask(holder: Holder): void {
+  #ask(holder: Holder, isGuess = false): void {
     this.#tried.add(holder)
-    const { cid, client, put } = this.#init
+    const { cid, client, put, holders } = this.#init
     this.#start(holder, async (signal) => {
       let ours: { error: unknown } | undefined
       const take = async (bytes: Uint8Array): Promise<void> => {
@@ -149,12 +173,13 @@ export class BlockFetch {
       }
       try {
         const bytes = await client.want(holder.peer, cid, { take, signal })
+        if (isGuess && bytes !== undefined) holders.add(holder.peer)
         return bytes === undefined ? 'nothing' : { bytes }
       } catch (error) {
         // This is a local error of the disk or the quota, so no other peer would help.
         if (ours !== undefined) throw ours.error
         if (this.#isEnded || this.#init.signal.aborted) throw error
-        this.#blame(holder, error)
+        if (!isGuess) this.#blame(holder, error)
         return 'nothing'
       }
     })
@@ -169,8 +194,9 @@ export class BlockFetch {
     if (code === 'E_BLOCKS_WRONG') holders.remove(holder.peer)
   }
 
-  /** Asks everybody, once. An operation runs one search at a time, and asks the peer that it finds first. */
+  /** Asks everybody. An operation runs one search at a time, and asks the peer that it finds first. */
   #lookAround(): void {
+    if (this.#search !== undefined && this.#asks.has(this.#search)) return this.#guess(this.#search)
     if ([...this.#asks].some(({ holder }) => holder === undefined)) return
     const { holders, search } = this.#init
     const other = holders.search
@@ -179,13 +205,12 @@ export class BlockFetch {
         await other
         return 'nothing'
       })
-    } else if (!this.#hasSearched) {
-      this.#hasSearched = true
-      this.#start(undefined, async (signal) => {
+    } else if (this.#search === undefined) {
+      this.#search = this.#start(undefined, async (signal) => {
         try {
           return { bytes: await holders.searching(search(signal)) }
         } catch (failed) {
-          return { failed }
+          return signal.aborted ? 'nothing' : { failed }
         }
       })
     }

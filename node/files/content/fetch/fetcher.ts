@@ -28,6 +28,8 @@ export interface FetcherInit {
   client: BlocksClient
   log: ComponentLogger
   blockTimeoutMs?: number
+  /** Says who may have the content of this root but is away, or that nobody is. */
+  describeAbsence?: ((root: CID) => string) | undefined
   /** A block of so many bytes has come from another node, and is stored; for counting. */
   onFetched?: (bytes: number) => void
 }
@@ -41,6 +43,8 @@ export interface FetchOptions {
   isReadOnly?: boolean
   /** While this is false, only the holders are asked. Such a fetch joins no other, which may be searching. */
   maySearch?: () => boolean
+  /** Gives a block up sooner than a search would. The time in which a holder is sending does not count. */
+  silenceMs?: number
   /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
   /** Called while a block takes long although its holder is sending, as on a slow or limited line. */
@@ -71,6 +75,8 @@ export class Fetcher {
   readonly #unshared = new WeakSet<Uint8Array>()
   /** Emits the multihash of each block that this node has stored by itself. */
   readonly #stored = new EventEmitter().setMaxListeners(0)
+  /** Emits the CID of each block that takes long although its holder is sending. */
+  readonly #busy = new EventEmitter().setMaxListeners(0)
   readonly #facts: HolderFacts = {
     pending: (peer) => this.#init.client.pending(peer),
     roundTripMs: (peer) => Math.min(...this.#init.libp2p.getConnections(peer).map(({ rtt }) => rtt ?? Infinity)),
@@ -97,13 +103,18 @@ export class Fetcher {
     const suffix = options.maySearch === undefined ? '' : ' apart'
     const get: GetBlock = async (cid, signal) => {
       signal.throwIfAborted()
+      operation.root ??= cid
       const local = options.isRemote === true ? undefined : await this.#local(cid)
       if (local !== undefined) return local
       let isJoining = true
-      const { bytes, refusal } = await this.#fetches.run(keyOf(cid.bytes) + suffix, signal, (shared) => {
-        isJoining = false
-        return this.#remote(cid, operation, shared)
-      })
+      const fetch = (until: AbortSignal): Promise<Fetched> =>
+        this.#fetches.run(keyOf(cid.bytes) + suffix, until, (shared) => {
+          isJoining = false
+          return this.#remote(cid, operation, shared)
+        })
+      const { bytes, refusal } = await (options.silenceMs === undefined
+        ? fetch(signal)
+        : this.#unlessSilent(cid, operation, options.silenceMs, signal, fetch))
       if (refusal !== undefined && options.isReadOnly !== true) throw refusal
       if (isJoining) this.#unshared.delete(bytes)
       return bytes
@@ -111,6 +122,25 @@ export class Fetcher {
     get.release = this.#release
     get.hasStored = (bytes) => operation.stored.delete(bytes)
     return get
+  }
+
+  async #unlessSilent(
+    cid: CID,
+    operation: Operation,
+    silenceMs: number,
+    signal: AbortSignal,
+    fetch: (signal: AbortSignal) => Promise<Fetched>,
+  ): Promise<Fetched> {
+    const silent = new AbortController()
+    const timer = setTimeout(() => silent.abort(this.#notFound(cid, operation, silenceMs)), silenceMs)
+    const onBusy = (): void => void timer.refresh()
+    this.#busy.on(keyOf(cid.bytes), onBusy)
+    try {
+      return await fetch(anySignal([signal, silent.signal]))
+    } finally {
+      clearTimeout(timer)
+      this.#busy.off(keyOf(cid.bytes), onBusy)
+    }
   }
 
   /** Frees the memory now. Left to V8, every 32 MiB of blocks would cost a full garbage collection. */
@@ -156,7 +186,11 @@ export class Fetcher {
       },
       search: (either) => this.#search(cid, operation, either, onRefused),
       onProblem: (code, message) => operation.problem(cid, code, message),
-      onBusy: operation.onBusy,
+      listPeers: () => this.#init.libp2p.getPeers(),
+      onBusy: () => {
+        operation.onBusy?.()
+        this.#busy.emit(keyOf(cid.bytes))
+      },
     })
     const bytes = await fetch.run()
     operation.fetched()
@@ -198,8 +232,9 @@ export class Fetcher {
     }
   }
 
-  #notFound(cid: CID, operation: Operation): FetchError {
-    const message = `nobody sent ${cid} within ${this.#timeoutMs / 1000} s`
+  #notFound(cid: CID, operation: Operation, afterMs = this.#timeoutMs): FetchError {
+    const absence = this.#init.describeAbsence?.(operation.root ?? cid)
+    const message = `nobody sent ${cid} within ${afterMs / 1000} s${absence === undefined ? '' : `: ${absence}`}`
     const problem = operation.problemOf(cid) ?? operation.problem(cid, 'no_providers', message)
     const hint = `${this.#asked()}; check the CID, or connect a holder with \`kairos peer connect\``
     return new FetchError(message, problem, hint)
@@ -213,6 +248,8 @@ export class Fetcher {
 
 /** What one operation knows: who holds its blocks, how far it is, what holds it up. */
 class Operation {
+  /** The first block that was asked for. */
+  root: CID | undefined
   readonly holders: Holders
   readonly stored = new WeakSet<Uint8Array>()
   readonly onBusy: FetchOptions['onBusy']

@@ -46,10 +46,11 @@ export function requireAwake({ cellState, membership }: NodeContext): void {
 }
 
 /** Returns a getter for a folder's blocks that first asks this peer and the holders of the head. */
-export function getterOf(node: NodeContext, id: string, signal: AbortSignal, peerId?: string): Get {
+export function getterOf(node: NodeContext, id: string, signal: AbortSignal, peerId?: string, silenceMs?: number): Get {
   const holders = holdersOfHead(node.cellState!.tree, id)
   const fetch = node.content.fetch([], {
     members: [...new Set([...(peerId === undefined ? [] : [peerId]), ...holders])],
+    ...(silenceMs !== undefined && { silenceMs }),
   })
   return (cid) => fetch(cid, signal)
 }

@@ -3,7 +3,6 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { MAX_DAMAGED } from '../../../../protocols/folders/index.ts'
-import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -131,8 +130,7 @@ class Search {
     if (isLeaf(cid)) return !(await this.#lacks(cid)) || this.#note(cid)
     let bytes = await content.stored(cid)
     if (bytes === undefined && (await this.#lacks(cid))) return this.#note(cid)
-    const briefly = (): AbortSignal => anySignal([this.#signal, AbortSignal.timeout(FETCH_MS)])
-    bytes ??= await getterOf(this.#node, id, briefly())(cid).catch(() => undefined)
+    bytes ??= await getterOf(this.#node, id, this.#signal, undefined, FETCH_MS)(cid).catch(() => undefined)
     if (bytes === undefined) return this.#note(cid)
     const Links = cid.code === dagPb.code ? dagPb.decode(bytes).Links : []
     if (mayBePiece && Links.every(({ Name }) => !Name)) {

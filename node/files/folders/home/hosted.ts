@@ -2,7 +2,6 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { z } from 'zod'
-import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -69,8 +68,8 @@ export class HostedVersions {
   }
 
   async #summarize({ cell, roots }: HostedFolder, signal: AbortSignal): Promise<Summary> {
-    const fetch = this.#node.content.fetching()
-    const get: Get = (cid) => fetch(cid, anySignal([signal, AbortSignal.timeout(BLOCK_MS)]))
+    const fetch = this.#node.content.fetching({ silenceMs: BLOCK_MS })
+    const get: Get = (cid) => fetch(cid, signal)
     const summary: Summary = { roots: roots.join(), keys: new Set(), rows: [] }
     const found = []
     for (const root of roots) found.push(await versionOfRoot(root, get).catch(() => []))

@@ -2,7 +2,6 @@ import { CID } from 'multiformats/cid'
 import { pinOf, storedClaims } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
 import type { Answers, RequestOf } from '../peer-routes.ts'
-import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { holds, requireRight } from '../../../base/host/member-limit.ts'
@@ -59,18 +58,8 @@ export class CellServer {
       if (!this.#isReadable(cid, asker))
         throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} is not part of the readings that ${asker.name} may read`)
     }
-    const fetch = content.fetch([], { members: pinOf(this.#cell.tree, cid)?.allocations ?? [] })
-    const timeout = AbortSignal.timeout(BLOCK_MS)
-    return fetch(CID.parse(cid), anySignal([signal, timeout])).catch((cause: unknown) => {
-      if (!timeout.aborted) throw cause
-      throw new CodedError(
-        'E_CONTENT_NOT_FOUND',
-        `no member that can be reached has the block ${cid} of the readings`,
-        {
-          hint: `\`kairos pin status ${cid}\` shows who should have it`,
-        },
-      )
-    })
+    const members = pinOf(this.#cell.tree, cid)?.allocations ?? []
+    return content.fetch([], { members, silenceMs: BLOCK_MS })(CID.parse(cid), signal)
   }
 
   async head({ signal: name }: RequestOf<'head'>, site: Member): Promise<Answers['head']> {
