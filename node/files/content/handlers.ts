@@ -57,8 +57,14 @@ async function serveAdding(node: NodeContext): Promise<Handler> {
   const { addContent: route } = await import('../pins/index.ts')
   return serve(route, (call) => {
     const add = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
-    return call.params.public ? addPublic(node, call.params.pin, add) : add()
+    const rows = call.params.public ? addPublic(node, call.params.pin !== false, add) : add()
+    return call.params.pin === undefined ? withoutPins(rows) : rows
   })
+}
+
+/** A program that has not asked about pins finds the root's CID in the last row. */
+async function* withoutPins<Row extends object>(rows: AsyncIterable<Row>): AsyncIterable<Row> {
+  for await (const row of rows) if (!('pin' in row)) yield row
 }
 
 type AddParams = ParamsOf<typeof addContent>
@@ -79,7 +85,7 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 }
 
 function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
-  const { name, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
+  const { name, wrap, pin = true, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
   const { cidVersion, rawLeaves, chunker, preserveMode, preserveMtime, ...given } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime })
   const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()

@@ -149,7 +149,7 @@ export type PinWait = z.output<typeof pinWait>
 
 /** How what is added is pinned, in the query of `add`. */
 export const addPinParams = {
-  pin: z.boolean().default(true).describe('Pin the content; the following parameters apply only to a pin'),
+  pin: z.boolean().exactOptional().describe('False adds without a pin, and true also reports each pin in a row'),
   pinName: pinName.exactOptional(),
   public: z.boolean().exactOptional().describe('Let anybody read it from a gateway; needs the right pin.public'),
   ...replication,

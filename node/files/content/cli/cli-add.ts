@@ -92,7 +92,7 @@ export const register: Register = (program, io) => {
     .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
     .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
     .option('--name <name>', 'the name of a single file or of stdin, and the name of the pin')
-    .option('--pin', 'pin the content, permanently unless --for is given; this is the default')
+    .option('--pin', 'also print each pin; the content is pinned anyway, permanently unless --for is given')
     .option('--no-pin', 'do not pin the content, so that garbage collection may remove it')
     .option('--public', 'let anybody read the content from a gateway of the cell')
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
@@ -114,7 +114,7 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   const progress = createProgress(io, flags.onlyHash === undefined ? 'sent' : 'read')
   const job = { ...flags, summary: new TreeSummary() }
   const rows = flags.onlyHash === undefined ? sent(io, paths, job, progress) : hashed(io, paths, job)
-  await showWaiting(io, showRows(io, rows, { progress, quieter: flags.quieter }), {
+  await showWaiting(io, showRows(io, rows, { progress, quieter: flags.quieter, showsPins: flags.pin === true }), {
     asRow: (status) => ({ status }),
     isSilent: flags.quieter !== undefined,
   })
@@ -125,13 +125,15 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
 interface Shown {
   progress: Progress
   quieter: true | undefined
+  /** Without `--pin`, standard output has only the added files, as that of `ipfs add` has. */
+  showsPins: boolean
 }
 
 /** Prints every row except the progress of a wait, which the caller shows. */
 async function* showRows(
   io: Io,
   rows: AsyncIterable<AddRow | AddPinRow>,
-  { progress, quieter }: Shown,
+  { progress, quieter, showsPins }: Shown,
 ): AsyncGenerator<PinStatusDocument> {
   let last: AddRow | undefined
   const showLast = async () => {
@@ -150,7 +152,7 @@ async function* showRows(
         `${row.pending.cid} is not pinned yet: ${row.pending.reason}. Only this node has it, and keeps it until its cell has a copy.`,
       )
     if ('status' in row) yield row.status
-    else if (quieter === undefined) await io.row(row, () => describe(row, io))
+    else if (quieter === undefined && (showsPins || 'cid' in row)) await io.row(row, () => describe(row, io))
   }
   progress.clear()
   await showLast()

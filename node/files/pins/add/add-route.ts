@@ -8,7 +8,7 @@ import { addPinParams, addPinRow, replicationOrder } from '../schemas.ts'
 export const WITHOUT_PIN =
   'to add content without pinning it, give --no-pin (`pin: false` in the API); garbage collection may then remove it'
 
-/** Unless `pin` is false, the rows of the added files are followed by the outcome of each root's pin. */
+/** The rows of the added files are followed by a row for each pin that must wait, and with `pin: true` for every pin. */
 export const addContent = defineRoute({
   method: 'POST',
   path: '/api/v1/add',
@@ -17,7 +17,7 @@ export const addContent = defineRoute({
   takesNoPrefix: true,
   resources: (params) => [
     ALL_RESOURCES,
-    ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES, hint: WITHOUT_PIN }] : []),
+    ...(params.pin !== false ? [{ action: 'pin.write', resource: ALL_RESOURCES, hint: WITHOUT_PIN }] : []),
     ...markRights(params),
   ],
   waitsFor: 'the content to be stored',
