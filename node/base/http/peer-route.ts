@@ -37,7 +37,12 @@ export interface PeerRule {
 const DEFAULTS = { maxBytes: 16_384, maxAnswerBytes: 1_048_576, atOnce: 32, silenceMs: 30_000, waitMs: 600_000 }
 
 /** The rule of the routes behind `--peer`, with which the owner of a full node looks after every node of its cell. */
-export const FOR_OWNERS: PeerRule = { from: 'full nodes of the cell', need: [], needToAnswer: 'everybody' }
+export const FOR_OWNERS: PeerRule = {
+  from: 'full nodes of the cell',
+  need: [],
+  needToAnswer: 'everybody',
+  waitMs: Infinity,
+}
 
 export function limitsOf(route: Route): typeof DEFAULTS {
   if (isForPeersOnly(route)) return { ...DEFAULTS, ...route.peers }

@@ -10,7 +10,7 @@ import { allFeatures } from '../../base/host/catalog.ts'
 import type { Feature, RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { hasPath } from '../../base/host/on-demand.ts'
-import { isRepeatable, limitsOf, PEER_PATH } from '../../base/http/peer-route.ts'
+import { isForPeersOnly, isRepeatable, limitsOf, PEER_PATH } from '../../base/http/peer-route.ts'
 import { isRoute, type Route } from '../../base/http/route.ts'
 import { decodeBody, encodeBody, keyOf } from './bodies.ts'
 import { outdated } from './call-node.ts'
@@ -77,7 +77,7 @@ class CallServer {
   }
 
   async #run(route: Route, params: unknown, call: Accepted, peer: Member, signal: AbortSignal): Promise<void> {
-    const caller = await callerOf(this.#node, peer, call.head.token)
+    const caller = await callerOf(this.#node, peer, isForPeersOnly(route) ? undefined : call.head.token)
     const content = await this.#node.api.call(route, params as never, { caller, signal })
     if ('document' in content) await call.send(encodeBody(route, content.document))
     else if ('rows' in content) for await (const row of content.rows) await call.send(encodeBody(route, row))
