@@ -4,7 +4,7 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 
 export type PeerNode = Pick<NodeContext, 'chain' | 'network' | 'membership'>
 
@@ -67,22 +67,5 @@ export function requireOtherCell(node: NodeContext, cell: string): void {
       others.length === 0
         ? 'invite another operator with `kairos invite --cell NAME`'
         : `the other cells are ${others.slice(0, 16).join(', ')}`,
-  })
-}
-
-/** Like `openFeatureStream`. @throws {CodedError} E_MEMBER_OUTDATED with the text `lacks`, E_FORBIDDEN, E_PEER_UNREACHABLE */
-export async function reachFeature(
-  node: PeerNode,
-  peer: PeerId,
-  { lacks, ...protocol }: Omit<FeatureProtocol, 'missing'> & { lacks: string },
-  signal: AbortSignal,
-): Promise<Stream> {
-  return openFeatureStream(node, peer, protocol, signal).catch((cause: unknown) => {
-    const name = node.membership.member(peer)?.name ?? peer.toString()
-    if (codeOf(cause) === 'E_FORBIDDEN') throw cause
-    if (codeOf(cause) === 'E_QUERY_UNKNOWN')
-      throw new CodedError('E_MEMBER_OUTDATED', `${name} ${lacks}`, { hint: `upgrade ${name}` })
-    const hint = '`kairos peers` shows the connections'
-    throw new CodedError('E_PEER_UNREACHABLE', `${name} cannot be reached: ${messageOf(cause)}`, { hint, cause })
   })
 }

@@ -86,7 +86,7 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     expect(await did('old', 'name', 'get', 'site')).to.include(cid)
   })
 
-  it('sync a folder with symbolic links, and see each other’s progress', async () => {
+  it('sync a folder with symbolic links, each through its own copy of the cell’s state', async () => {
     await mkdir(stage.path('old-docs'))
     await did('old', 'folder', 'add', stage.path('old-docs'), '--name', 'docs')
     await did('old', 'folder', 'share', 'docs', 'new', '--yes')
@@ -98,9 +98,7 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     ]) {
       await writeFile(stage.path(`${by}-docs`, by), by)
       await eventually('the file arrives', () => readFile(stage.path(`${other}-docs`, by)).catch(() => false))
-      const status = async () => (await stage.kairos(by, ['folder', 'status', 'docs'], binOf(by))).stdout
-      await eventually('the other is up to date', async () => /: (owner|writer), up to date/.test(await status()))
-      expect(await status()).to.not.include('Warnings')
+      expect(await did(by, 'folder', 'status', 'docs', '--wait')).to.include('in sync')
     }
   })
 

@@ -77,7 +77,7 @@ class Folder {
 
   async #send(device, base, { id, cid }) {
     const request = { op: 'commit', id, base, version: cid, hosts: [] }
-    if ((await this.server.answer(request, PEERS[device], NEVER)).commit === 'committed') this.commits += 1
+    if ((await this.server.answer(request, PEERS[device], NEVER)) === 'committed') this.commits += 1
     const head = await format.readVersion(this.get, folders.get(this.cell.tree, id).version)
     this.head = head
     for (const [device, key] of KEYS.entries()) {

@@ -5,7 +5,6 @@ import { callCodecs } from '../../../protocols/calls/index.ts'
 import { blocksCodecs } from '../../../protocols/blocks/index.ts'
 import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
 import { directSyncCodecs } from '../../../protocols/direct-sync/index.ts'
-import { foldersCodecs } from '../../../protocols/folders/index.ts'
 import { hostCodecs } from '../../../protocols/host/index.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { callFrameCodec } from '../../../protocols/shared/call.ts'
@@ -47,7 +46,6 @@ export const DECODERS: readonly Decoder[] = [
   COPIES.requests,
   copiesAnswerCodec,
   drainedAnswerCodec,
-  ...foldersCodecs,
   ...directSyncCodecs,
   ...hostCodecs,
   stretchCodec,

@@ -1,5 +1,4 @@
 import { DIRECT_SYNC, pageCodec } from '../../../protocols/direct-sync/index.ts'
-import { folderAnswerCodec, FOLDERS } from '../../../protocols/folders/exchange.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { errorCodec, headCodec } from '../../../protocols/calls/wire.ts'
 
@@ -16,8 +15,6 @@ const change = { vector: { [id.slice(0, 16)]: 1 }, content }
 
 /** One valid frame of each decoder of folders, hosting, names and readings. */
 export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
-  'folder request': FOLDERS.requests.encode({ op: 'commit', id, base: null, version: cid, hosts: ['beta'] }),
-  'folder answer': folderAnswerCodec.encode({ history: [{ version: cid, at: 1 }] }),
   'direct sync request': DIRECT_SYNC.requests.encode({ op: 'offers', id, list: id, state, after: state.cursor }),
   'direct sync page': pageCodec.encode({
     state,

@@ -1,7 +1,7 @@
 /** A link lets anybody read a file, so no token can make or revoke one. */
 import { z } from 'zod'
-import { MAX_LINK_MS } from '../../../../protocols/folders/index.ts'
 import { defineRoute } from '../../../base/http/route.ts'
+import { MAX_LINK_MS } from '../home/schemas.ts'
 
 const name = z.string().min(1).max(64).describe('The name or id of the folder')
 const named = z.object({ name: z.string(), id: z.string() })

@@ -1,7 +1,7 @@
 /** Tells the home cell how far this device has got, and reads there how far the others have. */
 import { isDeepStrictEqual } from 'node:util'
-import type { DeviceReport } from '../../../../protocols/folders/index.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { DeviceReport } from '../home/schemas.ts'
 import type { SyncStatus } from '../sync/ports.ts'
 import type { FolderStatus } from './routes.ts'
 import { membersOf } from './sharing.ts'

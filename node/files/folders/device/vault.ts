@@ -1,6 +1,5 @@
 /** One folder as a listed node sees it: the verified head, the opened keyring, and commits to the home cell. */
 import type { CID } from 'multiformats/cid'
-import { MAX_HISTORY_ROWS } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -20,6 +19,7 @@ import {
   type Version,
 } from '../format/index.ts'
 import { roomOf } from '../home/room.ts'
+import { MAX_HISTORY_ROWS } from '../home/schemas.ts'
 import type { FolderAddress, FolderHome, HomeHead } from '../home/types.ts'
 import {
   StaleContent,

@@ -1,10 +1,10 @@
 /** Lists and restores versions from this node's own store, while the home cell cannot answer. */
 import * as dagCbor from '@ipld/dag-cbor'
-import { MAX_HISTORY_ROWS } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { openAsNode, readVersion, type Get, type Keyring, type Version } from '../format/index.ts'
 import { versionsOf } from '../home/deltas.ts'
 import { foldersOf, rootsOf } from '../home/records.ts'
+import { MAX_HISTORY_ROWS } from '../home/schemas.ts'
 import type { VersionReader } from '../sync/ports.ts'
 import { readerOf } from './blocks.ts'
 import { isCalled, type Folders } from './folders.ts'

@@ -1,18 +1,14 @@
 import type { PeerId } from '@libp2p/interface'
 import { sleeps } from '../../../../consensus/cell-state/index.ts'
-import {
-  folderAnswerCodec,
-  FOLDERS,
-  MAX_HISTORY_ROWS,
-  type FolderAnswers,
-  type FolderRequest,
-} from '../../../../protocols/folders/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { callPeer } from '../../../../protocols/shared/call.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { askCell, fullNodesOf, reachFeature, unreachable, type AskRules } from '../../../mesh/membership/index.ts'
+import type { Route } from '../../../base/http/route.ts'
+import { callNode } from '../../../mesh/calls/index.ts'
+import { askCell, fullNodesOf, unreachable, type AskRules } from '../../../mesh/membership/index.ts'
+import * as routes from './peer-routes.ts'
+import { MAX_HISTORY_ROWS, requests, type FolderAnswers, type FolderRequest, type Operation } from './schemas.ts'
 import type { HomeServer } from './server.ts'
 import type { FolderHome } from './types.ts'
 
@@ -20,11 +16,12 @@ import type { FolderHome } from './types.ts'
 const ASKING: AskRules = {
   final: /^E_(FOLDER_.*|HOST_.*|FORBIDDEN)$/,
   failure: (cell, failures) =>
-    failures.some(({ error }) => codeOf(error) !== 'E_PEER_UNREACHABLE')
+    failures.some(({ error }) => !/^E_(PEER_UNREACHABLE|CELL_BUSY)$/.test(codeOf(error)))
       ? undefined
       : unreachable(`no full node of the folder's home cell ${cell} can be reached`),
 }
 const OTHERS_MS = 1500
+const ROUTES: Record<Operation, Route> = routes
 
 /** Sends requests to the home cell: to this node if it is one of its full nodes, else to the one that answered last. */
 class HomeCalls {
@@ -36,7 +33,7 @@ class HomeCalls {
     this.#server = server
   }
 
-  async ask<Op extends FolderRequest['op']>(
+  async ask<Op extends Operation>(
     cell: string,
     request: FolderRequest & { op: Op },
     signal: AbortSignal,
@@ -45,31 +42,31 @@ class HomeCalls {
     const isChange = request.op === 'commit' || request.op === 'link'
     const isForVoter = isChange && this.#server && sleeps(this.#node.cellState!.tree, self.peerId)
     if (this.#server !== undefined && cell === self.cell && !isForVoter) {
-      const checked = FOLDERS.requests.decode(FOLDERS.requests.encode(request))
-      return {
-        answer: answerIn(await this.#server.answer(checked, self.peerId, signal), request.op),
-        peerId: self.peerId,
-      }
+      const { op, ...params } = request
+      const fault = requests[op].safeParse(params).error?.issues[0]
+      if (fault !== undefined) throw new CodedError('E_INVALID_INPUT', `${fault.path.join('.')}: ${fault.message}`)
+      const answer = (await this.#server.answer(request, self.peerId, signal)) as FolderAnswers[Op]
+      return { answer, peerId: self.peerId }
     }
     return askCell(this.#node, ASKING, { cell, signal }, async (peer) => ({
-      answer: answerIn<Op>(await this.#call(peer, request, signal), request.op),
+      answer: await this.#call<Op>(peer, request, signal),
       peerId: peer.toString(),
     }))
   }
 
   /** Returns the answers of the other connected full nodes. */
-  async askOthers(
+  async askOthers<Op extends Operation>(
     cell: string,
-    request: FolderRequest,
+    request: FolderRequest & { op: Op },
     ended: AbortSignal,
     except?: string,
-  ): Promise<Partial<FolderAnswers>[]> {
+  ): Promise<(FolderAnswers[Op] | undefined)[]> {
     const { libp2p } = this.#node.network
     const others = fullNodesOf(this.#node, cell).filter(
       (peer) => `${peer}` !== except && libp2p.getConnections(peer).length > 0,
     )
     const signal = anySignal([ended, AbortSignal.timeout(OTHERS_MS)])
-    return Promise.all(others.map((peer) => this.#call(peer, request, signal).catch(() => ({}))))
+    return Promise.all(others.map((peer) => this.#call<Op>(peer, request, signal).catch(() => undefined)))
   }
 
   /** Returns the answers of the connected full nodes, including this one. */
@@ -77,22 +74,16 @@ class HomeCalls {
     const { membership } = this.#node
     const server = cell === membership.self.cell ? this.#server : undefined
     const own = server?.answer(request, membership.self.peerId, signal).catch(() => undefined)
-    const answers = [...(await this.askOthers(cell, request, signal)), await own]
-    return answers.map((answer) => answer?.devices).filter((devices) => devices !== undefined)
+    const answers = [
+      ...(await this.askOthers<'devices'>(cell, request, signal)),
+      (await own) as FolderAnswers['devices'] | undefined,
+    ]
+    return answers.filter((devices) => devices !== undefined)
   }
 
-  async #call(peer: PeerId, request: FolderRequest, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
-    const protocol = { id: FOLDERS.id, topic: 'folders', lacks: 'does not serve folders' }
-    const stream = await reachFeature(this.#node, peer, protocol, signal)
-    const bytes = await callPeer(async () => stream, FOLDERS, request, { signal, maxBytes: folderAnswerCodec.maxBytes })
-    return folderAnswerCodec.decode(bytes) as Partial<FolderAnswers>
+  #call<Op extends Operation>(peer: PeerId, { op, ...params }: FolderRequest, signal: AbortSignal) {
+    return callNode(this.#node, peer, ROUTES[op], params as never, { signal }) as Promise<FolderAnswers[Op]>
   }
-}
-
-function answerIn<Op extends keyof FolderAnswers>(answers: Partial<FolderAnswers>, op: Op): FolderAnswers[Op] {
-  const answer = answers[op]
-  if (answer === undefined) throw new CodedError('E_FOLDER_INVALID', `the home cell did not answer the request ${op}`)
-  return answer as FolderAnswers[Op]
 }
 
 export function createClient(
@@ -108,8 +99,8 @@ export function createClient(
       return answer && { ...answer, peerId }
     },
     async damageElsewhere({ id, cell }, { peerId, version }, signal) {
-      const answers = await home.askOthers(cell, { op: 'head', id }, signal, peerId)
-      return answers.flatMap(({ head }) => (head?.version === version ? head.damaged : []))
+      const answers = await home.askOthers<'head'>(cell, { op: 'head', id }, signal, peerId)
+      return answers.flatMap((head) => (head?.version === version ? head.damaged : []))
     },
     async watch({ id, cell }, known, signal) {
       while (!(await home.ask<'watch'>(cell, { op: 'watch', id, known }, signal)).answer) continue

@@ -1,6 +1,5 @@
 import { CID } from 'multiformats/cid'
 import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
-import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
@@ -12,6 +11,7 @@ import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
 import { folders, type Roles } from './commands.ts'
 import { buildDeltas, fetchNewBlocks, type Get } from './deltas.ts'
 import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
+import type { FolderAnswers, FolderRequest } from './schemas.ts'
 
 /** A call must be answered before its stream counts as silent. */
 export const ANSWER_WITHIN_MS = 20_000

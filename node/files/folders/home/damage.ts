@@ -2,7 +2,6 @@
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
-import { MAX_DAMAGED } from '../../../../protocols/folders/index.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -12,6 +11,7 @@ import { getterOf } from './commits.ts'
 import { MAX_LEVELS } from './deltas.ts'
 import { addCheckpoint } from './pruning.ts'
 import { rootsOf, rootsOfHead } from './records.ts'
+import { MAX_DAMAGED } from './schemas.ts'
 
 /** A request waits this long for the first search of a large folder. */
 const TIMEOUT_MS = 10_000

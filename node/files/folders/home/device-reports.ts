@@ -1,10 +1,9 @@
 /** Keeps what each device of a folder last said about its progress. A report is shown to people, and decides nothing. */
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
-import type { DeviceReport, FolderAnswers } from '../../../../protocols/folders/index.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import { FOLDER_HEADS } from '../../../../protocols/status/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { folderRoles, folders } from './commands.ts'
+import type { DeviceReport, FolderAnswers } from './schemas.ts'
 
 const keyOf = (id: string, peerId: string): string => `${id}/${peerId}`
 const listedIn = (tree: Tree, id: string): string[] =>
@@ -24,7 +23,7 @@ export class DeviceReports {
     const rowOf = async (device: string): Promise<FolderAnswers['devices'][number]> => {
       const stored = await store.get(keyOf(id, device))
       const last = stored === undefined ? null : JSON.parse(Buffer.from(stored).toString())
-      return { peerId: device, level: Number(FOLDER_HEADS.folders), report: last }
+      return { peerId: device, report: last }
     }
     return Promise.all(listedIn(this.#node.cellState!.tree, id).map(rowOf))
   }

@@ -1,5 +1,5 @@
 import { defineFeature } from '../../../base/host/feature.ts'
-import { NOBODY, served } from '../../../base/host/member-limit.ts'
+import { NOBODY } from '../../../base/host/member-limit.ts'
 import type { FolderHome } from './types.ts'
 
 /** The heads and the history of the private folders whose home is this cell, and the client with which devices reach them. */
@@ -7,6 +7,7 @@ export const folderHome = defineFeature<FolderHome>({
   name: 'folder-home',
   needs: ['hosting'],
   roles: ['full', 'light'],
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
   actions: ['folder.sync'],
   queries: {
@@ -27,8 +28,5 @@ export const folderHome = defineFeature<FolderHome>({
   },
   service: () => import('./service.ts'),
   onDemand: { paths: [], maps: ['folders'] },
-  limits: {
-    actions: { 'folder.sync': { takesPrefix: true } },
-    streams: { '/kairos/folders/1.0.0': served(['folder.sync']) },
-  },
+  limits: { actions: { 'folder.sync': { takesPrefix: true } } },
 })

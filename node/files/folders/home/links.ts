@@ -2,7 +2,6 @@
 import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { generationOf, pinOf, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
-import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -14,6 +13,7 @@ import { folderLink, folderLinks, folders, MAX_CELL_LINKS, MAX_FOLDER_LINKS, typ
 import { getterOf, holdersOfHead, requireAwake } from './commits.ts'
 import { linksBelow, type Get } from './deltas.ts'
 import { MAX_ROUNDS, roleOf, subjectOf } from './records.ts'
+import type { FolderAnswers, FolderRequest } from './schemas.ts'
 import type { SharedBlocks } from './shared-blocks.ts'
 
 const SENT_BYTES = 65_536

@@ -1,5 +1,4 @@
 import { generationOf } from '../../../../consensus/cell-state/index.ts'
-import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
@@ -28,11 +27,12 @@ import {
   subjectOf,
   type Proposer,
 } from './records.ts'
+import type { FolderAnswers, FolderRequest, Operation } from './schemas.ts'
 import { holdersOf } from './upkeep.ts'
 
 type RequestOf<Op> = Extract<FolderRequest, { op: Op }>
 
-const FOR_OWNERS: readonly FolderRequest['op'][] = ['hosts', 'merged', 'remove', 'link', 'unlink']
+const FOR_OWNERS: readonly Operation[] = ['hosts', 'merged', 'remove', 'link', 'unlink']
 
 /** Answers the requests of devices on a full node of the home cell. */
 export class HomeServer {
@@ -57,30 +57,30 @@ export class HomeServer {
     this.#sizes = new HistorySizes(node, stopped)
   }
 
-  async answer(request: FolderRequest, peerId: string, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
+  async answer(request: FolderRequest, peerId: string, signal: AbortSignal): Promise<FolderAnswers[Operation]> {
     const limit = this.#node.membership.limitOf(peerId)
     requireRight(limit, ['folder.sync'], request.op === 'list' ? undefined : request.id)
     if (request.op !== 'devices') await this.#cell.read()
-    if (request.op === 'list') return { list: await this.#list(peerId, limit, signal) }
+    if (request.op === 'list') return this.#list(peerId, limit, signal)
     const folder = this.#authorize(request, peerId)
-    if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
-    if (request.op === 'head') return { head: folder === undefined ? null : await this.#head(request.id, folder) }
+    if (request.op === 'watch') return this.#watch(request, signal)
+    if (request.op === 'head') return folder === undefined ? null : await this.#head(request.id, folder)
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {
       if (folder === undefined) await this.#checkNew(request, peerId, signal)
-      return { commit: await this.#commits.answer(request, peerId, signal) }
+      return this.#commits.answer(request, peerId, signal)
     }
     if (folder === undefined || request.op === 'commit') throw this.#unknown(request.id)
-    if (request.op === 'devices') return { devices: await this.#reports.answer(request.id, peerId, request.report) }
-    if (request.op === 'history') return { history: await this.#history(request, signal) }
-    if (request.op === 'copies') return { copies: await this.#copies(request.id, folder, signal) }
-    if (request.op === 'hosts') return { hosts: await this.#setHosts(request, folder, signal) }
+    if (request.op === 'devices') return this.#reports.answer(request.id, peerId, request.report)
+    if (request.op === 'history') return this.#history(request, signal)
+    if (request.op === 'copies') return this.#copies(request.id, folder, signal)
+    if (request.op === 'hosts') return this.#setHosts(request, folder, signal)
     if (request.op === 'merged')
-      return noteHostVersion(this.#proposer, request.id, request.host, request.version).then(() => ({ merged: null }))
-    if (request.op === 'links') return { links: this.#links.list(request.id) }
-    if (request.op === 'link') return { link: await this.#links.add(request, peerId, signal) }
-    if (request.op === 'unlink') return this.#links.revoke(request.id, request.cid).then(() => ({ unlink: null }))
+      return noteHostVersion(this.#proposer, request.id, request.host, request.version).then(() => null)
+    if (request.op === 'links') return this.#links.list(request.id)
+    if (request.op === 'link') return this.#links.add(request, peerId, signal)
+    if (request.op === 'unlink') return this.#links.revoke(request.id, request.cid).then(() => null)
     await changeFolder(this.#proposer, request.id, (now) => now && { folder: { ...now, isRemoved: true } })
-    return { remove: null }
+    return null
   }
 
   /** @returns undefined if the cell has no such folder */
@@ -108,7 +108,7 @@ export class HomeServer {
       hosts: hosts.map(({ host }) => host),
       freeBytes: await roomOf(this.#node),
       damaged: await this.#damage.of(id, version),
-      ...(restoredAt !== undefined && { restoredAt, awaitsMerges: true }),
+      ...(restoredAt !== undefined && { restoredAt }),
       ...(isBehindHost(this.#cell.tree, id) && { isBehindHost: true }),
     }
   }

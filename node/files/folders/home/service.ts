@@ -1,19 +1,20 @@
 import { featureMapKeys } from '../../../../consensus/cell-state/index.ts'
-import { folderAnswerCodec, FOLDERS } from '../../../../protocols/folders/index.ts'
-import { serveCalls } from '../../../../protocols/shared/call.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
+import { servePeer } from '../../../base/http/peer-route.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
 import { folders } from './commands.ts'
 import { DeviceReports } from './device-reports.ts'
 import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
+import * as routes from './peer-routes.ts'
 import { Pruning } from './pruning.ts'
 import { foldersOf } from './records.ts'
 import { checkOrphans, requireOtherOwners } from './restored.ts'
+import type { FolderRequest } from './schemas.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
 import type { FolderHome } from './types.ts'
@@ -35,7 +36,7 @@ const ownParts = (node: NodeContext, versions: HostedVersions): Pick<FolderHome,
 })
 
 function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHome> {
-  const { network, membership } = node
+  const { membership } = node
   const versions = new HostedVersions(node)
   const stopped = new AbortController()
   const shared = new SharedBlocks(node, stopped.signal)
@@ -55,14 +56,12 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
   }
   return {
     provides: { ...createClient(node, server), ...ownParts(node, versions), isSharedWith, pruning, links },
+    handlers: Object.entries(routes).map(([op, route]) =>
+      servePeer(route, ({ params, signal }, peer) =>
+        server.answer({ ...params, op } as FolderRequest, peer.peerId, signal),
+      ),
+    ),
     async start() {
-      await serveCalls(
-        network.libp2p,
-        FOLDERS,
-        async (request, peer, signal) =>
-          folderAnswerCodec.encode(await server.answer(request, peer.toString(), signal)),
-        stopped.signal,
-      )
       const prefix = featureMapKeys('folders')
       unsubscribe = cell.subscribe(
         (keys) => keys.some((key) => key.startsWith(prefix)) && scheduleUpkeep(),
@@ -74,7 +73,6 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
       stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
       unsubscribe()
       await tasks?.stop()
-      await network.libp2p.unhandle(FOLDERS.id)
       await upkeep.idle()
     },
     answers: {

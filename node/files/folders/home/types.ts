@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import type { DeviceReport, FolderAnswers } from '../../../../protocols/folders/index.ts'
+import type { DeviceReport, FolderAnswers } from './schemas.ts'
 import type { HostedRow } from './hosted.ts'
 import type { Links } from './links.ts'
 import type { Pruning } from './pruning.ts'
@@ -34,7 +34,7 @@ export interface Commit {
   hosts?: readonly string[] | undefined
 }
 
-/** What a device asks of a folder's home cell (protocols/folders/spec.md). */
+/** What a device asks of a folder's home cell (docs/internals/folder-home.md). */
 export interface FolderHome {
   /** @returns null if the cell has no such folder */
   head(folder: FolderAddress, signal: AbortSignal): Promise<HomeHead | null>

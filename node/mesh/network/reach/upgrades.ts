@@ -4,6 +4,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
+import { CALLS_PROTOCOL } from '../../../../protocols/calls/constants.ts'
 import { isRelayed, isWebRtc } from '../addresses/address-range.ts'
 import { scopeOf, withoutPeer } from '../addresses/address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
@@ -24,7 +25,7 @@ const DIRECT_DIAL_TIMEOUT_MS = 5_000
 const GRACE_MS = 2_000
 /** The transfers of a browser get this many further periods of grace, because a person is waiting for them. */
 const MAX_TRANSFER_GRACES = 60
-const TRANSFERS = new Set([BLOCKS_PROTOCOL, '/ipfs/bitswap/1.2.0', '/kairos/folders/1.0.0'])
+const TRANSFERS = new Set([BLOCKS_PROTOCOL, '/ipfs/bitswap/1.2.0', CALLS_PROTOCOL])
 const PING_TIMEOUT_MS = 5_000
 
 /** Replaces each relayed connection by a direct one where that is possible, and moves the traffic over. */

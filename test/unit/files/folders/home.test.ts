@@ -32,7 +32,7 @@ import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
 import { COMMANDS as HOSTING, holds } from '../../../../node/files/hosting/commands.ts'
 import { editTenant } from '../../../../node/files/hosting/tenant-edit.ts'
 import { Host } from '../../../../node/files/hosting/host.ts'
-import { folderAnswerCodec } from '../../../../protocols/folders/index.ts'
+import { answers } from '../../../../node/files/folders/home/schemas.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { inFull } from '../../../helpers/in-full.ts'
@@ -179,7 +179,7 @@ class Home {
 
   async send({ peerId }, version, base = this.head.cid) {
     const request = { op: 'commit', id: this.folder.id, base, version: version.cid, hosts: [] }
-    const { commit } = await this.server.answer(request, peerId, NEVER)
+    const commit = await this.server.answer(request, peerId, NEVER)
     if (commit === 'committed') this.head = version
     return commit
   }
@@ -466,7 +466,7 @@ describe('the links of a home cell', () => {
   let home: Home
   let made = 0
   const ask = (request, { peerId } = OWNER) => home.server.answer({ id: home.folder.id, ...request }, peerId, NEVER)
-  const listed = async () => (await ask({ op: 'links' }, READER)).links!.map(({ cid }) => cid)
+  const listed = async () => (await ask({ op: 'links' }, READER)).map(({ cid }) => cid)
   const read = async (cid, part) => {
     const bytes = await home.links.read(cid, part, NEVER)
     return bytes && Buffer.concat(await Array.fromAsync(bytes)).toString()
@@ -570,7 +570,7 @@ describe('the links of a home cell', () => {
   inFull.it('are limited to 100 in a folder, where an expired link makes room', async () => {
     await fill(98)
     await link()
-    expect(folderAnswerCodec.decode(folderAnswerCodec.encode(await ask({ op: 'links' }))).links).to.have.length(100)
+    expect(answers.links.parse(await ask({ op: 'links' }))).to.have.length(100)
     expect(await failureOf(link())).to.equal('E_FOLDER_LIMIT')
     home.now += 1000
     await link()
@@ -586,7 +586,7 @@ describe('the links of a home cell', () => {
 
   it('are refused for over 90 days, and while the clock is unconfirmed', async () => {
     const { request } = await draft(undefined, 90 * DAY_MS + 1)
-    expect(await failureOf(home.client.link(home.folder, request, NEVER))).to.equal('E_FRAME_SCHEMA')
+    expect(await failureOf(home.client.link(home.folder, request, NEVER))).to.equal('E_INVALID_INPUT')
     home.node.clock = { ...home.node.clock, isUnconfirmed: true }
     expect(await failureOf(link())).to.equal('E_CLOCK_UNTRUSTED')
   })

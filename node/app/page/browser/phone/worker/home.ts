@@ -63,7 +63,7 @@ export class Home {
     const operators = () => [{ cell: this.#cell, members: this.#fullNodes() }]
     const context = {
       membership,
-      network: { libp2p, connect },
+      network: { libp2p, connect, status: (peerId: string) => network.status(peerId) },
       get chain() {
         return { state: { operators: operators() } }
       },
