@@ -1,6 +1,4 @@
-import { DIRECT_SYNC_PROTOCOL } from '../../../protocols/direct-sync/id.ts'
 import { defineFeature } from '../../base/host/feature.ts'
-import { both } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import type { FolderSharing } from './device/service.ts'
 import { ERRORS } from './errors.ts'
@@ -14,11 +12,11 @@ export const folders = defineFeature<FolderSharing>({
   verbs: { folder: () => import('./device/cli/cli.ts') },
   errors: ERRORS,
   routes: () => import('./device/routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   events: ['folder'],
   onDemand: {
     paths: ['/api/v1/folders', '/api/v1/folder-'],
     isNeeded: (node) => hasStoredState(node, 'folder-devices'),
   },
-  limits: { streams: { [DIRECT_SYNC_PROTOCOL]: both(['folder.sync']) } },
   service: () => import('./device/service.ts'),
 })

@@ -1,4 +1,4 @@
-import { DIRECT_SYNC } from '../../../protocols/direct-sync/index.ts'
+import { offersPage, offersRequest, sliceRequest } from '../../../node/files/folders/sync/direct/schemas.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Device, MemoryVersions } from './folder-devices.ts'
 
@@ -92,10 +92,10 @@ export class Household {
         const other = find(name)!
         device.disk.before('call', '')
         if (!isConnected(name) || other.merger === undefined) throw unreachable()
-        const decoded = DIRECT_SYNC.requests.decode(DIRECT_SYNC.requests.encode(request))
+        const decoded = { op: request.op, ...(request.op === 'read' ? sliceRequest : offersRequest).parse(request) }
         const answer = await other.merger.direct!.meetings.answer(decoded, device.name)
         this.onAnswer(other, device, request)
-        return answer
+        return request.op === 'read' ? answer : offersPage.parse(answer)
       },
     }
   }

@@ -1,4 +1,3 @@
-import { DIRECT_SYNC, pageCodec } from '../../../protocols/direct-sync/index.ts'
 import { ANSWERS, HOST } from '../../../protocols/host/codec.ts'
 import { errorCodec, headCodec } from '../../../protocols/calls/wire.ts'
 
@@ -9,27 +8,8 @@ const subject = `folder:${id}`
 const head = { cell: 'alpha', subject, version: cid, list: 1, sequence: 2, at: 3 }
 const copy = { subject, host: 'beta', state: 'held', message: '', since: 1, provenAt: 2, fault: null } as const
 
-const state = { cursor: { log: 'a', serial: 1 }, isAway: true, version: cid, waiting: 0 }
-const content = { kind: 'file', hash: id, size: 1, executable: false, mtimeMs: 1 } as const
-const change = { vector: { [id.slice(0, 16)]: 1 }, content }
-
 /** One valid frame of each decoder of folders, hosting, names and readings. */
 export const FILE_SAMPLES: Readonly<Record<string, Uint8Array>> = {
-  'direct sync request': DIRECT_SYNC.requests.encode({ op: 'offers', id, list: id, state, after: state.cursor }),
-  'direct sync page': pageCodec.encode({
-    state,
-    partners: ['ash'],
-    serial: 1,
-    offers: [
-      {
-        path: 'a/b',
-        base: 'absent',
-        revision: { ...change, author: 'ash', past: ['absent'] },
-        isSent: false,
-        commits: [{ ...change, version: cid, sequence: 2, atMs: 3 }],
-      },
-    ],
-  }),
   'host request': HOST.requests.encode({
     op: 'hold',
     subject,

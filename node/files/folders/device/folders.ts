@@ -70,22 +70,22 @@ function nameFor(directory: string, given: string | undefined): string {
 export class Folders {
   readonly device: Device
   readonly joined = new Set<Joined>()
-  readonly #neighbourhood: Neighbourhood
+  readonly neighbourhood: Neighbourhood
   readonly #changing = new Semaphore(1)
 
   constructor(device: Device) {
     this.device = device
-    this.#neighbourhood = new Neighbourhood(device.node, this.joined)
+    this.neighbourhood = new Neighbourhood(device.node, this.joined)
   }
 
   async start(): Promise<void> {
-    await this.#neighbourhood.start()
+    this.neighbourhood.start()
     for (const record of await readRecords(this.device.node)) await this.#run(new Joined(this.device, record))
   }
 
   async stop(): Promise<void> {
     await Promise.all(Array.from(this.joined, (folder) => folder.stop()))
-    await this.#neighbourhood.stop()
+    await this.neighbourhood.stop()
   }
 
   local(name: string): Joined | undefined {
@@ -232,7 +232,7 @@ export class Folders {
   }
 
   async #run(folder: Joined): Promise<Joined> {
-    await folder.start(this.#neighbourhood)
+    await folder.start(this.neighbourhood)
     this.joined.add(folder)
     return folder
   }

@@ -213,6 +213,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       keyHandlers,
       linkHandlers,
       pruningHandlers,
+      () => folders.neighbourhood.handlers(),
     ].flatMap((handlersOf) => handlersOf(folders)),
     checks: async () => [
       ...[...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),

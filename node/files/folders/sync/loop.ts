@@ -1,5 +1,4 @@
 import { mkdir } from 'node:fs/promises'
-import type { DirectRequest } from '../../../../protocols/direct-sync/index.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { BusyFiles } from './busy-files.ts'
@@ -7,6 +6,7 @@ import { findCause, UNANSWERED, type Cause } from './causes.ts'
 import { Chores } from './chores.ts'
 import { codeOf, realDisk, reasonOf } from './disk.ts'
 import { HomeProbe, Silence } from './direct/home-probe.ts'
+import type { DirectAnswer, DirectRequest } from './direct/schemas.ts'
 import { Healer } from './healer.ts'
 import { Merger, type Outcome } from './merger.ts'
 import {
@@ -123,7 +123,7 @@ class Loop implements RunningSync {
     return this.#isIdle() ? undefined : this.#merger.direct?.status()
   }
 
-  answer(request: DirectRequest, peerId: string): Promise<Uint8Array> {
+  answer(request: DirectRequest, peerId: string): Promise<DirectAnswer<DirectRequest>> {
     return this.#merger.direct!.meetings.answer(request, peerId)
   }
 

@@ -1,9 +1,9 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
-import type { DirectRequest } from '../../../../protocols/direct-sync/index.ts'
 import type { WallClock } from '../../../base/host/wall-clock.ts'
 import type { CutContent, FileTarget, SimilarFile } from '../format/index.ts'
 import type { Cause } from './causes.ts'
+import type { DirectAnswer, DirectRequest } from './direct/schemas.ts'
 import type { Linkage, LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
 
 export interface StoredFile extends Privacy, Linkage {
@@ -64,7 +64,7 @@ export interface Neighbours {
   isConnected(peerId: string): boolean
   /** Replaces the devices that are dialled in the background. @param onLan - also look for them by multicast */
   seek(peerIds: readonly string[], onLan: boolean): void
-  call(peerId: string, request: DirectRequest, maxBytes: number, signal: AbortSignal): Promise<Uint8Array>
+  call<R extends DirectRequest>(peerId: string, request: R, signal: AbortSignal): Promise<DirectAnswer<R>>
 }
 
 export interface DirectStatus {
@@ -254,7 +254,7 @@ export interface FolderSync {
   /** Describes the exchange with the other writers. It is undefined if there are none. */
   directStatus(): DirectStatus | undefined
   /** Answers another device. @throws {CodedError} E_FOLDER_DENIED */
-  answer(request: DirectRequest, peerId: string): Promise<Uint8Array>
+  answer(request: DirectRequest, peerId: string): Promise<DirectAnswer<DirectRequest>>
   /** Tells the loop that a node has connected. */
   meet(peerId: string): void
   /** What the last scan found in the directory. */

@@ -1,4 +1,3 @@
-import { DIRECT_SYNC_PROTOCOL } from '../../../../protocols/direct-sync/id.ts'
 import type { StreamMuxerFactory } from '@libp2p/interface'
 import { BFT_PROTOCOL } from '../../../../protocols/bft/constants.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
@@ -31,7 +30,7 @@ export function nodeMuxer(findLimit?: BulkOptions['findLimit']): () => StreamMux
       },
     },
     {
-      protocols: [BLOCKS_PROTOCOL, LANE_PROTOCOL, BITSWAP_PROTOCOL, BULK_CALLS_PROTOCOL, DIRECT_SYNC_PROTOCOL],
+      protocols: [BLOCKS_PROTOCOL, LANE_PROTOCOL, BITSWAP_PROTOCOL, BULK_CALLS_PROTOCOL],
       urgentProtocols: URGENT_PROTOCOLS,
       connectionBudgetBytes: limits.CONNECTION_WINDOW_BUDGET_BYTES,
       nodeBudgetBytes: limits.NODE_WINDOW_BUDGET_BYTES,

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { MAX_ACTORS, pageCodec } from '../../../../protocols/direct-sync/index.ts'
+import { MAX_ACTORS, offersPage } from '../../../../node/files/folders/sync/direct/schemas.ts'
 import { Neighbourhood } from '../../../../node/files/folders/device/neighbourhood.ts'
 import { MAX_HANDED } from '../../../../node/files/folders/sync/direct/handed.ts'
 import { DAY_MS, Household, type Laptop } from '../../../helpers/content/folder-household.ts'
@@ -243,7 +243,7 @@ describe('direct sync', () => {
     it('from a limited member whose right is for another folder', async () => {
       const node = { membership: { self: { peerId: 'ash' }, limitOf: () => [`folder.sync:${'e'.repeat(64)}`] } }
       const neighbours = new Neighbourhood(node as never, new Set()).of({ id: 'f'.repeat(64), lists: [] })
-      const refusal = await neighbours.call('bay', {} as never, 0, signal).catch(({ message }) => message)
+      const refusal = await neighbours.call('bay', {} as never, signal).catch(({ message }) => message)
       expect(refusal).to.include('folder.sync')
     })
 
@@ -269,7 +269,7 @@ describe('direct sync', () => {
         const serial = (log === request.after.log ? request.after.serial : 0) + 1
         const paths = Array.from({ length: 30 }, (__, at) => `${pages}-${at}`.padEnd(4000, 'x'))
         pages++
-        return pageCodec.encode({
+        return offersPage.parse({
           state: { cursor: { log, serial: pagesPerLog }, isAway: true, version: '', waiting: 0 },
           partners: [],
           offers: paths.map((path) => ({ path, base: 'absent', isSent: false, commits })),

@@ -1,7 +1,7 @@
 /**
  * Lets the writers of a folder hand files to each other while their home cell cannot be reached, and keeps their
  * return quiet. The versions and their merge do not change: this only moves bases, and makes some paths wait.
- * `protocols/direct-sync/spec.md` has the rules.
+ * `docs/internals/folder-sync.md` has the rules.
  */
 import type { BusyFiles } from '../busy-files.ts'
 import type { Folder } from '../folder.ts'

@@ -1,6 +1,5 @@
 /** Turns the changes on this disk into revisions. */
 import { randomBytes } from 'node:crypto'
-import { MAX_ACTORS, MAX_PATH_CHARS, type Content, type Revision } from '../../../../../protocols/direct-sync/index.ts'
 import { inParallel, timeOfStamp } from '../content.ts'
 import { unlessAbsent } from '../disk.ts'
 import type { Folder } from '../folder.ts'
@@ -11,6 +10,7 @@ import type { Holds } from '../selection.ts'
 import { isLink, parentOf, upFrom, type AnyEntry, type BaseEntry } from '../tree.ts'
 import { MAX_HANDED, NOT_HANDED, withoutRevision, type HandedUpdates } from './handed.ts'
 import { baseEntryOf, keyOf, raise } from './rules.ts'
+import { MAX_ACTORS, MAX_PATH_CHARS, type Content, type Revision } from './schemas.ts'
 
 /** A path is `unknown` while it cannot be read. It is `hidden` below a mount or a link, and outside the selection. */
 type Sight = Content | { kind: 'unknown' | 'hidden' }

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Commit, Cursor, Revision } from '../../../../../protocols/direct-sync/index.ts'
+import type { Commit, Cursor, Revision } from './schemas.ts'
 
 /** The most paths that have a revision. As many again may have only commits. */
 export const MAX_HANDED = 10_000

@@ -1,17 +1,4 @@
 /** Asks the other writers for their offers, and answers them. It decides who may take part. */
-import {
-  MAX_PAGE_BYTES,
-  MAX_PAGE_OFFERS,
-  pageCodec,
-  SLICE_BYTES,
-  type Cursor,
-  type DeviceState,
-  type DirectRequest,
-  type Offer,
-  type Page,
-  type Revision,
-} from '../../../../../protocols/direct-sync/index.ts'
-import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { encode } from '../../../../../protocols/shared/dag-cbor.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { stampOf } from '../content.ts'
@@ -22,11 +9,22 @@ import { parentOf } from '../tree.ts'
 import type { Edits } from './edits.ts'
 import { MAX_HANDED } from './handed.ts'
 import { keyOf } from './rules.ts'
+import {
+  MAX_PAGE_BYTES,
+  MAX_PAGE_OFFERS,
+  PAGE_SILENCE_MS,
+  SLICE_BYTES,
+  type Cursor,
+  type DeviceState,
+  type DirectRequest,
+  type Offer,
+  type Page,
+  type Revision,
+} from './schemas.ts'
 
 const DAY_MS = 86_400_000
 /** A device cannot know of a removal that it has missed, so it trusts its access list only for so long. */
 const TRUST_MS = 30 * DAY_MS
-const PAGE_MS = 5000
 /** The connection to a machine that was switched off lasts about this long, and must not hold up every round. */
 const SILENCE_MS = 20_000
 /** A log has the handed paths, those with only commits, and those that have ended. */
@@ -121,10 +119,12 @@ export class Meetings {
     const ask = async (peerId: string): Promise<void> => {
       const isSilent = performance.now() - (this.#silentSinceMs.get(peerId) ?? -Infinity) < SILENCE_MS
       if (isSilent || !this.#neighbours.isConnected(peerId)) return void this.views.delete(peerId)
+      const askedMs = performance.now()
       await this.#ask(peerId, signal).catch((error: unknown) => {
         this.views.delete(peerId)
-        if (codeOf(error) === 'E_ABORTED') this.#silentSinceMs.set(peerId, performance.now())
-        else if (codeOf(error) === 'E_FOLDER_DENIED') this.refusals.set(peerId, (error as Error).message)
+        if (/^E_(FOLDER_DENIED|MEMBER_OUTDATED)$/.test(codeOf(error)))
+          this.refusals.set(peerId, (error as Error).message)
+        else if (performance.now() - askedMs > PAGE_SILENCE_MS / 2) this.#silentSinceMs.set(peerId, performance.now())
       })
     }
     await Promise.all(asked.map(ask))
@@ -138,7 +138,7 @@ export class Meetings {
       if (this.obstacle !== undefined) throw new Error(this.obstacle)
       const request = { op: 'read', ...this.#address(), path, hash: file.hash, offset } as const
       // A relay ends a connection after some time, and the next slice dials again.
-      const slice = await this.#neighbours.call(peerId, request, SLICE_BYTES, signal).catch((error: unknown) => {
+      const slice = await this.#neighbours.call(peerId, request, signal).catch((error: unknown) => {
         if (codeOf(error) !== 'E_PEER_UNREACHABLE' || offset === 0 || failures++ > 0) throw error
       })
       if (slice === undefined) continue
@@ -150,7 +150,7 @@ export class Meetings {
   }
 
   /** @throws {CodedError} E_FOLDER_DENIED */
-  async answer(request: DirectRequest, peerId: string): Promise<Uint8Array> {
+  async answer(request: DirectRequest, peerId: string): Promise<Page | Uint8Array> {
     const { index } = this.#folder
     if (!this.others.includes(peerId)) throw refuse('it does not sync the folder with this device')
     if (request.list !== index.notes.sharing?.list) throw refuse('it has another access list')
@@ -169,7 +169,7 @@ export class Meetings {
       this.isCalled = true
       this.#wake()
     }
-    return pageCodec.encode(this.#page(request.after))
+    return this.#page(request.after)
   }
 
   #address(): { id: string; list: string } {
@@ -181,18 +181,16 @@ export class Meetings {
     return { cursor: handed.cursor, isAway: this.isAway, version: notes.version ?? '', waiting: this.waiting }
   }
 
-  async #ask(peerId: string, ended: AbortSignal): Promise<void> {
+  async #ask(peerId: string, signal: AbortSignal): Promise<void> {
     // Offers replace each other, so only a fresh reading shows how large a view has really become.
     const known = (this.views.get(peerId)?.bytes ?? 0) < MAX_VIEW_BYTES / 2 ? this.views.get(peerId) : undefined
     let bytes = known?.bytes ?? 0
     let [after, offers] = [known?.state.cursor ?? { log: '', serial: 0 }, known?.offers ?? new Map<string, Offer>()]
     for (let pages = 0; pages < MAX_PAGES && offers.size <= MAX_OFFERS && bytes <= MAX_VIEW_BYTES; pages++) {
       const request = { op: 'offers', ...this.#address(), state: this.#state(), after } as const
-      const signal = anySignal([ended, AbortSignal.timeout(PAGE_MS)])
-      const answer = await this.#neighbours.call(peerId, request, MAX_PAGE_BYTES, signal)
-      const { state, ...page } = pageCodec.decode(answer)
+      const { state, ...page } = await this.#neighbours.call(peerId, request, signal)
       if (state.cursor.log !== after.log) [offers, bytes] = [new Map(), 0]
-      bytes += answer.length
+      bytes += encode(page).length
       for (const offer of page.offers)
         if (offer.revision === undefined && offer.commits.length === 0) offers.delete(offer.path)
         else offers.set(offer.path, offer)

@@ -1,5 +1,4 @@
 /** Prepares the handed paths for the ordinary merge, once the home cell answers again, and notes what that has committed. */
-import type { Commit, Revision } from '../../../../../protocols/direct-sync/index.ts'
 import type { Ignores } from '../../../../base/storage/ignore.ts'
 import type { Folder } from '../folder.ts'
 import { conflictOf, IGNORE_FILE } from '../names.ts'
@@ -11,6 +10,7 @@ import { childOf, nameOf, parentOf, upFrom } from '../tree.ts'
 import { MAX_HANDED, NOT_HANDED, withoutRevision, type Handed, type HandedUpdates } from './handed.ts'
 import type { Meetings } from './meetings.ts'
 import { baseEntryOf, covers, findAwaited, follows, keyOf, withCommit } from './rules.ts'
+import type { Commit, Revision } from './schemas.ts'
 
 /** A path waits this long for another device. A revision that equals its base is kept as long. */
 const WAIT_MS = 7 * 86_400_000

@@ -3,6 +3,7 @@
  * another only if a person who had the other's content, or content that covers it, has replaced it. Only such a
  * revision may replace a change that no stored version has.
  */
+import type { AnyEntry, BaseEntry } from '../tree.ts'
 import {
   MAX_ACTORS,
   MAX_COMMITS,
@@ -12,8 +13,7 @@ import {
   type Offer,
   type Revision,
   type Vector,
-} from '../../../../../protocols/direct-sync/index.ts'
-import type { AnyEntry, BaseEntry } from '../tree.ts'
+} from './schemas.ts'
 
 /** Equal keys mean equal content. Times and privacy do not count. */
 export function keyOf(entry: AnyEntry | Content): string {

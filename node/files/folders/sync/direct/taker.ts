@@ -1,5 +1,4 @@
 /** Writes the revisions of other devices to this disk. It changes no base, because no version has them. */
-import type { Revision } from '../../../../../protocols/direct-sync/index.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { inParallel } from '../content.ts'
 import { unlessAbsent } from '../disk.ts'
@@ -15,8 +14,8 @@ import { isSeen, type Edits } from './edits.ts'
 import { MAX_HANDED, NOT_HANDED, type Handed, type HandedUpdates } from './handed.ts'
 import type { Meetings } from './meetings.ts'
 import { follows, join, judgeOffer, keyOf } from './rules.ts'
+import type { Revision } from './schemas.ts'
 
-/** A peer serves 32 streams at once, for all of its folders. */
 const PARALLEL_READS = 8
 /** Directories are made from the top and removed from the bottom. Small files come before large ones. */
 const rankOf = (step: LocalStep): [number, number] =>

@@ -1,7 +1,4 @@
 import { z } from 'zod'
-import type { Protocol } from '../shared/call.ts'
-import { defineCodec } from '../shared/codec.ts'
-import { DIRECT_SYNC_PROTOCOL } from './id.ts'
 
 export const MAX_ACTORS = 128
 export const MAX_PAST = 16
@@ -9,6 +6,8 @@ export const MAX_COMMITS = 4
 export const MAX_PAGE_OFFERS = 256
 export const MAX_PAGE_BYTES = 262_144
 export const MAX_PATH_CHARS = 4096
+/** A device that is asked for offers counts as silent after this time without a byte. */
+export const PAGE_SILENCE_MS = 5000
 export const SLICE_BYTES = 2 * 1_048_576
 
 const hash = z.string().regex(/^[0-9a-f]{64}$/)
@@ -67,25 +66,19 @@ export type Cursor = z.infer<typeof cursor>
 const state = z.object({ cursor, isAway: z.boolean(), version: word, waiting: count })
 export type DeviceState = z.infer<typeof state>
 
-const request = z.discriminatedUnion('op', [
-  z.object({ op: z.literal('offers'), id: hash, list: hash, state, after: cursor }),
-  z.object({ op: z.literal('read'), id: hash, list: hash, path, hash, offset: count }),
-])
-export type DirectRequest = z.infer<typeof request>
+/** `id` is the folder's id, and `list` is the hash of the caller's newest access list. */
+export const offersRequest = z.object({ id: hash, list: hash, state, after: cursor })
+export const sliceRequest = z.object({ id: hash, list: hash, path, hash, offset: count })
+export type DirectRequest =
+  | ({ op: 'offers' } & z.infer<typeof offersRequest>)
+  | ({ op: 'read' } & z.infer<typeof sliceRequest>)
+export type DirectAnswer<R extends DirectRequest> = R extends { op: 'read' } ? Uint8Array : Page
 
-const page = z.object({
+export const offersPage = z.object({
   state,
   partners: z.array(word).max(64),
   offers: z.array(offer).max(MAX_PAGE_OFFERS),
   /** The serial of the last offer. It is that of `state` on the last page. */
   serial: count,
 })
-export type Page = z.infer<typeof page>
-
-export const DIRECT_SYNC: Protocol<DirectRequest> = {
-  id: DIRECT_SYNC_PROTOCOL,
-  requests: defineCodec('direct sync request', 16_384, request),
-  brokenCode: 'E_PEER_UNREACHABLE',
-}
-export const pageCodec = defineCodec('direct sync page', MAX_PAGE_BYTES, page)
-export const directSyncCodecs = [DIRECT_SYNC.requests, pageCodec] as const
+export type Page = z.infer<typeof offersPage>

@@ -1,2 +1,0 @@
-export * from './exchange.ts'
-export { DIRECT_SYNC_PROTOCOL } from './id.ts'
