@@ -1,15 +1,15 @@
 import { randomBytes, randomInt } from 'node:crypto'
-import { peerIdFromString } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { proofOf, SALT_BYTES } from '../../../protocols/audit/index.ts'
-import { MAX_PROOF_BLOCKS } from '../../../protocols/host/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import { followedLinks, isLeaf, type GetBlock } from '../content/index.ts'
 import { expectationOf, randomBlocks } from '../pins/index.ts'
-import { askNode, nodesOf } from './calls.ts'
+import { nodesOf } from './calls.ts'
+import { MAX_PROOF_BLOCKS, proveBlocks } from './peer-routes.ts'
 
 const DESCENTS = 16
 const MAX_DESCENT_BLOCKS = 256
@@ -59,8 +59,8 @@ export async function isProven(
   const own = new Set(nodesOf(node, host).map(String))
   for (const holder of holders.filter((peerId) => own.has(peerId))) {
     try {
-      const request = { op: 'prove', subject, root, salt, blocks: expected.blocks } as const
-      const { digest } = await askNode(node, peerIdFromString(holder), request, signal)
+      const request = { subject, root, salt, blocks: expected.blocks }
+      const { digest } = await callNode(node, holder, proveBlocks, request, { signal })
       return digest !== null && Buffer.from(digest).equals(proofOf(expected.digest, holder))
     } catch {
       signal.throwIfAborted()

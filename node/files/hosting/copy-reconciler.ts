@@ -2,7 +2,6 @@ import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import * as dagCbor from '@ipld/dag-cbor'
 import { generationOf, requestOf } from '../../../consensus/cell-state/index.ts'
-import type { AnswerTo } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
@@ -12,6 +11,7 @@ import { copies, isFolder, type Report } from '../pins/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
 import { askHost, isAnswered } from './calls.ts'
 import { copySet } from './commands.ts'
+import { holdRoots, releaseRoots, showHolding, type Holding } from './peer-routes.ts'
 import type { Wanted } from './types.ts'
 
 const STATES: Readonly<Record<string, Report['state']>> = {
@@ -20,8 +20,6 @@ const STATES: Readonly<Record<string, Report['state']>> = {
   E_HOST_FULL: 'full',
   E_HOST_STALE: 'refused',
 }
-
-type Holding = AnswerTo<'status'>
 
 /** What a host has confirmed to this node. It is how a loss is told from a copy that has not arrived yet. */
 interface Confirmed {
@@ -91,7 +89,7 @@ export class CopyReconciler {
     const key = `${subject}/${host}`
     await this.#locks.run(key, signal, async () => {
       if (copies.get(this.#state.tree, key)?.isWanted !== false) return
-      await askHost(this.#node, host, { op: 'release', subject }, signal)
+      await askHost(this.#node, host, releaseRoots, { subject }, signal)
       await this.#node.store('host-confirmed').del(key)
       await this.change(key, 'forget')
     })
@@ -100,13 +98,13 @@ export class CopyReconciler {
   async #look(visit: Visit): Promise<[Report['state'], string]> {
     const { host, wanted, signal } = visit
     const { subject, roots, head = null } = wanted
-    let holding = await askHost(this.#node, host, { op: 'status', subject, roots }, signal)
+    let holding = await askHost(this.#node, host, showHolding, { subject, roots }, signal)
     this.#compare(visit, holding)
     if (!isComplete(holding, wanted)) {
       if (holding.head !== null && (await wanted.mustMerge?.(holding.head)))
         return ['refused', `${host} ${STALE_HEAD}: it has a version that this cell has not merged`]
       try {
-        holding = await askHost(this.#node, host, { op: 'hold', subject, roots, head }, signal)
+        holding = await askHost(this.#node, host, holdRoots, { subject, roots, head }, signal)
         this.#compare(visit, holding)
       } catch (error) {
         if (codeOf(error) !== 'E_HOST_FULL') throw error

@@ -1,5 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { both, NOBODY } from '../../base/host/member-limit.ts'
+import { NOBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Hosting } from './types.ts'
 
@@ -11,10 +11,10 @@ export const hosting = defineFeature<Hosting>({
   verbs: { host: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
   actions: ['pin.host'],
   queries: { hosting: { need: NOBODY, columns: [['HOSTS OTHERS', 0, (row) => row.at('isHost').flag('yes', 'no')]] } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/hosting$', '/api/v1/hosting/'], maps: ['host-guests', 'host-copies'] },
-  limits: { streams: { '/kairos/host/1.0.0': both(NOBODY) } },
 })

@@ -1,8 +1,9 @@
-import type { KeptHead } from '../../../protocols/host/index.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import { knownCells } from '../../mesh/membership/index.ts'
-import { askNode, nodesOf } from './calls.ts'
+import { nodesOf } from './calls.ts'
+import { findByKey, type KeptHead } from './peer-routes.ts'
 import type { FoundHeads } from './types.ts'
 
 const CELLS_AT_ONCE = 16
@@ -29,9 +30,7 @@ export async function findHeads(
     Promise.allSettled(
       nodesOf(node, cell)
         .slice(0, NODES_OF_CELL)
-        .map(async (peer) =>
-          note(cell, peer.toString(), (await askNode(node, peer, { op: 'find', key }, signal)).heads),
-        ),
+        .map(async (peer) => note(cell, peer.toString(), await callNode(node, peer, findByKey, { key }, { signal }))),
     )
   const cells = knownCells(node)
   await Promise.all(cells.map((cell) => turns.run(() => ask(cell))))

@@ -1,6 +1,4 @@
-import { HOST } from '../../../protocols/host/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { serveCalls } from '../../../protocols/shared/call.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -8,7 +6,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, copiesOf, copyDocument, wantedCopies } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
-import { answerCalls, type Parts } from './answer.ts'
+import { peerHandlers, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
 import { checkCopies, checkTenants, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
 import { tenants as tenantMap } from './commands.ts'
@@ -16,6 +14,7 @@ import { findHeads } from './find.ts'
 import { tenantDocumentOf, Tenants } from './tenants.ts'
 import { Host } from './host.ts'
 import { CopyReconciler } from './copy-reconciler.ts'
+import { showAllowance } from './peer-routes.ts'
 import { PinCopies } from './pin-copies.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import type { HostingDocument } from './schemas.ts'
@@ -38,16 +37,14 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
     async start() {
       const changed = (keys?: readonly string[]): void => pinCopies.changed(keys)
       unsubscribe = state.subscribe(changed, changed)
-      await serveCalls(node.network.libp2p, HOST, answerCalls(parts), stopping.signal)
     },
     async stop() {
       stopping.abort()
       unsubscribe?.()
-      await node.network.libp2p.unhandle(HOST.id)
       await Promise.all([host.settled(), pinCopies.settled()])
     },
     provides: hostingOf(parts, reconciler),
-    handlers: handlersOf(parts),
+    handlers: [...handlersOf(parts), ...peerHandlers(parts)],
     answers: {
       async *hosting() {
         yield { isHost: tenantMap.use(state.tree).keys > 0 }
@@ -74,7 +71,7 @@ function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReco
   return {
     async allowance(cell, signal) {
       requireOtherCell(node, cell)
-      return askHost(node, cell, { op: 'allowance' }, signal)
+      return askHost(node, cell, showAllowance, {}, signal)
     },
     async keep(cell, wanted, signal) {
       const key = `${wanted.subject}/${cell}`
@@ -118,7 +115,7 @@ function hostsOf(node: NodeContext, state: CellState, ended: AbortSignal): Promi
       const problem = troublesOf(rows, timesOf(node))[0]?.message ?? null
       const known = { cell, copies: rows.length, held, problem }
       try {
-        return { ...known, ...(await askHost(node, cell, { op: 'allowance' }, signal)) }
+        return { ...known, ...(await askHost(node, cell, showAllowance, {}, signal)) }
       } catch (error) {
         const reason = signal.aborted ? `${cell} does not answer` : messageOf(error)
         return { ...known, spaceBytes: null, usedBytes: null, problem: problem ?? reason }

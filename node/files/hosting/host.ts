@@ -4,7 +4,6 @@ import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { ProofHash, proofOf } from '../../../protocols/audit/index.ts'
-import { MAX_FOUND, type AnswerTo, type KeptHead, type RequestOf } from '../../../protocols/host/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
@@ -14,6 +13,7 @@ import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { followedLinks, isInline } from '../content/index.ts'
 import { hashAtHolders, isFolder, pinCidOf, readerOf, staysPut } from '../pins/index.ts'
@@ -22,6 +22,7 @@ import { admitEarlierDeltas } from './earlier-deltas.ts'
 import { headsOf, holdsOf, isHeld, keptHeadOf, objectionTo } from './tenant-edit.ts'
 import { ROOTS_AT_ONCE, type Tenants } from './tenants.ts'
 import { Outlines } from './outline.ts'
+import { MAX_FOUND, type Holding, type HoldRequest, type KeptHead, type proveBlocks } from './peer-routes.ts'
 
 const HOLD_WAIT_MS = 10_000
 const MAX_JOBS_PER_TENANT = 4
@@ -31,8 +32,6 @@ const FULL_MS = 3_600_000
 const MAX_COVER_BLOCKS = 1024
 const PROOF_BYTES = { burst: 268_435_456, ratePerSecond: 268_435_456 / 60 }
 const MIN_PROOF_COST_BYTES = 4096
-
-type Holding = AnswerTo<'status'>
 
 /** The full node of a tenant that makes a request. */
 export interface TenantNode {
@@ -69,11 +68,7 @@ export class Host {
     await Promise.all(this.#jobs.values())
   }
 
-  async status(
-    cell: string,
-    { subject, roots }: Omit<RequestOf<'status'>, 'op'>,
-    signal: AbortSignal,
-  ): Promise<Holding> {
+  async status(cell: string, { subject, roots }: Omit<HoldRequest, 'head'>, signal: AbortSignal): Promise<Holding> {
     const { tree } = this.#state
     const newest = headsOf(tree, cell, subject).at(-1)
     const others = this.#othersOf(cell, subject, roots).length
@@ -83,7 +78,7 @@ export class Host {
     return { holds: rows, others, head: newest === undefined ? null : keptHeadOf(newest) }
   }
 
-  async hold(asker: TenantNode, request: RequestOf<'hold'>, signal: AbortSignal): Promise<Holding> {
+  async hold(asker: TenantNode, request: HoldRequest, signal: AbortSignal): Promise<Holding> {
     const { cell } = asker
     const { subject, roots } = request
     requireValid(request)
@@ -127,7 +122,10 @@ export class Host {
     }
   }
 
-  async prove(cell: string, { subject, root, salt, blocks }: RequestOf<'prove'>): Promise<AnswerTo<'prove'>> {
+  async prove(
+    cell: string,
+    { subject, root, salt, blocks }: ParamsOf<typeof proveBlocks>,
+  ): Promise<DocumentOf<typeof proveBlocks>> {
     const { content, membership } = this.#node
     if (!isHeld(this.#state.tree, cell, subject, root)) return { digest: null }
     const read = readerOf((cid) => content.stored(cid))
@@ -170,7 +168,7 @@ export class Host {
   }
 
   /** Outlines a head that was not taken, so that a recovery knows of it. The work goes on after the wait, and its failure leaves the answer as it is. */
-  async #outline({ cell, peerId }: TenantNode, { subject, roots, head }: RequestOf<'hold'>): Promise<void> {
+  async #outline({ cell, peerId }: TenantNode, { subject, roots, head }: HoldRequest): Promise<void> {
     const key = `${cell}/${subject}`
     if (head === null || this.#jobs.has(key) || this.#isBusy(cell)) return
     const job = new Outlines(this.#node, this.#tenants, cell, subject)
@@ -185,7 +183,7 @@ export class Host {
     return [...this.#jobs.keys()].filter((one) => one.startsWith(`${cell}/`)).length >= MAX_JOBS_PER_TENANT
   }
 
-  #requireNewer(cell: string, { subject, head }: RequestOf<'hold'>): void {
+  #requireNewer(cell: string, { subject, head }: HoldRequest): void {
     const objection =
       head === null ? undefined : objectionTo(head, headsOf(this.#state.tree, cell, subject).at(-1)?.[1])
     if (objection !== undefined)
@@ -195,7 +193,7 @@ export class Host {
   }
 
   /** Waits until all roots are accepted. The fetch goes on after the wait has ended. */
-  async #fetch(asker: TenantNode, { subject, roots }: RequestOf<'hold'>, waited: AbortSignal): Promise<void> {
+  async #fetch(asker: TenantNode, { subject, roots }: HoldRequest, waited: AbortSignal): Promise<void> {
     const { cell } = asker
     const key = `${cell}/${subject}`
     for (;;) {
@@ -288,7 +286,7 @@ export class Host {
   }
 }
 
-function requireValid({ subject, roots, head }: RequestOf<'hold'>): void {
+function requireValid({ subject, roots, head }: HoldRequest): void {
   const isCanonical = (root: string): boolean => pinCidOf(parseCid(root)) === root && !isInline(parseCid(root))
   const fitsSubject = isFolder(subject) || (head === null && roots.length === 1 && roots[0] === subject)
   if (!fitsSubject || !roots.every(isCanonical) || new Set(roots).size < roots.length)

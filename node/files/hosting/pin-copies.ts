@@ -6,6 +6,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import { claimsOn, copies, isFolder, wantedCopies, type Report } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { askHost } from './calls.ts'
+import { releaseRoots, showAllowance } from './peer-routes.ts'
 import type { CopyReconciler } from './copy-reconciler.ts'
 
 const MAX_HOSTS_OF_PIN = 16
@@ -55,7 +56,7 @@ export class PinCopies {
       else {
         // A cell that was restored from a backup may have forgotten the copy.
         requireOtherCell(this.#node, host)
-        await askHost(this.#node, host, { op: 'release', subject: cid }, signal)
+        await askHost(this.#node, host, releaseRoots, { subject: cid }, signal)
       }
     }
     const refusals: unknown[] = []
@@ -137,8 +138,8 @@ export class PinCopies {
     const others = wantedCopies(this.#state.tree, cid).filter((copy) => copy.host !== host)
     if (others.toArray().length >= MAX_HOSTS_OF_PIN)
       throw new CodedError('E_FEATURE_FULL', `${cid} has ${MAX_HOSTS_OF_PIN} hosts already`)
-    await askHost(this.#node, host, { op: 'allowance' }, signal).catch((error: unknown) => {
-      if (codeOf(error) !== 'E_PEER_UNREACHABLE') throw error
+    await askHost(this.#node, host, showAllowance, {}, signal).catch((error: unknown) => {
+      if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error))) throw error
     })
     await this.#reconciler.change(`${cid}/${host}`, 'want')
     const report = await this.#reconciler.visit(host, { subject: cid, roots: [cid] }, signal)

@@ -5,6 +5,7 @@ import { serve } from '../../base/http/serve.ts'
 import { copyDocument } from '../pins/index.ts'
 import { askHost } from './calls.ts'
 import { findHeads } from './find.ts'
+import { listCopies, placeCopies } from './peer-routes.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import type { Hosting } from './types.ts'
 
@@ -27,9 +28,9 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       allowance: refuse,
       keep: refuse,
       release: refuse,
-      place: async (cid, hosts, signal) => void (await askHost(node, cell, { op: 'place', cid, ...hosts }, signal)),
+      place: async (cid, hosts, signal) => void (await askHost(node, cell, placeCopies, { cid, ...hosts }, signal)),
       async copies(subjects, signal) {
-        const { copies } = await askHost(node, cell, { op: 'copies', subjects }, signal)
+        const copies = await askHost(node, cell, listCopies, { subjects }, signal)
         const of = (subject: string) => copies.filter((copy) => copy.subject === subject).map(copyDocument)
         return Object.fromEntries(subjects.map((subject) => [subject, of(subject)]))
       },

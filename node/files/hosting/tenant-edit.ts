@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
-import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { ClaimEdit, claimOf, described, isFolder, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
 import type { UnconfirmedDeadline, WallClock } from '../../base/host/wall-clock.ts'
 import { tenants, tenantSet, heads, holds, type Tenant, type Head, type Hold } from './commands.ts'
+import type { HostedHead, KeptHead } from './peer-routes.ts'
 
 const MAX_ROUNDS = 16
 const MAX_ROOTS_PER_TENANT = 16_384

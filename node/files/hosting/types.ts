@@ -1,5 +1,5 @@
-import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
 import type { HostedCopy, PinHosting } from '../pins/index.ts'
+import type { HostedHead, KeptHead } from './peer-routes.ts'
 
 /** What a host is to keep of one pin or folder. */
 export interface Wanted {

@@ -1,7 +1,4 @@
-import type { PeerId, Stream } from '@libp2p/interface'
-import { query } from '../../../protocols/query/index.ts'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
+import type { PeerId } from '@libp2p/interface'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -16,39 +13,6 @@ export function fullNodesOf({ chain, network, membership }: PeerNode, cell: stri
     return member?.cell === cell && member.role === 'full'
   })
   return [...connected, ...listed.filter((peer) => !connected.some((one) => one.equals(peer)))]
-}
-
-interface FeatureProtocol {
-  id: string
-  /** The query topic that makes a peer load the feature. */
-  topic: string
-  /** The time limit for dialling, loading and opening; 10 seconds by default. */
-  openTimeoutMs?: number
-  /** Replaces the error of that query, which fails at a peer that lacks the feature. */
-  missing?(cause: unknown): Error
-}
-
-/** Opens a stream to a feature that loads on demand. It dials the peer and makes it load the feature if necessary. */
-export async function openFeatureStream(
-  { network }: Pick<NodeContext, 'network'>,
-  peer: PeerId,
-  { id, topic, openTimeoutMs = 10_000, missing }: FeatureProtocol,
-  ended: AbortSignal,
-): Promise<Stream> {
-  const { libp2p } = network
-  const signal = anySignal([ended, AbortSignal.timeout(openTimeoutMs)])
-  if (libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
-  try {
-    return await openStream(libp2p, peer, id, { signal })
-  } catch (error) {
-    if (!isUnsupported(error)) throw error
-  }
-  try {
-    for await (const _ of query(libp2p, peer, { what: topic, params: {} }, { signal })) continue
-  } catch (error) {
-    throw missing?.(error) ?? error
-  }
-  return openStream(libp2p, peer, id, { signal })
 }
 
 /** The cells that this node knows of. A cell that has just joined is not in the chain yet, and the chain may be halted. */

@@ -4,7 +4,6 @@ import { bftCodecs } from '../../../protocols/bft/index.ts'
 import { callCodecs } from '../../../protocols/calls/index.ts'
 import { blocksCodecs } from '../../../protocols/blocks/index.ts'
 import { COPIES, copiesAnswerCodec, drainedAnswerCodec } from '../../../protocols/copies/index.ts'
-import { hostCodecs } from '../../../protocols/host/index.ts'
 import { controlCodec as laneCodec } from '../../../protocols/lane/index.ts'
 import { callFrameCodec } from '../../../protocols/shared/call.ts'
 import { planCodec, postCodec } from '../../../node/compute/learn/formats.ts'
@@ -45,7 +44,6 @@ export const DECODERS: readonly Decoder[] = [
   COPIES.requests,
   copiesAnswerCodec,
   drainedAnswerCodec,
-  ...hostCodecs,
   stretchCodec,
   laneCodec,
   callFrameCodec,

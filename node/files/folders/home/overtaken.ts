@@ -3,9 +3,9 @@
  * the host can therefore outrank a version whose files it has never had, so the cell itself must hold its head back.
  */
 import { generationOf } from '../../../../consensus/cell-state/index.ts'
-import type { KeptHead } from '../../../../protocols/host/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { KeptHead } from '../../hosting/index.ts'
 import { continuesAccess, newestFirst, readVersion } from '../format/index.ts'
 import { versionsOf, type Get } from './deltas.ts'
 import type { NumberedRoot } from './records.ts'
