@@ -12,7 +12,7 @@ export interface Refusal {
 const NEW_TICKET = 'ask a member of the mesh for a new ticket (`kairos invite`) and `kairos join` with it'
 const THEIR_TICKET = 'if the peer belongs here, give it a new ticket (`kairos invite`)'
 const ATTACK = 'nothing to do, unless the peer is one of yours: then its files are damaged or forged'
-const UPDATE = 'run the same release of kairos on both nodes'
+const UPDATE = 'run the same release of Kairos on both nodes'
 const UPGRADE = 'upgrade the node that runs the earlier release'
 
 const refusal = (message: string, hint: string, refuserHint: string): Refusal => ({ message, hint, refuserHint })

@@ -5,6 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { version } from '../../base/host/version.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { checkReturn, watchDepartures } from './roster/departures.ts'
@@ -65,6 +66,7 @@ export function create(node: NodeContext): RunningFeature {
       ...checkReturn(node),
       ...checkRefusals(node),
       ...checkReleases(node),
+      ...checkUpgrade(node),
     ],
     warnings: () =>
       listRefusals(node)
@@ -126,4 +128,21 @@ function checkReleases({ membership }: NodeContext): Finding[] {
   const names = someOf(membership.listUnsupported().map(({ name }) => name))
   if (names === '') return []
   return [warning('releases', `this node refuses members whose release is too old: ${names}`, `upgrade ${names}`)]
+}
+
+/** Names the connected members that an upgrade has left behind. Releases that differ only in their last number count as one. */
+function checkUpgrade({ membership, network }: NodeContext): Finding[] {
+  const own = rankRelease(version().version)
+  const behind = network.libp2p.getPeers().flatMap((peer) => {
+    const release = network.status(peer.toString())?.version
+    return release !== undefined && rankRelease(release) < own ? (membership.member(peer.toString())?.name ?? []) : []
+  })
+  if (behind.length === 0) return []
+  const names = someOf(behind.sort())
+  return [warning('upgrade', `calls to members of an earlier release may fail: ${names}`, `upgrade ${names}`)]
+}
+
+function rankRelease(release: string): number {
+  const [major = NaN, minor = NaN] = release.split('.').map(Number)
+  return major * 1e9 + minor
 }

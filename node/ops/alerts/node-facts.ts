@@ -22,6 +22,7 @@ const OF_SETUP = new Set([
   'reference',
   'reports',
   'successor',
+  'upgrade',
 ])
 
 /** The checks whose findings are the same on every node of a cell, so that only its leader sends them. */

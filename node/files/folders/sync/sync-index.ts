@@ -154,7 +154,7 @@ export class SyncIndex {
     this.#logged += 1 + entries.length + ancestors.length + handed.length + (notes.incoming?.length ?? 0)
     for (const offer of notes.offers ?? []) this.#logged += offer.entries.length
     if (outgoing === undefined) return
-    // Release 1d45bbe wrote this line. The log is written anew, so that a downgrade does not find the commit again.
+    // Release 1d45bbe wrote this line. The log is then written anew in today's form.
     this.notes.offers = outgoing === null ? [] : [outgoing]
     this.#logged = Infinity
   }

@@ -71,7 +71,7 @@ function measureGain(before: Both, now: Both, count: number, cycles: number): nu
   const tracks = [...before, ...now].map(({ track }) => track!)
   if (tracks.some((track) => track?.hasClockDoubt)) return NaN
   if (!tracks.every(isMeasured)) {
-    // Only a site of an earlier release, which has no tracks, is judged by its fits at the nominal frequency.
+    // Only a site whose slots came without tracks is judged by its fits at the nominal frequency.
     if (tracks.some((track) => track !== undefined && !isMeasured(track))) return NaN
     const turn = inner(inner(before[1], before[0]), inner(now[1], now[0]))
     return turn.re === 0 && turn.im === 0 ? NaN : tracks.some((track) => track?.hasJump) ? 0 : toTurns(turn)
