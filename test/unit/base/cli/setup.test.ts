@@ -144,7 +144,7 @@ describe('command line: making a node', () => {
     await writeFile(entry, await init('--founder'))
     expect(await codeThrownBy(() => kairos('genesis', 'create', entry, '--open'))).to.equal('commander.unknownOption')
     const made = JSON.parse(await kairos('genesis', 'create', entry)) as object
-    await writeFile(entry, JSON.stringify({ ...made, open: true }))
+    await writeFile(entry, JSON.stringify({ ...made, version: 3, reference: undefined, open: true }))
     await init('--genesis', entry)
     expect(await kairos('genesis', 'show')).to.match(/^open: +yes.* members only/m)
   })

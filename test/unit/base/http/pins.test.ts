@@ -163,7 +163,7 @@ describe('API of pins', () => {
 
     it('pins what was added, and tells of the pin after the last row', async () => {
       const { api, operations } = await start()
-      const added = rows(await upload(api, 'pinName=a&replicationMin=2&metadata={"k":"v"}'))
+      const added = rows(await upload(api, 'pin=true&pinName=a&replicationMin=2&metadata={"k":"v"}'))
       expect(added.map((row) => Object.keys(row)[0])).to.deep.equal(['path', 'pin'])
       expect(operations.calls.at(-1)).to.equal('pin {"name":"a","replicationMin":2,"metadata":{"k":"v"}}')
     })
