@@ -1,0 +1,60 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { expect } from 'chai'
+import { Checkout } from '../../helpers/checkout.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { LAST_RELEASE } from '../../helpers/releases.ts'
+
+const PROFILE = ['--profile', 'test', '-q']
+
+describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, function () {
+  this.timeout(2 * LONGEST_START_MS)
+  let stage: Stage
+  let friend: { stop(): Promise<unknown> }
+  let cid: string
+  const join = () => stage.kairos('desk', ['folder', 'join', 'notes', stage.path('joined'), '--cell', 'friend'])
+  const copy = async () => (await stage.kairos('desk', ['pin', 'status', cid])).stdout
+
+  before(async function () {
+    const { bin } = (await Checkout.of(LAST_RELEASE)) ?? this.skip()
+    const old = (...args: string[]) => stage.did('friend', args, { bin })
+    stage = await Stage.open()
+    await old('init', '--name', 'friend', '--cell', 'friend', ...PROFILE)
+    friend = await stage.runApart('friend', [], { bin })
+    const ticket = (await old('invite', '--cell', 'home', '-q')).trim()
+    await stage.did('desk', ['join', ticket, '--name', 'desk', ...PROFILE])
+    const { node } = await stage.run('desk')
+    const operator = [
+      '--name',
+      'home',
+      '--cell',
+      'home',
+      '--weight',
+      '1',
+      '--member',
+      (await node.operations.status()).peerId,
+    ]
+    await old('validators', 'move', 'operator', ...operator)
+    await eventually('its cell runs', async () => (await stage.kairos('desk', ['kv', 'set', 'a', 'b'])).code === 0)
+    await eventually('it hosts', () => old('host', 'allow', 'home', '--space', '10MiB').catch(() => false))
+    await mkdir(stage.path('notes'))
+    await writeFile(stage.path('notes', 'note'), 'kept')
+    await old('folder', 'add', stage.path('notes'))
+    await old('folder', 'share', 'notes', 'desk', '--yes')
+    cid = (await stage.did('desk', ['add', '-Q', '-'], { input: 'at a host' })).trim()
+  })
+  after(() => stage?.close())
+
+  it('names the node to upgrade, and blames it for nothing', async () => {
+    expect((await join()).stderr).to.include('upgrade friend')
+    await stage.did('desk', ['pin', 'add', cid, '--with', 'friend'])
+    expect(await copy()).to.match(/unreachable.*friend runs an earlier release/s)
+  })
+
+  it('gets the folder and the copy after the upgrade', async () => {
+    await friend.stop()
+    await stage.run('friend')
+    await eventually('it joins', async () => (await join()).code === 0)
+    await eventually('the note arrives', () => readFile(stage.path('joined', 'note')).catch(() => false))
+    await eventually('the copy is held', async () => /friend.*held/.test(await copy()))
+  })
+})
