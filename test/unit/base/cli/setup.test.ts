@@ -146,7 +146,7 @@ describe('command line: making a node', () => {
     const made = JSON.parse(await kairos('genesis', 'create', entry)) as object
     await writeFile(entry, JSON.stringify({ ...made, version: 3, reference: undefined, open: true }))
     await init('--genesis', entry)
-    expect(await kairos('genesis', 'show')).to.match(/^open: +yes.* members only/m)
+    expect(await kairos('genesis', 'show')).to.match(/^reference: +auto/m)
   })
 
   it('keeps the genesis of a mesh that is left beside the new one', async () => {
