@@ -116,6 +116,13 @@ export function doubtfulIn(item: unknown, ids: Ids, naming: Naming): Record<stri
 
 const isDoubtful = (word: string): boolean => word === 'serial' || word === 'sn' || MAYBE_CHANNEL.test(word)
 
+/** A channel has a small number or a short name, so a counter or a text cannot use up the series of a signal. */
+export function mayNameChannel(key: string, value: unknown): boolean {
+  return (
+    isScalar(value) && MAYBE_CHANNEL.test(plain(key)) && /^(?:[0-5]?\d|\p{L}[\p{L}\w-]{0,15})$/u.test(String(value))
+  )
+}
+
 /** Tells whether a field could be an id. The values of a switch raise no doubt in a field that may be one. */
 export function mayBeId(field: string, value: unknown): boolean {
   if (typeof value !== 'string' && !Number.isInteger(value)) return false

@@ -16,6 +16,10 @@ export const exportedSignal = z.object({
   secretHash: z.hex().length(64).exactOptional(),
   nonce: z.hex().max(64).exactOptional(),
   facts: z
-    .object({ source: source.exactOptional(), usualAmplitude: z.number().positive().exactOptional() })
+    .object({
+      source: source.exactOptional(),
+      usualAmplitude: z.number().positive().exactOptional(),
+      channels: z.record(z.string(), z.string()).exactOptional(),
+    })
     .exactOptional(),
 })

@@ -21,6 +21,8 @@ export interface Facts {
   gaps?: Gap[]
   /** What the texts of a series have turned out to be, by the hash of its name. */
   textKinds?: Record<string, TextKind>
+  /** The first value of each field that may name a channel, by the hash of its place. */
+  channels?: Record<string, string>
 }
 
 export class Learned {

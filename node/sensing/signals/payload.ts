@@ -1,9 +1,11 @@
 import { seriesKey } from '../../../protocols/readings/series.ts'
 import type { Zone } from '../../base/host/time-zone.ts'
 import { anotherSource, isOwnDevice, readBound, type Bound, type Source } from './binding.ts'
+import { withChannels } from './channels.ts'
 import { LEAST_DATE_S, liveTimeProblem } from './clocks.ts'
 import { doubtfulIn, hasTags, idsAlong, idsOf, mayBeId, type Ids, type Naming } from './devices.ts'
 import { isObject, jsonOf, numberOf, valueAt } from './json.ts'
+import type { Learned } from './learned.ts'
 import { quoted } from './line-protocol.ts'
 import type { NamedSignal } from './own-signal.ts'
 import type { SignalSettings } from './routes.ts'
@@ -13,6 +15,7 @@ import type { TextFields } from './text-fields.ts'
 
 interface Selection extends Naming, Pick<SignalSettings, 'rateHz' | 'level' | 'times' | 'exclude'> {
   texts?: TextFields
+  learned?: Learned
   /** The zone of times that name none. */
   zone?: Zone | undefined
   /** When the message arrived. It decides between the two meanings of a local time in the hour that occurs twice. */
@@ -66,6 +69,7 @@ export function receive(
     zone,
     isOld,
     texts: signal.texts,
+    learned: signal.learned,
     arrivedMs: signal.meshTimeMs,
     onWrongClock: readingWriter === undefined ? (problem) => signal.note(problem) : undefined,
     takesBare: isOld && topic !== undefined && !/[#+]/.test(settings.mqtt ?? ''),
@@ -196,7 +200,7 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
   for (const item of isList ? document : [document]) {
     const time = timeField === undefined ? NaN : believedTime(valueAt(item, timeField), selection)
     const seen = new Set<string>()
-    for (const { field, ids, ...leaf } of numbersIn(item, selection, [], new Map())) {
+    for (const { field, ids, ...leaf } of numbersIn(item, selection, topic, [], new Map())) {
       const tags = [['field', field], ['topic', topic], ...ids] as const
       if (field === timeField) continue
       if (isExcluded(tags, selection.exclude)) {
@@ -232,7 +236,8 @@ function parseSeries(payload: string, selection: Selection, admit: Admit, topic:
 /** Yields each path with its number or text, or with what is wrong with it. */
 function* numbersIn(
   item: unknown,
-  naming: Naming,
+  naming: Selection,
+  topic: string,
   path: readonly string[],
   ids: Ids,
 ): Generator<{ field: string; ids: Ids } & ({ value: number | string } | { text: string })> {
@@ -247,8 +252,10 @@ function* numbersIn(
     yield { field, value: `it has more than ${MAX_ELEMENTS} elements`, ids }
   else {
     const inner = idsOf(item, naming, path, ids)
+    const isOpen = naming.idFields === undefined && !naming.isOld
+    const within = isOpen ? withChannels(item, [topic, ...path], inner.ids, naming.learned!) : inner.ids
     for (const [key, child] of Object.entries(item))
-      if (!inner.keys.includes(key)) yield* numbersIn(child, naming, [...path, key], inner.ids)
+      if (!inner.keys.includes(key)) yield* numbersIn(child, naming, topic, [...path, key], within)
   }
 }
 

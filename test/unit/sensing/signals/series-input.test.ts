@@ -163,6 +163,18 @@ describe('devices that share a topic', () => {
     expect(keptOf(switched, { series: false }).kept).to.have.length(2)
   })
 
+  it('get series of their own if a field that may be a channel changes, also after a restart', () => {
+    const learned = new Learned()
+    const watts = (messages: object[], given = {}) =>
+      keptOf(messages, given, { learned }).kept.filter((one) => one.includes('field=w'))
+    const channels = (...numbers: number[]) => numbers.map((ch) => ({ ch, w: ch }))
+    expect(watts(channels(1, 2, 1))).to.deep.equal(['field=w 1', 'ch=2,field=w 2', 'field=w 1'])
+    expect(watts(channels(2, 1))).to.deep.equal(['ch=2,field=w 2', 'field=w 1'])
+    expect(watts(channels(2), { idFields: ['auto'] })).to.deep.equal(['field=w 2'])
+    const readings = ['ON', 'OFF'].map((relay, at) => ({ relay, index: 1000 + at, w: 5 }))
+    expect(watts(readings)).to.deep.equal(['field=w 5', 'field=w 5'])
+  })
+
   it('raise a question if a field of series may be a channel or a reading', () => {
     for (const ch of [0, 'A']) expect(keptOf([{ ch, value: 1 }]).input.problem).to.contain('"ch"')
     const messages = [{ id: 'a', ac: { phase: 2, w: 5 } }]
