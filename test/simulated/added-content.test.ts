@@ -79,7 +79,7 @@ describe('content that was added', function () {
     await mesh.run('laptop')
     await held(next)
     await unpinned(named)
-    await mesh.did('desk', 'pin', 'update', old, next)
+    expect(await mesh.kairos('desk', 'pin', 'update', old, next)).to.include({ code: 0, stderr: '' })
     expect(await isPinned(old)).to.equal(false)
     await mesh.did('desk', 'pin', 'rm', next)
     expect(await isPinned(next)).to.equal(true)
@@ -147,5 +147,102 @@ describe('content that was added', function () {
     const { stderr } = await mesh.kairos('desk', 'member', 'rm', 'nas')
     expect(stderr).to.include('E_MEMBER_ONLY_COPY').and.include('only').and.include('--lost')
     await mesh.succeeds('desk', 'member', 'rm', 'nas', '--lost')
+  })
+
+  it('is pinned by a name that was imported', async () => {
+    const cid = await add('desk', 'imported', 'imported', '--no-pin')
+    const version = { cid, by: await mesh.peerId('desk'), time: new Date().toISOString() }
+    await writeFile(path('names'), `${JSON.stringify({ type: 'name', name: 'imported', versions: [version] })}\n`)
+    await mesh.did('desk', 'state', 'import', path('names'))
+    await held(cid)
+  })
+})
+
+describe('content that only one member has', function () {
+  this.timeout(600_000)
+  let mesh: Household
+  const add = async (node: string, text: string, ...flags: string[]): Promise<string> =>
+    (await mesh.stage.did(node, ['add', '-Q', '-', ...flags], { input: text })).trim()
+
+  beforeEach(async () => {
+    mesh = await Household.open()
+    await mesh.found('desk')
+    await mesh.join('laptop', 'desk', '--sleeps')
+    await mesh.succeeds('laptop', 'members')
+  })
+  afterEach(() => mesh.close())
+
+  it('is in a backup while it awaits its pin', async () => {
+    await mesh.end('desk')
+    const cid = await add('laptop', 'not pinned yet')
+    await mesh.did('laptop', 'backup', '--stale', '-o', mesh.stage.path('backup'))
+    await mesh.end('laptop')
+    await mesh.did('restored', 'restore', mesh.stage.path('backup'))
+    await mesh.run('restored')
+    await mesh.succeeds('restored', 'pin', 'ls', cid)
+    await mesh.succeeds('restored', 'repo', 'gc')
+    expect(await mesh.did('restored', 'cat', cid)).to.equal('not pinned yet')
+  })
+
+  it('is pinned and moved before that member leaves', async () => {
+    await mesh.end('desk')
+    const cids = await Promise.all(Array.from({ length: 30 }, (_, at) => add('laptop', `late ${at}`)))
+    await mesh.run('desk')
+    await mesh.leave('laptop')
+    for (const [at, cid] of cids.entries()) expect(await mesh.did('desk', 'cat', cid)).to.equal(`late ${at}`)
+  })
+
+  it('keeps that member from being removed, although the pin is allocated to another', async () => {
+    const cid = await add('laptop', 'closed too early', '--no-pin')
+    await mesh.end('laptop')
+    await mesh.did('desk', 'pin', 'add', cid, '--rmin', '1', '--rmax', '1', '--allocations', 'desk')
+    expect((await mesh.kairos('desk', 'member', 'rm', 'laptop')).stderr).to.include(
+      `laptop may have the only copy of ${cid}`,
+    )
+    await mesh.run('laptop')
+    await mesh.succeeds('desk', 'member', 'rm', 'laptop')
+    expect(await mesh.did('desk', 'cat', cid)).to.equal('closed too early')
+  })
+
+  it('is not suspected in a pin that the member says it lacks', async () => {
+    const cid = await add('desk', 'never stored', '--only-hash')
+    await mesh.did('desk', 'pin', 'add', cid, '--rmin', '1', '--rmax', '1', '--allocations', 'desk')
+    await mesh.did('desk', 'member', 'rm', 'laptop')
+  })
+})
+
+describe('two cells', function () {
+  this.timeout(600_000)
+  let mesh: Household
+
+  before(async () => {
+    mesh = await Household.open()
+    await mesh.found('desk')
+    await mesh.join('friend', 'desk', '--cell', 'friend', '--rights', 'issue', 'found')
+  })
+  after(() => mesh.close())
+
+  it('read each other’s names without a quorum of their own', async () => {
+    await mesh.did(
+      'desk',
+      'name',
+      'set',
+      'site',
+      (await mesh.stage.did('desk', ['add', '-Q', '-'], { input: 'hi' })).trim(),
+    )
+    await eventually('it is read', async () => (await mesh.kairos('friend', 'cat', '@home/site')).stdout === 'hi')
+  })
+
+  it('keep the last owner of the other’s folder from leaving', async () => {
+    await mesh.admit('friend', 'desk')
+    await mesh.join('pad', 'friend', '--sleeps')
+    await mkdir(mesh.stage.path('plans'))
+    await mesh.did('desk', 'folder', 'add', mesh.stage.path('plans'))
+    await mesh.did('desk', 'folder', 'share', 'plans', await mesh.peerId('pad'), '--as', 'owner')
+    await mesh.succeeds('pad', 'folder', 'join', 'plans', mesh.stage.path('copy'), '--cell', 'home')
+    await mesh.succeeds('pad', 'folder', 'share', 'plans', await mesh.peerId('desk'), '--as', 'writer')
+    expect((await mesh.kairos('pad', 'leave', '--yes')).stderr).to.include('E_FOLDER_LAST_OWNER')
+    await mesh.did('pad', 'folder', 'share', 'plans', await mesh.peerId('desk'), '--as', 'owner')
+    await mesh.leave('pad')
   })
 })

@@ -121,6 +121,7 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       const changes = rows.map(({ name, versions }) => [name, versions[0]!.cid] as const)
       await checkFollowers(node, caller, changes, signal)
       const document = await names.import(rows)
+      await claims!.adopt(rows.map(({ name }) => name))
       const refused = new Set(document.refused.map(({ name }) => name))
       for (const { name, versions } of rows)
         if (!refused.has(name)) events.publish('name', { change: 'set', name, cid: versions[0]!.cid, by: self })

@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { CID } from 'multiformats/cid'
 import { MAX_CLAIMS, pinOf, strongestTerms } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
+import type { PeriodicTask } from '../../base/host/scheduler.ts'
+import type { AttestingState } from '../../mesh/cell/index.ts'
 import {
   byName,
   claimOf,
@@ -21,6 +23,8 @@ import { imports } from './ipns/commands.ts'
 
 /** The other half of a pin's claims stays free for features. The owner's claim stands in for further names. */
 const MAX_NAME_CLAIMS = MAX_CLAIMS / 2
+const ADOPTED = 'adopted'
+const ADOPTED_AT_ONCE = 256
 
 /** A version that a change of a name concerns. `change` is the random id of that change. */
 type Version = { name: string; cid: string; change: string }
@@ -31,12 +35,20 @@ type Version = { name: string; cid: string; change: string }
  */
 export class NameClaims {
   readonly errands: Errands<Version>
+  /** Each full node looks once for names that an earlier release has set, so the last one to be upgraded misses none. */
+  readonly task: PeriodicTask = {
+    name: 'names without a claim',
+    everyMs: 2_000,
+    isNeeded: () => !this.#hasAdopted,
+    run: async (signal) => (this.#hasAdopted = await this.#adoptAll(signal)),
+  }
   readonly #node: NodeContext
-  readonly #cell: CellState
+  readonly #cell: AttestingState
   /** The changes that are under way. Their errands wait, because the name may be about to move. */
   readonly #changing = new Set<string>()
+  #hasAdopted = false
 
-  constructor(node: NodeContext, cell: CellState) {
+  constructor(node: NodeContext, cell: AttestingState) {
     this.#node = node
     this.#cell = cell
     const run = async (version: Version, signal: AbortSignal): Promise<boolean> => {
@@ -70,6 +82,33 @@ export class NameClaims {
     } finally {
       this.#changing.delete(change)
     }
+  }
+
+  /** Pins what these names point to, unless that is neither pinned nor stored here: it may have been gone for years. */
+  async adopt(names: readonly string[]): Promise<void> {
+    const change = randomUUID()
+    const adoptOne = async (name: string): Promise<void> => {
+      const [cid, edit] = [this.#current(name), new ClaimEdit(this.#cell.tree)]
+      if (cid === undefined || claimOf(edit.get(cid), byName(name)) !== undefined) return
+      if (edit.get(cid) === undefined && (await this.#node.content.stored(CID.parse(cid))) === undefined) return
+      await this.errands.put(`${name}/${cid}`, { name, cid, change })
+    }
+    await Promise.all(names.map(adoptOne))
+  }
+
+  /** @returns false while the cell is away, or has not begun */
+  async #adoptAll(signal: AbortSignal): Promise<boolean> {
+    const marks = this.#node.store('name-marks')
+    if ((await marks.get(ADOPTED)) !== undefined) return true
+    if (this.#cell.lacksLeader) return false
+    await this.#cell.read()
+    const names = agreedNames.keys(this.#cell.tree).toArray()
+    for (let at = 0; at < names.length; at += ADOPTED_AT_ONCE) {
+      signal.throwIfAborted()
+      await this.adopt(names.slice(at, at + ADOPTED_AT_ONCE))
+    }
+    await marks.put(ADOPTED, Buffer.of(1))
+    return true
   }
 
   #current(name: string): string | undefined {

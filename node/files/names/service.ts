@@ -58,7 +58,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
     },
-    tasks: [...following.tasks, ...(ipns.tasks ?? [])],
+    tasks: [...following.tasks, ...(ipns.tasks ?? []), ...(claims ? [claims.task] : [])],
     async start() {
       end = states?.start() ?? end
       claims?.errands.start()
@@ -93,7 +93,9 @@ function refuseCutOff(path: string, cause: unknown): never {
 function resolvingPaths({ membership, cellState, operations }: NodeContext, resolver: Resolver): NameResolver {
   return async (path, signal) => {
     demandNameIn(callerOf(signal), membership.self.cell, path)
-    if (!acceptsStale(signal)) await cellState?.requireCurrent()?.catch((cause) => refuseCutOff(path, cause))
+    // The name of another cell or of an IPNS key comes with a proof, whatever this node has missed of its own cell.
+    if (cellState !== undefined && !acceptsStale(signal) && !resolver.nameIn(path).includes('/'))
+      await cellState.requireCurrent()?.catch((cause) => refuseCutOff(path, cause))
     try {
       return await resolver.path(path, signal)
     } catch (error) {

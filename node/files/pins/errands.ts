@@ -43,6 +43,12 @@ export class Errands<Errand> {
     return this.#task.stop()
   }
 
+  /** Tries each errand once more. A round that is under way may have missed some. */
+  async runNow(): Promise<void> {
+    if (this.#task.state.phase === 'running') await this.#task.runNow()
+    await this.#task.runNow()
+  }
+
   async put(key: string, errand: Errand): Promise<void> {
     await this.#writing.run(key, undefined, () => this.#init.store.put(key, Buffer.from(JSON.stringify(errand))))
     this.#isNeeded = true

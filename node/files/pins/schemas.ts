@@ -126,7 +126,7 @@ export const pinClaim = z
       .string()
       .regex(/^[\x21-\x7e]{1,128}$/)
       .exactOptional()
-      .describe('The followed name, the holder of the token, the tenant, the folder, or the signal and its site'),
+      .describe('The name, the holder of the token, the tenant, the folder, or the signal and its site'),
     expires: anyTime.nullable(),
     mode,
     ...replication,

@@ -74,7 +74,7 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
   const name = id.startsWith('ipns/') ? `/${id}` : `@${id}`
   const who = {
     owner: 'the owner',
-    name: `the followed name ${name}`,
+    name: `the name ${name}`,
     glyph: 'the glyph',
     token: `the token of ${id}`,
     job: 'a job',

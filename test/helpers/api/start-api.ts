@@ -107,6 +107,7 @@ async function featuresOf(
       records: NAMED.records,
     },
     content: {
+      stored: async () => undefined,
       space: async () => ({ freeBytes: 2 ** 40, totalBytes: 2 ** 40 }),
       ...GLYPH_CONTENT,
       repo: { stat: async () => EMPTY_REPO },

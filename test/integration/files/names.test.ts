@@ -63,7 +63,7 @@ describe('names of a cell of two', () => {
     expect(await expiry(), 'add --pin lifts the expiry').to.equal(null)
     await did('a', 'name', 'set', 'twice', cid)
     await did('b', 'pin', 'add', '@twice', '--follow')
-    expect(await did('a', 'pin', 'rm', cid)).to.equal(`${cid} stays pinned: it is claimed by the followed name @twice`)
+    expect(await did('a', 'pin', 'rm', cid)).to.equal(`${cid} stays pinned: it is claimed by the name @twice`)
     await did('a', 'pin', 'add', cid, '--for', '1s')
     await eventually(
       'the claim of the owner has expired',

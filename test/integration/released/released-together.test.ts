@@ -172,3 +172,28 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     expect(await chainOf('new')).to.include({ problem: null })
   })
 })
+
+describe(`a name that release ${LAST_RELEASE} has set`, () => {
+  it('pins its content after the upgrade, unless that is gone', async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    const checkout = await Checkout.of(LAST_RELEASE)
+    if (checkout === undefined) return this.skip()
+    const [stage, old] = [await Stage.open(), { bin: checkout.bin }]
+    try {
+      await stage.did('one', ['init', '--name', 'one', ...PROFILE], old)
+      const running = await stage.runApart('one', [], old)
+      const add = async (input: string, ...flags: string[]) =>
+        (await stage.did('one', ['add', '-Q', '-', ...flags], { ...old, input })).trim()
+      const cids = { kept: await add('kept'), gone: await add('gone', '--only-hash') }
+      for (const [name, cid] of Object.entries(cids)) await stage.did('one', ['name', 'set', name, cid], old)
+      await running.stop()
+      await stage.run('one')
+      await eventually('it is pinned', async () => (await stage.kairos('one', ['pin', 'ls', cids.kept])).code === 0)
+      await stage.did('one', ['repo', 'gc'])
+      expect(await stage.did('one', ['cat', '@kept'])).to.equal('kept')
+      expect(await stage.did('one', ['pin', 'ls'])).not.to.include(cids.gone)
+    } finally {
+      await stage.close()
+    }
+  })
+})

@@ -114,6 +114,7 @@ describe('the cell as the handlers see it', () => {
     const cell = fakeCell()
     const { parts, stopped } = fakeParts(cell)
     const pins = {
+      deferred: { requireNone: async () => cell.calls.push(['pin']) },
       async *drain({ leave, isRepairing }: { leave: () => Promise<void>; isRepairing: () => Promise<boolean> }) {
         cell.calls.push(['drain', await isRepairing()])
         yield 2
@@ -123,12 +124,13 @@ describe('the cell as the handlers see it', () => {
     Object.assign(parts, { pins, config: { pins: { repair: false } } })
     expect(await leaving(parts)).to.deep.equal([{ copiesLeft: 2 }, { left: 'alpha' }])
     expect(await leaving(parts, false)).to.deep.equal([{ left: 'alpha' }])
-    expect([cell.calls, stopped.count]).to.deep.equal([[['drain', false], ['leave'], ['leave']], 2])
+    expect([cell.calls, stopped.count]).to.deep.equal([[['pin'], ['drain', false], ['leave'], ['leave']], 2])
   })
 
   it('says so if no member could take its journals', async () => {
     const { parts } = fakeParts(fakeCell())
     const pins = {
+      deferred: { requireNone: async () => undefined },
       async *drain({ leave }: { leave: () => Promise<void> }) {
         yield 1
         await leave()

@@ -1,8 +1,9 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { roleOf, type Access } from '../format/index.ts'
+import { isGone, refuseLastOwner } from '../home/restored.ts'
 import { UNANSWERED } from '../sync/causes.ts'
 import type { Folders } from './folders.ts'
-import { changeAccess, setRole } from './sharing.ts'
+import { changeAccess, membersOf, setRole } from './sharing.ts'
 
 /**
  * Prepares for the end of this device: the successor becomes an owner of each folder that this device owns, and the
@@ -54,6 +55,24 @@ export async function takeOver(folders: Folders, old: string, signal: AbortSigna
         .warn('the predecessor still has the key of a folder', { id, error: messageOf(cause) })
     }
   }
+}
+
+/** Checks the folders that this full node syncs with other cells. Its own cell knows the owners of the rest. */
+export async function requireOtherOwners({ device: { node }, joined }: Folders, signal: AbortSignal): Promise<void> {
+  const { self } = node.membership
+  const owned: { id: string }[] = []
+  for (const { record, vault } of joined) {
+    if (record.cell === self.cell) continue
+    await vault.open(signal).catch((cause: unknown) => {
+      // While the home cell is away, the last list that this device has seen decides.
+      if (vault.opened === undefined && UNANSWERED.test(codeOf(cause))) throw obstacleOf(record.id, self.name, cause)
+    })
+    const owners = membersOf(node, vault).filter(
+      ({ peerId, role }) => role === 'owner' && !isGone(node, node.cellState!.tree, peerId),
+    )
+    if (owners.length === 1 && owners[0]!.peerId === self.peerId) owned.push(record)
+  }
+  refuseLastOwner(owned)
 }
 
 async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {

@@ -10,7 +10,7 @@ import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
 import { replaceFormerKey } from './former-key.ts'
 import { Folders } from './folders.ts'
-import { handOver, takeOver } from './hand-over.ts'
+import { handOver, requireOtherOwners, takeOver } from './hand-over.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
@@ -36,6 +36,8 @@ export interface FolderSharing {
   handOver(peerId: string, requireConsent: () => void, signal: AbortSignal): Promise<void>
   /** Takes a node off the folders that this device owns. @returns the folders that this device can still join */
   takeOver(peerId: string, signal: AbortSignal): Promise<{ id: string; name: string }[]>
+  /** A full node calls it before it leaves its cell. @throws {CodedError} E_FOLDER_LAST_OWNER */
+  requireOtherOwners(signal: AbortSignal): Promise<void>
   listJoined(): { id: string; directory: string }[]
 }
 
@@ -201,6 +203,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
         await takeOver(folders, peerId, signal)
         return (await folders.offers(true, signal)).offers
       },
+      requireOtherOwners: (signal) => requireOtherOwners(folders, signal),
       listJoined: () => Array.from(folders.joined, ({ record }) => record),
     },
     handlers: [

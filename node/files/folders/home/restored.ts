@@ -23,26 +23,26 @@ const adviceWhileMerging = (id: string): string =>
   `the missing ones into the folder. If the host still refuses, run ` +
   `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
+export function isGone({ membership }: NodeContext, tree: Tree, peerId: string): boolean {
+  return (
+    peerId !== membership.self.peerId &&
+    (membership.isRevoked(peerId, undefined) ||
+      rosterEntry(tree, originOf(membership), peerId)?.status === 'left' ||
+      (generationOf(tree) !== undefined && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))))
+  )
+}
+
 /**
  * Returns the folders whose owners have all left, are revoked, or are gone since a restore.
  *
  * @param leaver - an owner that counts as gone, so that the result has the folders that would lose their last owner
  */
-export function orphansOf(
-  { cellState, membership }: NodeContext,
-  leaver?: string,
-): { id: string; version: string; at: number }[] {
-  if (cellState === undefined) return []
-  const { tree } = cellState
-  const isRestored = generationOf(tree) !== undefined
-  const isGone = (peerId: string): boolean =>
-    peerId !== membership.self.peerId &&
-    (membership.isRevoked(peerId, undefined) ||
-      rosterEntry(tree, originOf(membership), peerId)?.status === 'left' ||
-      (isRestored && (membership.member(peerId) === undefined || isLeftBehind(tree, peerId))))
+export function orphansOf(node: NodeContext, leaver?: string): { id: string; version: string; at: number }[] {
+  if (node.cellState === undefined) return []
+  const { tree } = node.cellState
   const isOrphan = (owners?: readonly string[]): boolean =>
     (leaver === undefined || owners?.includes(leaver) === true) &&
-    owners?.every((peerId) => peerId === leaver || isGone(peerId)) === true
+    owners?.every((peerId) => peerId === leaver || isGone(node, tree, peerId)) === true
   return folders
     .entries(tree)
     .filter(([id, { isRemoved }]) => !isRemoved && isOrphan(folderRoles.get(tree, id)?.owner))
@@ -52,7 +52,11 @@ export function orphansOf(
 
 /** Only a person can choose who gets a folder's key, so a node that leaves does not pass it on by itself. */
 export function requireOtherOwners(node: NodeContext): void {
-  const ids = orphansOf(node, node.membership.self.peerId).map(({ id }) => id.slice(0, 12))
+  refuseLastOwner(orphansOf(node, node.membership.self.peerId))
+}
+
+export function refuseLastOwner(owned: readonly { id: string }[]): void {
+  const ids = owned.map(({ id }) => id.slice(0, 12))
   if (ids.length === 0) return
   throw new CodedError('E_FOLDER_LAST_OWNER', `this node is the last owner of these folders: ${ids.join(', ')}`, {
     hint: `make another device an owner with \`kairos folder share ${ids[0]} NODE --as owner\`, or end the folder with \`kairos folder rm ${ids[0]} --everywhere\`. After \`kairos leave --no-drain\`, nobody can share it again`,

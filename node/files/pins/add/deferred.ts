@@ -1,4 +1,5 @@
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { Scheduler } from '../../../base/host/scheduler.ts'
 import { callerOf, withCaller } from '../../../base/http/call-signals.ts'
@@ -79,11 +80,26 @@ export class DeferredPins {
     return found
   }
 
-  async findings(): Promise<Finding[]> {
+  /** Has the cell agree on all of them, so that a drain moves their content. @throws {CodedError} E_DRAIN_STALLED */
+  async requireNone(): Promise<void> {
+    await this.errands.runNow()
+    const message = await this.#describe()
+    if (message === undefined) return
+    throw new CodedError('E_DRAIN_STALLED', message, {
+      hint: '`kairos pin ls --local` lists the pins of this node; add the content on another node, or give it up with `kairos pin rm CID`',
+    })
+  }
+
+  async #describe(): Promise<string | undefined> {
     const { length } = await this.list({})
-    if (length === 0) return []
+    if (length === 0) return undefined
     const why = this.errands.problem === undefined ? '' : `: ${this.errands.problem}`
-    const message = `only this node has the content of ${counted(length, 'pin')} that the cell has not agreed on yet${why}`
+    return `only this node has the content of ${counted(length, 'pin')} that the cell has not agreed on yet${why}`
+  }
+
+  async findings(): Promise<Finding[]> {
+    const message = await this.#describe()
+    if (message === undefined) return []
     const remedy = 'start the members that are away; `kairos pin ls --local --stale` lists the pins of this node'
     return [warning('deferred pins', message, remedy)]
   }

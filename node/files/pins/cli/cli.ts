@@ -156,7 +156,7 @@ function registerRm(pin: Command, io: Io): void {
   const command = pin
     .command('rm <cid...>')
     .description('remove your claim on a pin (CID or name); the next `repo gc` deletes content that has no other claim')
-    .option('--all-claims', 'also remove the claims of followed names and of features, which needs their rights')
+    .option('--all-claims', 'also remove the claims of names and of features, which needs their rights')
     .action((texts: string[], { allClaims }: { allClaims?: true }) =>
       each(io, texts, (text, show) => remove(io, text, allClaims, show)),
     )
@@ -201,7 +201,7 @@ function registerUpdate(pin: Command, io: Io): void {
       const client = createClient(io)
       const [from, to] = [await contentMeant(client, before), await contentMeant(client, after)]
       const pin = await client.ask(updatePin, { from, to, keep })
-      await told(io, pin, io.document)
+      await (keep ? told : shown)(io, pin, io.document)
       if (keep !== undefined || io.flags.json !== undefined || io.flags.quiet !== undefined) return
       const left = await client.ask(getPin, { path: from }).catch(() => undefined)
       if (left?.claims !== undefined && left.cid !== pin.cid) io.note(remainingText(left.cid, left.claims))
@@ -237,6 +237,10 @@ async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
       io,
       `${pin.allocations.length > 0 ? 'agreed' : 'kept on this node only'}; \`kairos pin status\` tells when it is held`,
     )
+  await shown(io, pin, show)
+}
+
+async function shown(io: Io, pin: PinDocument, show: Show): Promise<void> {
   await show(pin, (width) => (io.flags.quiet === undefined ? pinText(pin, width) : pin.cid))
 }
 

@@ -17,6 +17,8 @@ const journal = optionalService<{ handOver(signal: AbortSignal): Promise<boolean
 
 const folderHome = optionalService<{ requireOtherOwners(): void }>('folder-home')
 
+const folders = optionalService<{ requireOtherOwners(signal: AbortSignal): Promise<void> }>('folders')
+
 /** @see CellOperations.leave */
 export async function* leaveCell(
   parts: LeaveParts,
@@ -28,7 +30,8 @@ export async function* leaveCell(
   if (drain && parts.pins?.drain !== undefined) {
     // A drain moves copies for good, so a refusal must come before it.
     await cell.requireMayLeave()
-    parts.ifRunning(folderHome)?.requireOtherOwners()
+    await requireOtherOwners(parts, signal)
+    await parts.pins.deferred.requireNone()
     const isRepairing = (): Promise<boolean> => leaderRepairs(parts, cell)
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
     const drainThen = (leave: () => Promise<void>) => parts.pins!.drain!({ isRepairing, leave, ...stall }, signal)
@@ -38,7 +41,7 @@ export async function* leaveCell(
     }
     const leave = async (): Promise<void> => {
       // Another owner may have left during the drain.
-      parts.ifRunning(folderHome)?.requireOtherOwners()
+      await requireOtherOwners(parts, signal)
       keepsJournals = (await parts.ifRunning(journal)?.handOver(signal)) === false
       await (parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave())
     }
@@ -49,6 +52,11 @@ export async function* leaveCell(
   } finally {
     parts.stop()
   }
+}
+
+async function requireOtherOwners(parts: LeaveParts, signal: AbortSignal): Promise<void> {
+  parts.ifRunning(folderHome)?.requireOtherOwners()
+  await parts.ifRunning(folders)?.requireOtherOwners(signal)
 }
 
 /** Whether the leader repairs pins. If it cannot be asked, assume that it does; the drain's timeout covers the rest. */
