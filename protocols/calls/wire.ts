@@ -15,6 +15,7 @@ const head = z.object({
   token: z
     .object({
       name: z.string().max(128).exactOptional(),
+      signer: z.string().max(128).exactOptional(),
       subject: z.string().max(128),
       rights: z.array(z.string().max(1024)).max(64),
     })

@@ -28,16 +28,32 @@ describe('commands that another node answers', function () {
     }
     expect((await mesh.json('desk', 'repo', 'stat', '--peer', 'laptop')).path).to.include('laptop')
     expect(await mesh.did('desk', 'pin', 'status', cid, '--peer', 'laptop')).to.include('desk')
+    expect(await mesh.did('desk', 'pin', 'status', '--peer', 'desk')).to.include(cid)
+    expect(await mesh.did('desk', 'status', '--peer', 'laptop')).not.to.include('this machine')
     expect(await mesh.json('desk', 'folder', 'status', '--peer', 'laptop')).to.deep.equal({ folders: [] })
     expect((await mesh.kairos('desk', 'status', '--peer', 'nobody')).stderr).to.include('knows no member nobody')
+  })
+
+  it('hide the secrets in the address of an outside service', async () => {
+    await mesh.end('laptop')
+    const gateways = ['http://me:secret@127.0.0.1', 'http://127.0.0.1/secret', 'http://127.0.0.1']
+    await mesh.did('laptop', 'config', 'set', 'ipfs.gateways', JSON.stringify(gateways))
+    await mesh.run('laptop')
+    await mesh.succeeds('desk', 'version', '--peer', 'laptop')
+    const { ipfs } = await mesh.json('desk', 'config', 'show', '--peer', 'laptop')
+    expect(ipfs.gateways).to.deep.equal(['http://127.0.0.1/(hidden)', 'http://127.0.0.1/(hidden)', 'http://127.0.0.1'])
   })
 
   it('show other callers only what a query shows', async () => {
     const { stdout, stderr } = await mesh.kairos('laptop', 'status', '--peer', 'desk')
     expect([stdout, stderr]).to.satisfy(() => /^NODE +ROLE/.test(stdout) && stderr.includes('`kairos query status`'))
     expect((await mesh.kairos('laptop', 'log', '--peer', 'desk')).stderr).to.include(
-      'only to the full nodes of its cell',
+      'only to the full nodes of its cell\n  run the command on desk',
     )
+    const other = (await mesh.stage.did('desk', ['add', '-Q', '-'], { input: 'other' })).trim()
+    expect(await mesh.did('laptop', 'pin', 'status', cid, '--peer', 'desk'))
+      .to.include(cid)
+      .and.not.include(other)
     const token = (await mesh.did('desk', 'token', 'create', 'look', '--allow', 'status.read', '-q')).trim()
     expect((await mesh.kairos('desk', 'repo', 'stat', '--peer', 'laptop', '--token', token)).stdout).to.match(
       /^NODE +DISK/,
@@ -47,7 +63,8 @@ describe('commands that another node answers', function () {
   it('work on a light node as on a full node', async () => {
     for (const verb of ['memory ls', 'name ls', 'job ls', 'agent ls', 'function ls', 'schema ls', 'host ls'])
       expect(await mesh.did('laptop', ...verb.split(' ')), verb).to.equal(await mesh.did('desk', ...verb.split(' ')))
-    expect(await mesh.did('laptop', 'members')).to.match(/desk.* voter/)
+    expect(await mesh.did('laptop', 'members')).to.match(/desk +1 +voter/)
+    expect((await mesh.kairos('laptop', 'function', 'url', 'shop')).stderr).to.include('ask desk')
     expect((await mesh.kairos('sensor', 'name', 'ls')).stderr).to.include('lacks the right name.read')
   })
 

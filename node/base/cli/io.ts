@@ -36,7 +36,7 @@ export interface Io extends Streams {
   /** Set by `--stale`: agreed state is read without a quorum, and JSON output is marked with `stale`. */
   isStale: boolean
   /** Set by `--peer`: that node answers, and `topic` is the query that stands in if it refuses. */
-  peer?: { name: string; topic: string | undefined }
+  peer?: { name: string; topic: string | undefined; command: { args: string[] } }
   /** Prints one document: JSON under `--json`, else the text. */
   document(value: unknown, text: Text): Promise<void>
   /** Prints one item of a stream: an NDJSON line under `--json`, else the text. */

@@ -4,12 +4,12 @@ import type { Io } from './io.ts'
 /**
  * For verbs that look at a node: with `--peer`, another node answers every route that the verb calls.
  *
- * @param topic - the topic of `kairos query` that stands in if that node refuses
+ * @param topic - the topic of `kairos query` that stands in if that node refuses. It gets the verb's arguments.
  */
 export function peerFlag(command: Command, io: Io, topic?: string): Command {
   return command
     .option('--peer <node>', 'look at another node of the cell (name or peer id)')
-    .on('option:peer', (name: string) => (io.peer = { name, topic }))
+    .on('option:peer', (name: string) => (io.peer = { name, topic, command }))
 }
 
 /** Returns the command line of the query that stands in for a refused `--peer`, with the same global flags. */
@@ -18,5 +18,5 @@ export function queryInstead({ peer, flags }: Io, code: string): string[] | unde
   const kept = (['json', 'quiet', 'api', 'token', 'path', 'timeout'] as const).flatMap((name) =>
     flags[name] === undefined ? [] : flags[name] === true ? `--${name}` : `--${name}=${flags[name]}`,
   )
-  return ['query', peer.topic, `--peer=${peer.name}`, ...kept]
+  return ['query', peer.topic, ...peer.command.args, `--peer=${peer.name}`, ...kept]
 }

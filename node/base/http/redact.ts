@@ -1,12 +1,18 @@
 const SECRET = /(^|_)(key|token|secret|password|ticket)$/
+/** The address of an outside service may hold a password, or a key in its path. */
+const SERVICE = /^(gateways|routers)$|_url$/
 
-/** Returns a copy that hides every string whose key looks like the name of a secret. */
+/** Returns a copy that hides every string whose key looks like the name of a secret, and all but the host of a service. */
 export function redact(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(redact)
-  if (value === null || typeof value !== 'object') return value
-  return Object.fromEntries(
-    Object.entries(value).map(([name, inner]) =>
-      typeof inner === 'string' && SECRET.test(name) ? [name, '(hidden)'] : [name, redact(inner)],
-    ),
-  )
+  return redactUnder('', value)
+}
+
+function redactUnder(name: string, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((one) => redactUnder(name, one))
+  if (value !== null && typeof value === 'object')
+    return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, redactUnder(key, inner)]))
+  if (typeof value !== 'string') return value
+  if (SECRET.test(name)) return '(hidden)'
+  const url = SERVICE.test(name) ? URL.parse(value) : null
+  return url === null || url.href === `${url.origin}/` ? value : `${url.origin}/(hidden)`
 }

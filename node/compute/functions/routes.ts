@@ -133,7 +133,6 @@ export const showFunctionHistory = defineRoute({
 export const showFunctionUrl = defineRoute({
   ...reading,
   path: '/api/v1/functions/url',
-  peers: { from: 'cell' },
   summary: 'The address under which this node serves a function.',
   params: z.strictObject({ name, stale }),
   answers: {
@@ -148,7 +147,6 @@ export const showFunctionUrl = defineRoute({
 export const readFunctionLogs = defineRoute({
   ...reading,
   path: '/api/v1/functions/logs',
-  peers: { from: 'cell' },
   summary: 'The last lines that a function has logged on this node.',
   params: z.strictObject({ name, after: count.default(0).describe('Only lines with a higher cursor') }),
   answers: { document: z.object({ lines: z.array(z.object({ cursor: count, time: isoTime, text: z.string() })) }) },

@@ -182,7 +182,7 @@ export const predict = defineRoute({
   policy: 'read',
   action: 'model.use',
   resources: ({ model }) => [model],
-  peers: { from: 'cell' },
+  peers: { from: 'cell', atOnce: 2 },
   summary: 'Classifies the rows of a CSV text with a model that a plan has trained.',
   maxBodyBytes: 2 * MAX_PREDICT_BYTES,
   params: z.strictObject({ model, csv: z.string().max(MAX_PREDICT_BYTES) }),

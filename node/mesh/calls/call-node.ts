@@ -79,8 +79,9 @@ export async function* streamNode<R extends Route>(
 
 function headOf(route: Route, caller: Caller | undefined): Head {
   if (caller?.may === undefined) return { route: keyOf(route) }
-  const { tokenName: name, subject = '', rights = [] } = caller
-  return { route: keyOf(route), token: { ...(name !== undefined && { name }), subject, rights: rights.map(rightText) } }
+  const { tokenName: name, tokenSigner: signer, subject = '', rights = [] } = caller
+  const known = { ...(name !== undefined && { name }), ...(signer !== undefined && { signer }) }
+  return { route: keyOf(route), token: { ...known, subject, rights: rights.map(rightText) } }
 }
 
 async function open(node: CallingNode, peer: PeerId, { peers }: Route, options: CallOptions): Promise<Stream> {

@@ -6,12 +6,18 @@ import { optionalService } from '../../base/host/feature.ts'
 import { callerWithin, NOBODY, requireRight, type Need } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import type { Callers } from '../../base/http/peer-route.ts'
+import { FOR_OWNERS, type Callers } from '../../base/http/peer-route.ts'
 import { splitRight, type Right } from '../../base/http/right-list.ts'
 import type { Route } from '../../base/http/route.ts'
 
 const tokens = optionalService<{
-  callerOf(holder: { name: string; subject: string; rights: Right[]; tokenName: string | undefined }): Caller
+  callerOf(
+    holder: Record<'tokenName' | 'tokenSigner', string | undefined> & {
+      name: string
+      subject: string
+      rights: Right[]
+    },
+  ): Caller
 }>('tokens')
 
 const CALLERS: Record<Callers, { words: string; has(peer: Member, isOfCell: boolean): boolean }> = {
@@ -36,6 +42,12 @@ export function requireMayCall(self: Member, peer: Member, route: Route): void {
     throw new CodedError(
       'E_FORBIDDEN',
       `${self.name} answers ${route.path} ${callers ? `only to ${callers.words}` : 'to no peer'}`,
+      {
+        hint:
+          route.peers === FOR_OWNERS
+            ? `run the command on ${self.name}, or on a full node of the cell ${self.cell}`
+            : undefined,
+      },
     )
   requireRight(peer.allow, needOf(route))
 }
@@ -52,6 +64,7 @@ export async function callerOf(node: NodeContext, peer: Member, token: Head['tok
     name,
     subject: token.subject,
     tokenName: token.name,
+    tokenSigner: token.signer,
     rights: token.rights.map(splitRight),
   })
   return {

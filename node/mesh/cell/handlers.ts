@@ -42,10 +42,12 @@ export function create(node: NodeContext): RunningFeature {
       await links?.stop()
     },
     serveRoutes: (route: typeof routes) => [
-      serve(route.listMembers, async ({ params }) => ({
-        members: (await cell.members(params)).map((row) =>
-          isAway(node, row.peerId) ? { ...row, isAway: true as const } : row,
-        ),
+      serve(route.listMembers, async ({ params, caller }) => ({
+        members: (await cell.members(params)).map((row) => ({
+          ...row,
+          isSelf: row.isSelf && caller.peer?.role !== 'light',
+          ...(isAway(node, row.peerId) && { isAway: true as const }),
+        })),
         ...listOthers(node, route.MAX_OTHERS),
       })),
       serve(route.removeMember, ({ params, signal }) => remove(node, params, signal)),

@@ -36,7 +36,8 @@ export const register: Register = (program, io) => {
       await io.document({ healthy, findings, ...(incidents.length > 0 && { incidents }) }, (width = Infinity) =>
         (all ? report : summary)(io, shown, width),
       )
-      if (io.peer !== undefined && !io.flags.json && shown.some(({ remedy }) => remedy !== undefined))
+      const { problems, tips } = judgeHealth(shown)
+      if (io.peer !== undefined && !io.flags.json && (all || problems.length + tips.length > 0))
         io.note(`The advice is meant for the machine of ${printable(io.peer.name)}.`)
     })
   examples(

@@ -30,7 +30,7 @@ export const register: Register = (program, io) => {
         if (flags.long || io.flags.json || io.flags.quiet)
           return { document: status, text: (width) => describe(status, width) }
         const { formatShortStatus, loadMeshView } = await import('./short-status.ts')
-        const view = await loadMeshView(client, status.role)
+        const view = { ...(await loadMeshView(client, status.role)), isElsewhere: io.peer !== undefined }
         return { document: status, text: (width) => forThisNode(io, formatShortStatus(status, view, width)) }
       })
     })

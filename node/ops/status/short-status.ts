@@ -23,6 +23,8 @@ export interface MeshView {
   peers: DocumentOf<typeof showPeerOverview> | undefined
   sync: SyncOverview | undefined
   members: DocumentOf<typeof listMembers>['members'] | undefined
+  /** The node was asked with `--peer`. */
+  isElsewhere?: boolean
 }
 
 export async function loadMeshView(client: Client, role: string): Promise<MeshView> {
@@ -67,11 +69,11 @@ function formatVerdict(status: StatusDocument, health: Health | undefined, width
   return [`${who}: ${HEALTH_WORDS[state]}`, ...[...shown, ...next].map(indented)]
 }
 
-function formatNodes(status: StatusDocument, { peers, sync, members }: MeshView, width: number): string {
+function formatNodes(status: StatusDocument, { peers, sync, members, isElsewhere }: MeshView, width: number): string {
   const others = (peers?.peers ?? []).filter(({ role, peerId }) => role !== null && peerId !== status.peerId)
   others.sort((a, b) => ROLE_ORDER.indexOf(a.role!) - ROLE_ORDER.indexOf(b.role!) || a.name.localeCompare(b.name))
   const nodes = [
-    { ...status, address: 'this machine', seen: '' },
+    { ...status, address: isElsewhere ? 'the asked node' : 'this machine', seen: '' },
     ...others.map((peer) => ({ ...peer, name: nameOf(peer), address: formatAddress(peer), seen: formatSeen(peer) })),
   ]
   const columns: [title: string, isShown: boolean, text: (node: (typeof nodes)[number]) => string][] = [

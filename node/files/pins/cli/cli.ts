@@ -428,7 +428,7 @@ function queryOf({
   createdBefore,
   ...given
 }: LookFlags): GivenParams<typeof listPinStatuses> {
-  const { long: _long, ...flags } = given as typeof given & { long?: true }
+  const { long: _long, peer: _peer, ...flags } = given as typeof given & { long?: true; peer?: string }
   const mode = flags.mode ?? (type === 'all' ? undefined : type)
   const isoOf = (ms: number | undefined) => (ms === undefined ? undefined : new Date(ms).toISOString())
   return { ...flags, mode, statuses: filter, createdAfter: isoOf(createdAfter), createdBefore: isoOf(createdBefore) }
