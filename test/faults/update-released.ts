@@ -9,9 +9,15 @@ import { UpdateCell, UpdateWriters } from '../helpers/update-cell.ts'
 
 const WRITE_PAUSE_MS = 500
 
+interface Surroundings {
+  size?: 2 | 3
+  /** Declares further hooks and tests, which run after those of the update. */
+  around?(opened: () => { cell: UpdateCell; bin: string }): void
+}
+
 /** @param build - makes a root of trust in `keys`, and returns the directory of a release of this checkout */
-export function testUpdate(build: (keys: string) => Promise<string>): void {
-  describe(`a cell of release ${LAST_RELEASE} that updates itself to this checkout under writes`, function () {
+export function testUpdate(build: (keys: string) => Promise<string>, { size = 3, around }: Surroundings = {}): void {
+  describe(`a cell of ${size} on release ${LAST_RELEASE} that updates itself to this checkout under writes`, function () {
     this.timeout(LONG_WORK.timeoutMs)
     this.bail(true)
     let old: Checkout | undefined
@@ -23,6 +29,8 @@ export function testUpdate(build: (keys: string) => Promise<string>): void {
     /** Runs a command with the installed program, which is the old one. */
     const installed = (node: string, args: string[], input?: string) =>
       cell.stage.did(node, args, { bin: old!.bin, input, ...LONG_WORK })
+    const apply = (...flags: string[]) =>
+      installed('a', ['update', 'apply', release, ...flags, ...(size === 2 ? ['--allow-pause'] : [])])
     const height = async () => (await cell.get('a', 'status')).chain.height
 
     async function expectRunning(expected: string): Promise<void> {
@@ -37,7 +45,10 @@ export function testUpdate(build: (keys: string) => Promise<string>): void {
 
     before(async function () {
       old = (await Checkout.of(LAST_RELEASE)) ?? this.skip()
-      cell = await UpdateCell.open({ KAIROS_UPDATE_SETTLE_S: '0' }, { bin: old.bin, founding: ['--idle-epoch', '2s'] })
+      cell = await UpdateCell.open(
+        { KAIROS_UPDATE_SETTLE_S: '0' },
+        { bin: old.bin, founding: ['--idle-epoch', '2s'], size },
+      )
       writers = new UpdateWriters(cell, WRITE_PAUSE_MS)
       const built = await build(cell.stage.path('keys'))
       for (const name of cell.names) await installed(name, ['update', 'trust', cell.stage.path('keys/root.json')])
@@ -52,15 +63,15 @@ export function testUpdate(build: (keys: string) => Promise<string>): void {
     })
 
     it('tries the release, and goes back from it', async () => {
-      await installed('a', ['update', 'apply', release, '--trial', '1h'])
+      await apply('--trial', '1h')
       await expectRunning(`${version().version} on trial`)
-      pinned = (await installed('b', ['add', '-Q', '-', '--pin', '--wait'], 'added on trial')).trim()
+      pinned = (await installed('c', ['add', '-Q', '-', '--pin', '--wait'], 'added on trial')).trim()
       await installed('a', ['update', 'rollback'])
       await expectRunning(JSON.parse(readFileSync(old!.path('package.json'), 'utf8')).version)
     })
 
     it('confirms the release', async () => {
-      await installed('a', ['update', 'apply', release])
+      await apply()
       await cell.untilUpdate('a', 'all are up to date', ({ rollout }) =>
         rollout!.members.every(({ step }) => step === 'done'),
       )
@@ -69,7 +80,7 @@ export function testUpdate(build: (keys: string) => Promise<string>): void {
 
     it('has stopped one node at a time, and has lost nothing that it acknowledged', async () => {
       await writers.stop()
-      expect(writers.fewestRunning).to.equal(2)
+      expect(writers.fewestRunning).to.equal(size - 1)
       expect(writers.acknowledged.length).to.be.above(20)
       for (const name of cell.names) {
         const stored = (await cell.stage.did(name, ['kv', 'ls', 'written/', '--keys-only'])).split('\n')
@@ -77,5 +88,7 @@ export function testUpdate(build: (keys: string) => Promise<string>): void {
         expect(await cell.stage.did(name, ['cat', pinned])).to.equal('added on trial')
       }
     })
+
+    around?.(() => ({ cell, bin: old!.bin }))
   })
 }

@@ -15,6 +15,8 @@ export interface UpdateCellOptions {
   bin?: string
   /** Further options of the founder's `kairos init`. */
   founding?: string[]
+  /** A cell of two lacks `b`. */
+  size?: 2 | 3
 }
 
 /** A cell whose nodes restart by themselves. Like a service manager, it starts every `kairos run` again that has ended. */
@@ -38,13 +40,13 @@ export class UpdateCell extends CellApi {
 
   /** The members are `a`, `b` and `c`. The last one is the founder, whose turn takes longest because it hands its vote over. */
   static async open(env: NodeJS.ProcessEnv = {}, options: UpdateCellOptions = {}): Promise<UpdateCell> {
-    const { bin, founding = [] } = options
+    const { bin, founding = [], size = 3 } = options
     const grown = await RealCell.open({ bin, apart: bin !== undefined })
     const cell = new UpdateCell(grown, env, options)
     try {
       await grown.found('c', {}, ...founding)
-      for (const name of ['a', 'b']) await grown.join(name, 'c')
-      await grown.voters(3)
+      for (const name of ['a', 'b'].slice(0, size - 1)) await grown.join(name, 'c')
+      await grown.voters(size)
       await grown.acquainted()
       await Promise.all(grown.names.map((name) => grown.end(name)))
       for (const name of cell.names) cell.#start(name)
