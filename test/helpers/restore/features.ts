@@ -409,6 +409,7 @@ export const WITHOUT_DATA = [
   'network',
   'webrtc',
   'query',
+  'calls',
   'attest',
   'ipfs',
   'pinning',
