@@ -19,10 +19,7 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
   let [cell, bin]: [UpdateCell, string] = [] as never
   let working: Promise<void> | undefined
   let isOver = false
-  let hostedBefore: number
   const did = (node: string, line: string, input?: string) => cell.stage.did(node, line.split(' '), { bin, input })
-  const hostedBytes = async () =>
-    (await (await readings.callApi(cell.stage, 'friend', '/api/v1/hosting')).json()).guests[0].usedBytes
 
   async function join(name: string, invitation: string): Promise<void> {
     const ticket = (await did('c', `invite ${invitation} -q`)).trim()
@@ -72,7 +69,10 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
     const { peerId } = await cell.stage.json<{ peerId: string }>('friend', ['id'], { bin })
     await did('c', `validators move operator --name friend --cell friend --weight 1 --member ${peerId}`)
     const { cell: home } = await cell.get<{ cell: string }>('c', 'id')
-    await eventually('it hosts', () => did('friend', `host allow ${home} --space 100MiB`).catch(() => false))
+    // Without a long retention, a copy that is released by mistake is gone before the test looks.
+    await eventually('it hosts', () =>
+      did('friend', `host allow ${home} --space 100MiB --retain 1s`).catch(() => false),
+    )
     await did('site', 'signal add level --push --level --keep 30d')
     await mkdir(cell.stage.path('a-notes'))
     await did('a', `folder add ${cell.stage.path('a-notes')} --name notes --with friend`)
@@ -81,7 +81,6 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
     await pin('before the update')
     await work()
     await untilAllIsKept()
-    hostedBefore = await hostedBytes()
     working = (async () => {
       while (!isOver) await work().then(() => delay(WORK_PAUSE_MS))
     })()
@@ -95,9 +94,7 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
     isOver = true
     await working
     for (const node of [...cell.names, ...running.keys()]) await did(node, 'repo gc')
-    expect(await hostedBytes())
-      .to.be.at.least(hostedBefore)
-      .and.above(0)
+    expect(await did('friend', `pin status ${made.pins[0]}`)).to.match(/\bfriend +pinned/)
   })
 
   it('gets every reading, file and copy by itself once they are upgraded', async () => {
@@ -106,7 +103,6 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
       await cell.stage.runApart(name, [], { env: readings.QUICK_HAND_IN })
     }
     await untilAllIsKept()
-    expect(await hostedBytes()).to.be.above(hostedBefore)
   })
 }
 

@@ -3,6 +3,7 @@ const SLOWEST = [
   'integration/app/verbs',
   'faults/update',
   'long/folders-verbs',
+  'long/update-neighbours',
   'faults/rolling',
   'faults/update-released',
   'integration/ops/backup',
