@@ -18,6 +18,7 @@ const run = promisify(execFile)
 /** Need a real node, ticket, epoch, glyph or journal: the tests of these run them. */
 const ELSEWHERE = [
   'kairos backup',
+  'kairos pin update',
   'kairos recover',
   'kairos restore',
   'kairos cat @site',
@@ -59,7 +60,7 @@ const ELSEWHERE = [
 ]
 /** The fake node has hardly any of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
 const ON_DEMAND_VERBS = FEATURES.flatMap((one) => (FAKED_FEATURES.includes(one) ? [] : Object.keys(one.verbs ?? {})))
-const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with)\b/
+const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with|peer)\b/
 
 const needsRealNode = ({ verb, line }: Example): boolean =>
   ELSEWHERE.some((start) => line.startsWith(start)) ||
