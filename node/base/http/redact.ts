@@ -13,6 +13,11 @@ function redactUnder(name: string, value: unknown): unknown {
     return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, redactUnder(key, inner)]))
   if (typeof value !== 'string') return value
   if (SECRET.test(name)) return '(hidden)'
+  return mayHoldSecret(name, value) ? `${new URL(value).origin}/(hidden)` : value
+}
+
+/** Whether the value of a key is the address of a service, and has more than its host. */
+export function mayHoldSecret(name: string, value: string): boolean {
   const url = SERVICE.test(name) ? URL.parse(value) : null
-  return url === null || url.href === `${url.origin}/` ? value : `${url.origin}/(hidden)`
+  return url !== null && url.href !== `${url.origin}/`
 }

@@ -1,6 +1,7 @@
-import { isScalar, parseDocument, stringify, visit, type Document } from 'yaml'
+import { isScalar, isSeq, parseDocument, stringify, visit, type Document } from 'yaml'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { WRAPPER } from '../../base/config/source-file.ts'
+import { mayHoldSecret } from '../../base/http/redact.ts'
 import { textOf } from '../../base/storage/text-file.ts'
 
 /** A key that is only called `key` names a file or a public key. */
@@ -16,8 +17,13 @@ const PLACES = [
 export function withoutSecrets(bytes: Uint8Array, file: string): Buffer {
   const document = parse(bytes, file)
   visit(document, {
-    Pair: (_, { key, value }) =>
-      isScalar(key) && isScalar(value) && SECRET.test(String(key.value)) ? visit.REMOVE : undefined,
+    Pair(_, { key, value }) {
+      const name = isScalar(key) ? String(key.value) : ''
+      const isSecret = (one: unknown): boolean =>
+        isScalar(one) && (SECRET.test(name) || mayHoldSecret(name, String(one.value)))
+      if (isSeq(value)) value.items = value.items.filter((one) => !isSecret(one))
+      return isSecret(value) ? visit.REMOVE : undefined
+    },
   })
   return Buffer.from(stringify(document.toJS() ?? {}))
 }

@@ -115,6 +115,7 @@ describe('search on a node', () => {
     const lister = await token('lister', 'pin.read')
     expect(await found('secret payroll', '--token', lister)).to.deep.equal([secret])
 
+    await did('name', 'rm', 'hr')
     await did('pin', 'rm', secret)
     expect(await found('payroll')).to.deep.equal([])
     expect(filesWith('payroll', 'search')).to.deep.equal([])
@@ -256,7 +257,8 @@ describe('search on a node', () => {
     expect(await comets('--token', reader)).to.deep.equal(['@news/b.txt'])
     await cell.stage.did('b', ['name', 'rm', 'news'])
     await cell.stage.did('b', ['pin', 'rm', old])
-    expect(await comets()).to.deep.equal([`${fresh}/b.txt`])
+    // The name gives up its earlier version in the background.
+    await eventually('the old version is gone', async () => (await comets()).join() === `${fresh}/b.txt`)
   })
 
   it('searches, suggests and sets a reminder while the cell has no quorum', async () => {

@@ -65,7 +65,7 @@ describe('attestation', () => {
     const token = (await stage.did('one', ['token', 'create', 'watcher', '--allow', 'status.read', '-q'])).trim()
     expect(await stage.json('one', ['--token', token, 'attest', 'two'])).to.include({ verdict: 'accepted' })
     await expectRefused('one', ['--token', token, 'attest', 'two', '--accept'], /error E_/, 8)
-    await expectRefused('two', ['attest', 'one'], /E_NOT_IN_ROLE/)
+    expect(await stage.json('two', ['attest', 'two'])).to.include({ verdict: 'accepted' })
 
     await tpm.measure(4)
     await expectRefused('one', ['attest', 'two'], /other measurements[^]*PCR 4 .*\n {2}was +0{64}\nPCR 7/)

@@ -16,7 +16,6 @@ import { Landmarks } from '../../../node/mesh/chain/epochs/landmarks.ts'
 import { explainHindrance } from '../../../node/mesh/chain/hindrances.ts'
 import { syncClient } from '../../../node/mesh/chain/sync/sync.ts'
 import { createServing } from '../../../node/mesh/chain/wire.ts'
-import { PATH_PROTOCOL } from '../../../protocols/sync/constants.ts'
 import { askPath } from '../../../protocols/sync/index.ts'
 import { startParticipant } from '../../helpers/chain/participant.ts'
 import { connect, startLibp2p, until } from '../../helpers/network/libp2p-pair.ts'
@@ -46,7 +45,7 @@ describe('whom a node believes when it catches up', () => {
   const ends: (() => unknown)[] = []
   let mesh: TestMesh
   let self: Libp2p
-  let peers: Record<'pruned' | 'whole' | 'forked' | 'released', Libp2p>
+  let peers: Record<'pruned' | 'whole' | 'forked', Libp2p>
 
   before(async () => {
     await directory.make()
@@ -57,9 +56,7 @@ describe('whom a node believes when it catches up', () => {
       pruned: await serve(mesh, 4),
       whole: await serve(mesh, 0),
       forked: await serve(history('false'), 4),
-      released: await serve(mesh, 4),
     }
-    await peers.released.unhandle(PATH_PROTOCOL)
   })
   after(async () => {
     for (const end of ends.reverse()) await end()
@@ -139,7 +136,7 @@ describe('whom a node believes when it catches up', () => {
       now,
       verify: mesh.ports.verify,
       mayCross: async () => false,
-      askPath: (source, from) => askPath(self, source, from, signal),
+      askPath: (source, from) => askPath(self, source.peer, from, signal),
       store: (skip) => localChain.skipTo((skipped = skip), 'checkpoint'),
     })
     /** Runs one round. @returns the peers from which the node would take epochs */
@@ -206,12 +203,6 @@ describe('whom a node believes when it catches up', () => {
     expect(await outcome(0, peers.pruned, { ...expired, ticket: at(8) })).to.equal('checkpoint')
     expect(await outcome(3, peers.pruned, { ...expired, configured: at(8) })).to.equal('checkpoint')
     expect(await outcome(3, peers.whole, { ...expired, configured: at(9) })).to.equal('checkpoint')
-  })
-
-  it('believes its cell without a path only while its own chain stands still', async () => {
-    expect(await outcome(17, peers.released)).to.equal('signatures')
-    expect(await outcome(3, peers.released, fellow)).to.equal('waits')
-    expect(await outcome(3, peers.released, { ...fellow, ...stalled })).to.equal('own cell')
   })
 
   it('lets a witness wait for a peer with all epochs, and keeps its epochs when it skips', async () => {

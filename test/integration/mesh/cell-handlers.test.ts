@@ -94,7 +94,11 @@ describe('the cell on the command line, with real nodes', () => {
   })
 
   it('on a light node refuses with the names of those to ask', async () => {
-    for (const args of [['cell', 'status'], ['leave', '--yes'], ['peers', 'rm', 'two']]) {
+    for (const args of [
+      ['cell', 'status'],
+      ['leave', '--yes'],
+      ['peers', 'rm', 'two'],
+    ]) {
       const error = await refused('light', args)
       expect(error).to.include({ exit: 4, code: 'E_NOT_IN_ROLE', stdout: '' })
       expect(error.hint).to.match(/^ask .*\bone\b/)

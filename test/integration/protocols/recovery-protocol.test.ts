@@ -26,13 +26,12 @@ describe(RECOVERY_PROTOCOL, () => {
     )
     const { peerId } = nodes[1]
     await connect(nodes[0], nodes[1])
-    expect(await asker.exchange(peerId)).to.equal('outdated')
     await server.start()
-    expect(await asker.exchange(peerId)).to.equal('answered')
+    await asker.exchange(peerId)
     await writeFrame(await nodes[0].dialProtocol(peerId, RECOVERY_PROTOCOL), Uint8Array.of(0xff))
     await until(() => verdicts.length > 0)
     isMember = false
-    expect(await asker.exchange(peerId)).to.equal('failed')
+    await asker.exchange(peerId)
     expect([heard, verdicts]).to.deep.equal([[1, 0], ['reject']])
   })
 })

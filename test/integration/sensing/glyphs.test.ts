@@ -44,7 +44,13 @@ describe('glyphs on a node', () => {
 
   it('can have a reminder, whose mistakes are refused with the remedy', async () => {
     const remind = (...args: string[]) =>
-      stage.kairos('node', ['practice', 'remind', 'box', '--zone', 'Asia/Tokyo', ...args])
+      stage.kairos('node', [
+        'practice',
+        'remind',
+        'box',
+        ...(args.includes('--zone') ? [] : ['--zone', 'Asia/Tokyo']),
+        ...args,
+      ])
     expect((await remind('--at', '24:00')).stderr).to.include('from 00:00 to 23:59')
     expect((await remind('--at', '7:00', '--zone', 'Mars')).stderr).to.include('such as Europe/Berlin')
     expect((await remind('--at', '7:00', '--channel', 'none')).stderr).to.include('no channel called none')
