@@ -165,10 +165,12 @@ export class ChainRecovery {
 
   /** Passes a verdict on, unless the machine finds that this node has strayed from its cell. */
   judgeSource(peer: PeerId, verdict: Parameters<ChainRecoveryInit['judge']>[1]): void {
-    const [{ judge, localChain, participant }, id] = [this.#init, peer.toString()]
+    const [{ judge, localChain, participant, membership }, id] = [this.#init, peer.toString()]
     const { height } = localChain.state
-    if (verdict.kind !== 'reject' || !mayHaveStrayed(participant.facts) || !this.isFellow(id))
-      return judge(peer, verdict)
+    const isOfCell = isFellow(membership.self, membership.member(id))
+    if (verdict.kind !== 'reject' || !mayHaveStrayed(participant.facts) || !isOfCell) return judge(peer, verdict)
+    // The other half of a split cell has its own history. A ban would keep the owner from joining the halves again.
+    if (!this.isFellow(id)) return
     void this.#wire.exchange(peer).then(() => {
       participant.hint({ type: 'diverged', id, height })
       if (!hasDiverged(participant.state, id, height) && !this.#stopped.signal.aborted) judge(peer, verdict)
