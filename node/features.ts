@@ -58,6 +58,7 @@ import { rollups } from './sensing/rollups/feature.ts'
 import { scale } from './ops/autoscale/feature.ts'
 import { schemas } from './state/schemas/feature.ts'
 import { search } from './compute/search/feature.ts'
+import { shares } from './mesh/shares/feature.ts'
 import { signals } from './sensing/signals/feature.ts'
 import { stable } from './ops/maintenance/feature.ts'
 import { status } from './ops/status/feature.ts'
@@ -85,6 +86,7 @@ export const CORE: readonly Feature[] = [
   content,
   pins,
   names,
+  shares,
   chain,
   clocks,
   coherence,

@@ -10,6 +10,7 @@ import type { Handler } from '../http/serve.ts'
 import type { Config } from '../config/schema.ts'
 import type { Admit } from '../http/caller.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
+import type { Shared } from './audience.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
 import type { Finding } from './findings.ts'
@@ -116,6 +117,8 @@ export interface Feature<Provided = unknown> {
   authenticator?(load: () => Promise<Provided>): Admit
   /** Refuses the removal of a member by throwing. It is not called for a member that is lost or stolen. */
   beforeRemoval?(node: NodeContext, peerId: string, signal: AbortSignal): Promise<void>
+  /** Lists what the feature lets other cells read, for `kairos share ls`. It is called on a full node, and should start nothing. */
+  shared?(node: NodeContext): Promise<Iterable<Shared>>
   /** Withdraws what a member has issued. It is called on the node that has removed the member as stolen. */
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Returns what a person must still do about a member that was removed as stolen. */

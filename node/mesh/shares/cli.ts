@@ -1,0 +1,46 @@
+import { narrowTable } from '../../base/cli/narrow.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { printable } from '../../base/cli/text.ts'
+import { endShare, listShares, shareAll, type ShareRow } from './routes.ts'
+
+const HEADER = ['KIND', 'NAME', 'WITH', 'ENDS BY']
+
+const nameOf = ({ name, label }: ShareRow): string => printable(label ?? name)
+
+export const register: Register = (program, io) => {
+  const share = program.command('share').description('show and end what other cells may read')
+  examples(share, 'kairos add -r survey --share beta', 'kairos share ls', 'kairos share rm pin survey')
+  routeVerb(share, io, listShares, {
+    name: 'ls',
+    isDefault: true,
+    isTable: true,
+    description: 'list everything that leaves this cell, and who may read it',
+    examples: ['kairos share ls --json'],
+    text: ({ shares }, width) => {
+      const rows = shares.map((one) => [one.kind, nameOf(one), one.audience.join(','), printable(one.end ?? '-')])
+      return narrowTable(HEADER, rows, width, { drop: ['ENDS BY'] })
+    },
+  })
+  routeVerb(share, io, endShare, {
+    name: 'rm',
+    arguments: ['kind', 'name'],
+    description: 'end a share; other cells keep what they have already got',
+    examples: ['kairos share rm pin survey', 'kairos share rm all'],
+    text: ({ ended }) =>
+      ended
+        .map((one) => `The share of ${one.kind} ${nameOf(one)} with ${one.audience.join(', ')} has ended.`)
+        .join('\n'),
+  })
+  routeVerb(share, io, shareAll, {
+    name: 'all',
+    description: 'share all present and future data of this cell with the mesh, except its keys and journals',
+    examples: ['kairos share all', 'kairos share all --share beta'],
+    flags: { share: { value: 'cells' } },
+    warning: () => 'Other operators will be able to read and keep everything that this cell stores.',
+    text: ({ audience }) =>
+      audience.length === 0
+        ? 'The cell shares only what `kairos share ls` lists.'
+        : `The cell shares all its data with ${audience.join(', ')}, until you run \`kairos share rm all\`.`,
+  })
+}

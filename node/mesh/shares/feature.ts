@@ -1,0 +1,17 @@
+import { invalid } from '../../base/host/error-kinds.ts'
+import { defineFeature } from '../../base/host/feature.ts'
+
+/** Records which other cells may read what, and lists it. Each feature guards its own data (docs/features/sharing.md). */
+export const shares = defineFeature({
+  name: 'shares',
+  roles: ['full'],
+  helpTopic: 'Content',
+  verbLabels: { share: { alias: 'shares' } },
+  verbs: { share: () => import('./cli.ts') },
+  errors: { E_SHARE_UNKNOWN: invalid('The cell shares nothing of that kind and name.', 404) },
+  routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/shares'] },
+  limits: { actions: { 'share.read': {}, 'share.write': {} } },
+})

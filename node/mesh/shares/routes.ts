@@ -1,0 +1,51 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+import { nothing } from '../../base/http/shapes.ts'
+import { shareParam } from './params.ts'
+
+const shareRow = z
+  .object({
+    kind: z.string(),
+    name: z.string(),
+    label: z.string().nullable().describe('Another name, such as that of a pin'),
+    audience: z.array(z.string()).describe('The names of cells, `mesh` or `public`'),
+    end: z.string().nullable().describe('The command that ends the sharing; null if the mesh needs it'),
+  })
+  .meta({ id: 'ShareRow' })
+export type ShareRow = z.output<typeof shareRow>
+
+export const listShares = defineRoute({
+  method: 'GET',
+  path: '/api/v1/shares',
+  policy: 'read',
+  action: 'share.read',
+  peers: { from: 'cell' },
+  summary: 'Lists everything that leaves this cell, and who may read it.',
+  params: nothing,
+  answers: { document: z.object({ shares: z.array(shareRow) }) },
+})
+
+export const endShare = defineRoute({
+  method: 'POST',
+  path: '/api/v1/shares/rm',
+  policy: 'admin',
+  action: 'share.write',
+  peers: { from: 'cell', isRepeatable: true },
+  subject: ['kind', 'name'],
+  summary: 'Ends a share. Other cells keep what they have already got.',
+  params: z.strictObject({
+    kind: z.string().min(1).max(16).describe('The kind, as `share ls` shows it'),
+    name: z.string().min(1).max(256).exactOptional().describe('The name or the CID'),
+  }),
+  answers: { document: z.object({ ended: z.array(shareRow) }) },
+})
+
+export const shareAll = defineRoute({
+  method: 'POST',
+  path: '/api/v1/shares/all',
+  policy: 'admin',
+  subject: [],
+  summary: 'Shares all present and future content, names, signals, readings and registers of this cell.',
+  params: z.strictObject({ share: shareParam }),
+  answers: { document: z.object({ audience: z.array(z.string()) }) },
+})
