@@ -118,7 +118,9 @@ export async function prepareGuests(nodes: PlacedNode[], options: PrepareOptions
   await all(
     guests.map(async (node) => {
       if (!isMember(node)) {
-        const ticket = await kairos(issuer.path, ['invite', '--role', node.role, '-q'], options.signal)
+        // A visitor tries every feature on the light node, so it gets more than the default rights.
+        const invite = ['invite', '--role', node.role, '--allow', 'all', '-q']
+        const ticket = await kairos(issuer.path, invite, options.signal)
         await joinMesh(node, ticket.trim(), options.signal)
       }
       await configure(node)

@@ -21,7 +21,7 @@ export async function benchUpkeep(): Promise<Report> {
   try {
     const lights = []
     for (const power of POWERS) {
-      const ticket = (await cell.stage.did('a', ['invite', '--role', 'light', '-q'])).trim()
+      const ticket = (await cell.stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim()
       await cell.stage.did(power, ['join', ticket, '--name', power, '--profile', 'test'])
       const { child } = await cell.stage.runApart(power, [], { env: { KAIROS_POWER: power } })
       lights.push(new Meter(child.pid!, sockets))

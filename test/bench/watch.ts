@@ -70,7 +70,7 @@ async function outOfStep(): Promise<Figure> {
   try {
     await json('one', 'init --name one --profile test')
     await stage.run('one')
-    const ticket = (await stage.did('one', ['invite', '--role', 'light', '-q'])).trim()
+    const ticket = (await stage.did('one', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim()
     await json('two', `join ${ticket} --name two --profile test`)
     await stage.run('two')
     await json('one', `channel add ops --webhook ${receiver.url}`)

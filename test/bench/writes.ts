@@ -34,7 +34,7 @@ async function written(signal: string, env: NodeJS.ProcessEnv, targets: Record<s
   try {
     await stage.did('full', ['init', '--name', 'full', ...PROFILE])
     await stage.runApart('full', [], { env })
-    const ticket = await stage.did('full', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('full', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('light', ['join', ticket.trim(), '--name', 'light', ...PROFILE])
     await stage.runApart('light', [], { env })
     await delay(SETTLE_MS)

@@ -24,7 +24,7 @@ describe('kept readings, while a site and its cell are killed and cut off', func
     cell = await RealCell.of(3, { apart: true })
     const [{ stage }, port] = [cell, await freePort()]
     stopBroker = await startMosquitto(stage.path('mosquitto.conf'), port)
-    const ticket = await stage.did('a', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('site', ['join', ticket.trim(), '--name', 'site', '--profile', 'test'])
     await runSite()
     const add = (line) => stage.did('site', ['signal', 'add', ...line.split(' '), '--level', '--keep', '1d'])

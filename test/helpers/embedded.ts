@@ -19,9 +19,8 @@ export async function openEmbedded() {
     await until(() => helia.libp2p.getPeers().length > 0)
     return helia
   }
-  async function join(name: string, { allow = [] as string[], listen = '/ip4/127.0.0.1/tcp/0' } = {}) {
-    const limit = allow.length > 0 ? ['--allow', ...allow] : []
-    const ticket = await kairos('full', 'invite', '--role', 'light', '-q', ...limit)
+  async function join(name: string, { allow = ['all'], listen = '/ip4/127.0.0.1/tcp/0' } = {}) {
+    const ticket = await kairos('full', 'invite', '--role', 'light', '-q', '--allow', ...allow)
     await kairos(name, 'join', ticket, '--name', name, '--profile', 'test', '--listen', listen)
     return start(name)
   }

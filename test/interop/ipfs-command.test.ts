@@ -154,7 +154,7 @@ describe('the `ipfs` command', () => {
 
   it('lists the connected members', async () => {
     expect(await ours('swarm', 'peers')).to.equal('')
-    const ticket = (await node.did('invite', '--role', 'light', '-q')).trim()
+    const ticket = (await node.did('invite', '--role', 'light', '--allow', 'all', '-q')).trim()
     await stage.did('two', ['join', ticket, '--name', 'two', '--profile', 'test'])
     await stage.run('two', { KAIROS_SIGNAL_SOURCE: 'none' })
     const id = (await stage.json('two', ['id'])).peerId

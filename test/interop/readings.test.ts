@@ -40,7 +40,7 @@ describe('kept readings in DuckDB and SciPy', function () {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
     await stage.run('one')
-    const ticket = await stage.did('one', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('one', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('two', ['join', ticket.trim(), '--name', 'two', '--profile', 'test'])
     await stage.run('two')
     for (const [site, readings] of Object.entries(sent)) {

@@ -34,7 +34,7 @@ export async function join(world: World, role: Role, cell: string): Promise<stri
 
 export async function admit(world: World, role: Role, cell: string): Promise<string> {
   const name = world.unique(role)
-  const ticket = await world.did(cell, 'invite', '--role', role, '-q')
+  const ticket = await world.did(cell, 'invite', '--role', role, '--allow', 'all', '-q')
   await world.typed(name, 'join', ticket, '--name', name, '--profile', 'test', '-q')
   return name
 }

@@ -59,7 +59,7 @@ describe('models through restarts, versions and failures', () => {
   })
 
   it('serves a light node, and the models of another member’s Ollama without cutting input', async () => {
-    const ticket = (await cell().stage.did('a', ['invite', '--role', 'light', '-q'])).trim()
+    const ticket = (await cell().stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim()
     await cell().stage.did('light', ['join', ticket, '--name', 'light', '--profile', 'test'])
     await cell().stage.run('light')
     await eventually(

@@ -30,7 +30,7 @@ describe('300 series from one broker, while their site and its cell are killed',
     cell = await RealCell.of(3, { apart: true })
     const [{ stage }, port] = [cell, await freePort()]
     stopBroker = await startMosquitto(stage.path('mosquitto.conf'), port)
-    const ticket = await stage.did('a', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('site', ['join', ticket.trim(), '--name', 'site', '--profile', 'test'])
     await runSite()
     await stage.did(

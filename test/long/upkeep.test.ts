@@ -62,7 +62,7 @@ describe('stops, faults and low power in a cell of three', function () {
   })
 
   it('has a light node in low power keep two peers and catch up, and refuses low power on a voter', async () => {
-    const ticket = (await did('a', 'invite', '--role', 'light', '-q')).trim()
+    const ticket = (await did('a', 'invite', '--role', 'light', '--allow', 'all', '-q')).trim()
     await did('low', 'join', ticket, '--name', 'low', '--profile', 'test')
     const before = await height('a')
     const { node } = await cell().stage.run('low', { KAIROS_POWER: 'low' })

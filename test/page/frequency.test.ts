@@ -23,7 +23,7 @@ describe('the frequency of the sites on the page', () => {
     stage = await Stage.open()
     await stage.did('north', ['init', '--name', 'north', '--profile', 'test'])
     await stage.run('north')
-    const ticket = await stage.did('north', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('north', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('south', ['join', ticket.trim(), '--name', 'south', '--profile', 'test'])
     await stage.run('south')
     for (const site of ['north', 'south']) {

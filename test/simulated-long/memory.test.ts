@@ -16,7 +16,7 @@ describe('memory over a cell’s life', function () {
 
   it('of a dead node and of an earlier journal moves through two replacements and a departure', async () => {
     await mesh().found('one')
-    await mesh().join('site', 'one', '--role', 'light')
+    await mesh().join('site', 'one', '--role', 'light', '--allow', 'all')
     await says('one', 'witness ls', /site/)
     await says('site', 'memory snapshot', /pin: +pinned/)
     const [ofSite, first] = [await snapshot('site', 'sensor'), await snapshot('one', 'first')]

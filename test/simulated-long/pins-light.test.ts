@@ -14,7 +14,7 @@ describe('the pins of a light node', () => {
     this.timeout(600_000)
     cell = await RealCell.of(3, { apart: true })
     const nodes = new PinNodes(cell.stage)
-    await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '-q'])).trim())
+    await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim())
     await cell.stage.run('light')
     const cid = await nodes.add('a', randomBytes(1000), { pin: true, wait: true })
     // The test cannot know which node is asked first, so each is frozen in turn. A frozen node keeps its connections.

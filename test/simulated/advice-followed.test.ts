@@ -69,7 +69,7 @@ describe('the action that doctor prints ends its finding', function () {
   describe('about a network', () => {
     it('when nearly all connections are in use', async () => {
       await runWith({ 'network.max_connections': '1' })
-      await mesh.join('lamp', desk, '--role', 'light')
+      await mesh.join('lamp', desk, '--role', 'light', '--allow', 'all')
       await follow('connections')
     })
 

@@ -9,7 +9,7 @@ describe('commands that another node answers', function () {
   before(async () => {
     mesh = await Household.open()
     await mesh.found('desk')
-    await mesh.join('laptop', 'desk', '--role', 'light')
+    await mesh.join('laptop', 'desk', '--role', 'light', '--allow', 'all')
     await mesh.join('sensor', 'desk', '--role', 'light', '--allow', 'signal.write')
     await mesh.join('hub', 'desk', '--role', 'relay')
     cid = (await mesh.stage.did('desk', ['add', '-Q', '-'], { input: 'text' })).trim()

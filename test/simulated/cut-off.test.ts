@@ -25,7 +25,7 @@ describe('a node that is cut off', () => {
 
   it('refuses a name without --stale, and so does a light node that asks it', async () => {
     cell = await RealCell.of(3, { apart: true })
-    await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '-q'])).trim())
+    await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim())
     await cell.stage.run('light')
     const cid = await publish('old')
     for (const node of ['c', 'light']) await reads(node, 'old')

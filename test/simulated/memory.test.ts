@@ -35,19 +35,22 @@ describe('memory', function () {
 
   it('of nodes that are gone is found by name from a light node', async () => {
     await mesh().found('one')
-    await mesh().join('old', 'one', '--role', 'light')
+    await mesh().join('old', 'one', '--role', 'light', '--allow', 'all')
     const taken = await snapshot('old', 'meter')
     await says('one', 'witness ls', /^old .*whole/m)
     await says('one', 'journal ls --peer old --json', /meter/)
     await mesh().end('old')
     await did('one', 'member rm old')
-    await mesh().join('site', 'one', '--role', 'light')
+    await mesh().join('site', 'one', '--role', 'light', '--allow', 'all')
     await recalls('site', taken, 'old')
     assert.match((await ran('site', `memory ${taken.time} --peer nobody`)).stderr, /E_MEMBER_UNKNOWN/)
     assert.match((await ran('site', `memory ${taken.cid.slice(0, 40)}`)).stderr, /E_CID_INVALID/)
     state.calendarMs += 3_600_000
     await says('one', 'memory 1s --peer old', /memory \S+ --peer old` shows its last state/)
-    await did('next', `join ${(await did('one', 'invite --role light -q')).trim()} --name old --profile test`)
+    await did(
+      'next',
+      `join ${(await did('one', 'invite --role light --allow all -q')).trim()} --name old --profile test`,
+    )
     await mesh().run('next')
     await recalls('next', taken)
     await recalls('site', taken, 'old')
@@ -92,7 +95,7 @@ describe('memory', function () {
     await keep('--with beta --key-file ./first')
     const { roots, recoveryKeys } = await keep('--for 365d --key-file ./second')
     assert.equal(recoveryKeys, 2)
-    await mesh().join('site', 'beta', '--role', 'light')
+    await mesh().join('site', 'beta', '--role', 'light', '--allow', 'all')
     for (const key of ['./first', './second']) {
       for (const { cid } of roots)
         assert.equal((await json('site', `memory show ${cid} --key-file ${key}`)).verified, 'all')
@@ -111,7 +114,7 @@ describe('memory', function () {
     await mesh().admit('alpha', 'beta')
     await did('beta', 'host allow alpha --space 100MiB')
     const taken = await snapshot('alpha', 'meter')
-    await mesh().join('site', 'alpha', '--role', 'light')
+    await mesh().join('site', 'alpha', '--role', 'light', '--allow', 'all')
     const ofSite = await snapshot('site', 'hall')
     await says('alpha', 'witness ls', /^site .*whole/m)
     await says('alpha', 'journal ls --peer site --json', /hall/)

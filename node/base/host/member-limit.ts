@@ -15,6 +15,25 @@ export const EVERYBODY = 'everybody'
 export const NOBODY: Need = []
 /** A node owns its signals, so adding one and feeding it are the same to its peers. */
 export const SIGNAL_WRITERS = ['signal.write', 'signal.push']
+/** `pin.own` covers only the pins that the node has made itself. */
+export const PIN_WRITERS = ['pin.write', 'pin.own']
+
+/**
+ * What a light ticket allows by default: to add, pin and read content, to query peers and to report as a site.
+ * `folder.sync` gives nothing of a folder until an owner shares that folder with the node.
+ */
+export const LIGHT_RIGHTS = [
+  'content.add',
+  'content.read',
+  'pin.own',
+  'pin.read',
+  'name.read',
+  'folder.sync',
+  'signal.write',
+  'status.read',
+  'coherence.read',
+  'chain.read',
+]
 
 export interface LimitAction {
   /** Peers can check a prefix only if each request or message names what it is about. */
@@ -68,6 +87,18 @@ export function holds(limit: Limit, need: Need, resource?: Resource): boolean {
   return need.some((action) => covers(rights, action, resource))
 }
 
+/** Tells an everyday machine of the operator from one that was invited for a single task, such as a sensor or a guest. */
+export function hasDefaultRights(limit: Limit): boolean {
+  return LIGHT_RIGHTS.every((right) => holds(limit, right === 'pin.own' ? PIN_WRITERS : [right], ''))
+}
+
+/** Describes a limit for people, in the words of `kairos invite --allow`. */
+export function limitText(limit: readonly string[]): string {
+  if (!LIGHT_RIGHTS.every((right) => limit.includes(right))) return limit.join(' ')
+  const more = limit.filter((right) => !LIGHT_RIGHTS.includes(right))
+  return `the default rights${more.length === 0 ? '' : ` and ${more.join(' ')}`}`
+}
+
 /** @throws {CodedError} E_FORBIDDEN, naming the right that is missing */
 export function requireRight(limit: Limit, need: Need, resource?: Resource): void {
   if (!holds(limit, need, resource)) throw lacking(limit!, need[0], resource)
@@ -93,8 +124,8 @@ function lacking(limit: readonly string[], action: string | undefined, resource?
     })
   const name = (typeof resource === 'object' ? resource.prefix : (resource ?? '')).slice(0, 100)
   const right = name !== '' && holds(limit, [action]) ? `${action}:${name}` : action
-  return new CodedError('E_FORBIDDEN', `this node lacks the right ${right}; ${LIMITED_TO} ${limit.join(' ')}`, {
-    hint: `use another node, or join with a ticket from \`kairos invite --role light --allow ${action} …\``,
+  return new CodedError('E_FORBIDDEN', `this node lacks the right ${right}; ${LIMITED_TO} ${limitText(limit)}`, {
+    hint: `use another node, or join with a ticket from \`kairos invite --role light --allow ${hasDefaultRights(limit) ? `default ${action}` : `${action} …`}\``,
     details,
   })
 }

@@ -127,6 +127,7 @@ export const listCopies = definePeerRoute({
   ...LIMITS,
   maxBytes: 65_536,
   maxAnswerBytes: 2_097_152,
+  need: ['pin.read'],
   summary: 'Lists the copies of pins and folders at hosts, for a light node.',
   params: z.strictObject({ subjects: z.array(subject).max(256).readonly() }),
   answers: { document: z.array(copy).max(4096) },

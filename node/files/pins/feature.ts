@@ -1,5 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { both, NOBODY, served } from '../../base/host/member-limit.ts'
+import { both, NOBODY, PIN_WRITERS, served } from '../../base/host/member-limit.ts'
 import { QUERIES } from './queries.ts'
 
 /** What a cell keeps: the agreed pinset, and the copies that are observed. */
@@ -24,10 +24,10 @@ export const pins = defineFeature({
   beforeRemoval: async (...asked) => (await import('./copies/only-copies.ts')).requireOtherCopies(...asked),
   service: () => import('./handlers.ts'),
   limits: {
-    actions: { 'pin.read': {}, 'pin.write': {} },
+    actions: { 'pin.read': {}, 'pin.own': {}, 'pin.write': { allowedBy: PIN_WRITERS } },
     streams: {
-      '/kairos/pins/1.0.0': served(['pin.read', 'pin.write'], 'cell'),
-      '/kairos/copies/1.0.0': served(['content.read', 'folder.sync', 'pin.write', 'signal.keep']),
+      '/kairos/pins/1.0.0': served(['pin.read', ...PIN_WRITERS], 'cell'),
+      '/kairos/copies/1.0.0': served(['content.read', 'folder.sync', ...PIN_WRITERS, 'signal.keep']),
       '/kairos/audit/1.0.0': both(NOBODY, 'every node of the cell'),
     },
   },

@@ -182,7 +182,14 @@ function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): H
     libp2p,
     isLightClient: (peer) => isOfCell(membership, peer, ['light', 'full']),
     serve: async (op, args, signal, peer) =>
-      (await import('./serve-light-clients.ts')).serveLightClient(pins, op, args, signal, membership.limitOf(peer)),
+      (await import('./serve-light-clients.ts')).serveLightClient(
+        pins,
+        op,
+        args,
+        signal,
+        membership.limitOf(peer),
+        `${peer}`,
+      ),
     judge: init.judge,
     log: init.log.forComponent('kairos:pins'),
   })

@@ -5,6 +5,7 @@ import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claims.ts'
 import type { Proposer } from './claims/claim-writer.ts'
+import { addLightClaim, copyLightClaim, endLightClaim, type LightCaller } from './claims/light-claims.ts'
 import { PinBatches } from './claims/pin-batches.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import type { Removals } from './claims/removals.ts'
@@ -64,7 +65,11 @@ export class AgreedPins {
     const request = pinRequestOf(asked, period.start, (member) => mesh.peerIdOf(member))
     const { follows, publishes = false, marksPublic, keepRecursive = false } = options
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
-    await addClaim({ ...this.#proposer(signal), mayWiden: publishes, markKey, keepRecursive }, cid, request, follows)
+    const proposer = { ...this.#proposer(signal), mayWiden: publishes, markKey, keepRecursive }
+    const light = lightClaimantOf(signal)
+    await (light === undefined
+      ? addClaim(proposer, cid, request, follows)
+      : addLightClaim(proposer, light, cid, request))
     await period.note(cid, request.expires)
     return this.#document(this.#known(cid))
   }
@@ -81,13 +86,19 @@ export class AgreedPins {
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const pin = await this.get(path, signal)
-    const remaining = await endClaims(this.#proposer(signal), pin.cid, which)
+    const [proposer, light] = [this.#proposer(signal), lightClaimantOf(signal)]
+    const remaining = await (light === undefined
+      ? endClaims(proposer, pin.cid, which)
+      : endLightClaim(proposer, light, pin.cid))
     return remaining.length === 0 ? pin : { ...pin, remaining: remaining.map(claimDocumentOf) }
   }
 
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
-    await moveClaim(this.#proposer(signal), before, after, options)
+    const [proposer, light] = [this.#proposer(signal), lightClaimantOf(signal)]
+    await (light === undefined
+      ? moveClaim(proposer, before, after, options)
+      : copyLightClaim(proposer, light, before, after))
     return this.#document(this.#known(after))
   }
 
@@ -191,6 +202,8 @@ export class AgreedPins {
     }
   }
 }
+
+const lightClaimantOf = (signal: AbortSignal): string | undefined => (callerOf(signal) as LightCaller).claimant
 
 interface FoundPins {
   found: AgreedPin[]

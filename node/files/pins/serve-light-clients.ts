@@ -3,10 +3,12 @@ import type { PinOp } from '../../../protocols/pins/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { callerWithin, requireRight, type Limit, type Need } from '../../base/host/member-limit.ts'
+import { callerWithin, holds, PIN_WRITERS, requireRight, type Limit, type Need } from '../../base/host/member-limit.ts'
 import { trackingChanges } from '../../base/http/call-changes.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
+import { byLightNode } from './claims/claims.ts'
+import type { LightCaller } from './claims/light-claims.ts'
 import { movePin } from './copies/until-held.ts'
 import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
 import { pinFilter, pinPage } from './routes.ts'
@@ -75,8 +77,13 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
 
 /** A node that may pin must be able to look up that pin, or it could never release its own copy. */
 function rightsFor(op: PinOp, [path]: readonly unknown[]): Need {
-  if ((op === 'get' || op === 'status') && typeof path === 'string' && isCid(path)) return ['pin.read', 'pin.write']
-  return [op === 'stale' || op in READS ? 'pin.read' : 'pin.write']
+  if ((op === 'get' || op === 'status') && typeof path === 'string' && isCid(path)) return ['pin.read', ...PIN_WRITERS]
+  return op === 'stale' || op in READS ? ['pin.read'] : PIN_WRITERS
+}
+
+function callerOf(limit: Limit, peerId: string): LightCaller {
+  if (limit === undefined) return MEMBER
+  return { ...callerWithin(limit, MEMBER.name), ...(!holds(limit, ['pin.write']) && { claimant: byLightNode(peerId) }) }
 }
 
 /** What a light client of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
@@ -86,9 +93,10 @@ export async function serveLightClient(
   args: readonly unknown[],
   signal: AbortSignal,
   limit?: Limit,
+  peerId = '',
 ) {
   requireRight(limit, rightsFor(op, args))
-  const caller = limit === undefined ? MEMBER : callerWithin(limit, MEMBER.name)
+  const caller = callerOf(limit, peerId)
   try {
     return await trackingChanges(() => SERVE[op](args, pins, withCaller(anySignal([signal]), caller)))
   } catch (error) {

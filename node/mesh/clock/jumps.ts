@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { requestOf, timeOf, timeReset } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { PeerStatus } from '../../../protocols/status/index.ts'
+import { hasDefaultRights } from '../../base/host/member-limit.ts'
 import { bad, diagnosed, good, type Finding } from '../../base/host/findings.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { Confirmations } from './confirmations.ts'
@@ -61,7 +62,7 @@ function whenConfirmed({ clock, network, membership, chain }: EarlyContext, conf
   const heard = (peerId: string, { time, heads }: PeerStatus): void => {
     const member = clock.isUnconfirmed ? membership.member(peerId) : undefined
     // Machines that lose power together boot with the same old date, so they must not confirm each other.
-    if (member === undefined || member.allow !== undefined || heads['clock'] === 'behind') return
+    if (member === undefined || !hasDefaultRights(member.allow) || heads['clock'] === 'behind') return
     if (heads['clock'] === undefined) clock.hear(time, member.cell === membership.self.cell)
     const operators = chain.state.operators.map(({ cell }) => cell)
     // A member that shows the time from which this clock went back must not count as agreeing.

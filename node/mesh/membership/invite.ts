@@ -5,6 +5,7 @@ import {
   brokenBy,
   MAX_ADDRESS_CHARS,
   MAX_TICKET_ADDRESSES,
+  optionalLimit,
   parseTicket,
   routesOf,
   type Admission,
@@ -36,10 +37,13 @@ import { countUsesLeft, ticketId } from './tickets/open-tickets.ts'
 type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState' | 'chain' | 'clock'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
-export async function invite(node: Inviter, { through, ...request }: InviteRequest): Promise<InviteDocument> {
+export async function invite(
+  node: Inviter,
+  { through, allow: words, ...request }: InviteRequest,
+): Promise<InviteDocument> {
   const { self } = node.membership
   const { role, cell = self.cell, rights = [] } = request
-  const limit = request.allow && { allow: parseLimit(role, request.allow) }
+  const limit = optionalLimit({ allow: parseLimit(role, words) })
   const isOwnFull = isFellow(self, { role, cell })
   if (request.sleeps) requireSleepers(node, isOwnFull)
   const { addresses, scope } =

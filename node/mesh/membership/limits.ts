@@ -1,13 +1,21 @@
 import { MAX_ALLOW_BYTES, type Member, type Role } from '../../../protocols/admission/index.ts'
 import { declaredLimits } from '../../base/host/catalog.ts'
-import { requireRight } from '../../base/host/member-limit.ts'
+import { LIGHT_RIGHTS, requireRight } from '../../base/host/member-limit.ts'
 import type { Authorizer } from '../../base/http/dispatcher.ts'
 import { invalid, parseRights, rightText } from '../../base/http/right-list.ts'
 import { ALL_RESOURCES, type OtherNeed, type Resource } from '../../base/http/rights.ts'
 
-/** Checks the rights of `kairos invite --allow`. @throws {CodedError} E_INVALID_INPUT */
-export function parseLimit(role: Role, texts: readonly string[]): string[] {
+/**
+ * Checks the words of `kairos invite --allow`.
+ *
+ * @returns undefined for a node without a limit
+ * @throws {CodedError} E_INVALID_INPUT
+ */
+export function parseLimit(role: Role, words: readonly string[] = [role === 'light' ? 'default' : 'all']) {
+  if (words.every((word) => word === 'all')) return undefined
+  if (words.includes('all')) throw invalid('--allow all lifts every limit', 'give it without other rights or a folder')
   if (role !== 'light') throw invalid(`only a light node can be limited, not a ${role} node`, 'add --role light')
+  const texts = words.flatMap((word) => (word === 'default' ? LIGHT_RIGHTS : word))
   const rights = parseRights(texts)
   for (const { action, prefix } of rights) {
     const known = declaredLimits('actions').get(action)

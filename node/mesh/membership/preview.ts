@@ -8,6 +8,7 @@ import {
   type Label,
   type Role,
 } from '../../../protocols/admission/index.ts'
+import { limitText } from '../../base/host/member-limit.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { readMembership } from './files.ts'
@@ -60,7 +61,7 @@ export function previewText(preview: Preview): string {
   const rows: [string, string][] = [
     ['from', named(inviter.name, inviter.peerId)],
     ['mesh', named(meshName, meshId)],
-    ['node', `${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`}`],
+    ['node', `${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${printable(limitText(allow))}`}`],
   ]
   if (folder !== null) rows.push(['folder', `${folder.name}, as ${folder.as}`])
   if (preview.sleeps) rows.push(['sleeps', 'it may be off at any time, and gets no vote unless it replaces a voter'])

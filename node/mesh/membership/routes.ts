@@ -12,7 +12,7 @@ const inviteRequest = z.strictObject({
     .array(z.string())
     .min(1)
     .exactOptional()
-    .describe('Limits a light node to these rights, as ACTION or ACTION:PREFIX'),
+    .describe('The rights of a light node: `default`, ACTION or ACTION:PREFIX; `all` alone lifts the limit'),
   sleeps: z
     .boolean()
     .exactOptional()

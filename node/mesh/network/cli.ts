@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
 import { removePeer, removalText } from '../cell/index.ts'
+import { LIGHT_RIGHTS, limitText } from '../../base/host/member-limit.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { formatAddress, formatSeen } from './peers/peer-text.ts'
@@ -89,7 +91,7 @@ const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'RE
 
 function peersText(peers: PeerRow[], width: number | undefined): string {
   const limits = peers.flatMap(({ name, allow }) =>
-    allow ? printable(`${name} is limited to ${allow.join(' ')}`) : [],
+    allow && !isDeepStrictEqual(allow, LIGHT_RIGHTS) ? printable(`${name} is limited to ${limitText(allow)}`) : [],
   )
   return [narrowTable(HEADER, peers.map(columns), width, NARROW), ...limits].join('\n')
 }

@@ -10,7 +10,7 @@ import {
 } from '../../../protocols/clocks/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import { holds, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
+import { hasDefaultRights, holds, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
 import type { ClockOffset } from '../../base/host/mesh-time.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ROLES } from '../../base/host/roles.ts'
@@ -59,11 +59,11 @@ export class ClockReporter {
     return hasTurned
   }
 
-  /** A limited member is not trusted to outvote the machines of the operator. */
+  /** A sensor or a guest is not trusted to outvote the machines of the operator. */
   #listOthers(): number[] {
     return this.#board.listPeers().flatMap((peerId) => {
       const member = this.#node.membership.member(peerId)
-      const isTrusted = member !== undefined && member.allow === undefined && ROLES[member.role].emissary
+      const isTrusted = member !== undefined && hasDefaultRights(member.allow) && ROLES[member.role].emissary
       return (isTrusted ? this.#board.standing(peerId)?.aheadMs : undefined) ?? []
     })
   }

@@ -164,7 +164,7 @@ export async function lightSiteWrites(stage: Stage): Promise<Figure> {
   const url = `mqtt://127.0.0.1:${port}`
   await stage.did('full', ['init', '--name', 'full', '--profile', 'test'])
   await stage.runApart('full')
-  const ticket = await stage.did('full', ['invite', '--role', 'light', '-q'])
+  const ticket = await stage.did('full', ['invite', '--role', 'light', '--allow', 'all', '-q'])
   await stage.did('light', ['join', ticket.trim(), '--name', 'light', '--profile', 'test'])
   await stage.runApart('light')
   await stage.did('light', ['signal', 'add', 'heat', '--mqtt', `${url}/heat`, '--level', '--keep', '30d'])

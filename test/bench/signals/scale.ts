@@ -55,7 +55,7 @@ export async function ingestAtScale(stage: Stage): Promise<Figure[]> {
 export async function silentSite(stage: Stage): Promise<Figure> {
   await stage.did('house', ['init', '--name', 'house', '--profile', 'test'])
   const house = await stage.runApart('house')
-  const ticket = await stage.did('house', ['invite', '--role', 'light', '-q'])
+  const ticket = await stage.did('house', ['invite', '--role', 'light', '--allow', 'all', '-q'])
   await stage.did('shed', ['join', ticket.trim(), '--name', 'shed', '--profile', 'test'])
   const shed = await stage.runApart('shed')
   for (const node of ['house', 'shed']) await (await addSignal(stage, node))(8)

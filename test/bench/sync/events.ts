@@ -68,7 +68,7 @@ export async function measureSites(): Promise<Figure[]> {
   async function start(full: string, light: string): Promise<void> {
     await stage.did(full, ['init', '--name', full, '--profile', 'test'])
     await stage.runApart(full)
-    const ticket = await stage.did(full, ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did(full, ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did(light, ['join', ticket.trim(), '--name', light, '--profile', 'test'])
     await stage.runApart(light)
     await sensors.start({ [full]: wanderingMains(origin, 0), [light]: wanderingMains(origin, 120) })

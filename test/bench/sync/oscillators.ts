@@ -48,7 +48,7 @@ export async function benchOscillators(): Promise<Figure[]> {
 }
 
 async function join(stage: Stage, name: string): Promise<void> {
-  const ticket = await stage.did('one', ['invite', '--role', 'light', '-q'])
+  const ticket = await stage.did('one', ['invite', '--role', 'light', '--allow', 'all', '-q'])
   await stage.did(name, ['join', ticket.trim(), '--name', name, '--profile', 'test'])
 }
 

@@ -113,8 +113,10 @@ export class Operators {
     for (const name of names) this.#ports.set(name, await freePort())
   }
 
-  /** Invites by a running full node. */
+  /** Invites by a running full node. The new node has no limit, unless the invitation gives one. */
   async join(name: string, through: string, role: string, ...invitation: string[]): Promise<void> {
+    if (role === 'light' && !invitation.some((flag) => /^--(allow|folder)$/.test(flag)))
+      invitation.push('--allow', 'all')
     const ticket = (await this.stage.did(through, ['invite', '--role', role, '-q', ...invitation])).trim()
     await this.stage.did(name, ['join', ticket, '--name', name, ...PROFILE])
     this.#ports.set(name, await freePort())

@@ -31,7 +31,7 @@ describe('the Helia of an embedded node', function () {
     stage = await Stage.open()
     await kairos('full', 'init', '--profile', 'test')
     full = await runHere(stage.path('full'))
-    const ticket = await kairos('full', 'invite', '--role', 'light', '-q')
+    const ticket = await kairos('full', 'invite', '--role', 'light', '--allow', 'all', '-q')
     await kairos('light', 'join', ticket, '--name', 'light', '--profile', 'test')
     light = await runHere(stage.path('light'))
     helia = await full.node.helia()

@@ -36,7 +36,7 @@ describe('a mesh with a node of each role', () => {
     for (const role of ROLES) {
       await stage.did(role, [
         'join',
-        await scene.did('invite', '--role', role, '-q'),
+        await scene.did('invite', '--role', role, '--allow', 'all', '-q'),
         '--name',
         role,
         '--profile',

@@ -187,7 +187,12 @@ describe('search on a node', () => {
 
   it('lets a light node search the texts that only its cell holds', async () => {
     const { stage } = cell
-    await stage.did('phone', ['join', await did('invite', '--role', 'light', '-q'), '--profile', 'test'])
+    await stage.did('phone', [
+      'join',
+      await did('invite', '--role', 'light', '--allow', 'all', '-q'),
+      '--profile',
+      'test',
+    ])
     await stage.run('phone')
     const names = async (query: string) =>
       (await stage.json('phone', ['search', query, '--wait', '--kind', 'file'])).hits.map(({ name }) => name)

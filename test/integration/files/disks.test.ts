@@ -116,7 +116,7 @@ describe('a node alone', function () {
   })
   after(() => stage.close())
   const enter = async (name: string) => {
-    const ticket = await stage.did('one', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('one', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did(name, ['join', ticket.trim(), '--name', name, ...PROFILE])
   }
 

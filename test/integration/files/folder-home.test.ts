@@ -27,7 +27,7 @@ describe('the home cell of a folder, with three full nodes and a light device', 
 
   before(async () => {
     cell = await RealCell.of(3)
-    const ticket = (await did('a', 'invite', '--role', 'light', '-q')).trim()
+    const ticket = (await did('a', 'invite', '--role', 'light', '--allow', 'all', '-q')).trim()
     await did('desk', 'join', ticket, '--name', 'desk', '--profile', 'test')
     await cell.stage.run('desk')
     await eventually('the device reaches the cell', async () => (await run('desk', 'pin', 'ls')).code === 0)

@@ -23,7 +23,7 @@ describe('a folder in everyday use on real nodes', function () {
   }
   const refusal = async (node: string, ...args: string[]) => (await stage.kairos(node, ['folder', ...args])).stderr
   const admit = async (name: string, role: string) => {
-    const ticket = (await stage.did('desk', ['invite', '--role', role, '-q'])).trim()
+    const ticket = (await stage.did('desk', ['invite', '--role', role, '--allow', 'all', '-q'])).trim()
     await stage.did(name, ['join', ticket, '--name', name, '--profile', 'test'])
   }
 

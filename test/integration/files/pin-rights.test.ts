@@ -20,7 +20,7 @@ describe('the pin of a model, on a full and a light node', function () {
     stage = await Stage.open()
     await did('full', 'init --name full --profile test')
     await stage.run('full')
-    await did('light', `join ${await did('full', 'invite --role light -q')} --name light --profile test`)
+    await did('light', `join ${await did('full', 'invite --role light --allow all -q')} --name light --profile test`)
     await stage.run('light')
     await writeFile(stage.path('tiny.gguf'), tinyLlama('tiny'))
     await writeFile(stage.path('other'), 'no model')

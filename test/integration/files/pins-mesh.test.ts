@@ -54,7 +54,7 @@ describe('pins across two cells of a mesh, and on its light, witness and relay',
     for (const name of OPERATORS) await stage.did(name, ['init', '--genesis', stage.path('genesis'), ...PROFILE])
     for (const name of OPERATORS) await start(name)
     const enter = async (role: string) => {
-      const ticket = (await stage.did('alpha', ['invite', '--role', role, '-q'])).trim()
+      const ticket = (await stage.did('alpha', ['invite', '--role', role, '--allow', 'all', '-q'])).trim()
       await stage.did(role, ['join', ticket, '--name', role, ...PROFILE])
       await start(role)
     }

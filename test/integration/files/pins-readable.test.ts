@@ -44,7 +44,7 @@ describe('a copy that is given up for one that has rotted', function () {
   })
 
   it('stays on the light node that asked for the pin', async () => {
-    await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '-q'])).trim())
+    await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim())
     await cell.run('light')
     const { first } = await pinned('light', ['a'])
     const isWhole = await rot(cell.stage.path('a'), first)

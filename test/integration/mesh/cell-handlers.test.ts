@@ -15,7 +15,7 @@ describe('the cell on the command line, with real nodes', () => {
   const membersOf = async (name: string, ...flags: string[]) =>
     (await stage.json<{ members: CellMemberRow[] }>(name, ['members', ...flags])).members
   const enter = async (name: string, role: string) => {
-    const ticket = (await stage.did('one', ['invite', '--role', role, '-q'])).trim()
+    const ticket = (await stage.did('one', ['invite', '--role', role, '--allow', 'all', '-q'])).trim()
     await stage.did(name, ['join', ticket, '--name', name, '--profile', 'test'])
     await start(name)
   }

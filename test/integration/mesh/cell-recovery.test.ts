@@ -19,7 +19,10 @@ describe('a cell that has lost its majority', () => {
     cid = added.trim()
     await did('b', 'name', 'set', 'site', cid)
     published = await cell.stage.json('b', ['name', 'publish', 'site'])
-    await cell.enter('lamp', await did('a', 'invite', '--role', 'light', '-q').then((ticket) => ticket.trim()))
+    await cell.enter(
+      'lamp',
+      await did('a', 'invite', '--role', 'light', '--allow', 'all', '-q').then((ticket) => ticket.trim()),
+    )
     await cell.run('lamp')
     await did('lamp', 'peers', 'connect', cell.address('b'))
     openTicket = await cell.ticket('a')

@@ -20,7 +20,7 @@ describe('the chain on the command line, with real nodes', () => {
 
   const start = async (name: string) => void running.set(name, await stage.run(name, ANY_PORT))
   const enter = async (name: string, role: string) => {
-    const ticket = (await stage.did('one', ['invite', '--role', role, '-q'])).trim()
+    const ticket = (await stage.did('one', ['invite', '--role', role, '--allow', 'all', '-q'])).trim()
     await stage.did(name, ['join', ticket, '--name', name, '--profile', 'test'])
     await start(name)
   }

@@ -20,7 +20,7 @@ describe('a node whose directory is cloned, and both run', () => {
 
   for (const role of ['light', 'witness', 'relay', 'full']) {
     it(`is named by its peer, by the original and by the copy: ${role}`, async () => {
-      const ticket = (await stage.did('one', ['invite', '--role', role, '-q'])).trim()
+      const ticket = (await stage.did('one', ['invite', '--role', role, '--allow', 'all', '-q'])).trim()
       await stage.did(role, ['join', ticket, '--name', role, ...PROFILE])
       if (role === 'full') {
         const voter = await stage.run(role)

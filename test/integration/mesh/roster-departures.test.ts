@@ -9,7 +9,7 @@ describe('a founder that has left its cell', function () {
   before(async () => {
     mesh = await Household.open()
     await mesh.found('old')
-    await mesh.join('sensor', 'old', '--role', 'light')
+    await mesh.join('sensor', 'old', '--role', 'light', '--allow', 'all')
     await mesh.join('new', 'old')
     await mesh.signers('new', ['old', 'new'])
     await mesh.connect('sensor', 'new')
@@ -37,7 +37,7 @@ describe('a founder that has left its cell', function () {
     await mesh.run('copy')
     for (const member of ['new', 'sensor'])
       await eventually(`${member} refuses it`, async () => (await mesh.dial('copy', member)).includes('E_MEMBER_LEFT'))
-    await mesh.join('guest', 'copy', '--role', 'light')
+    await mesh.join('guest', 'copy', '--role', 'light', '--allow', 'all')
     for (const member of ['new', 'sensor']) expect(await mesh.dial('guest', member)).to.include('E_MEMBER_LEFT')
     await Promise.all([mesh.end('copy'), mesh.end('guest')])
     await mesh.did('new', 'kv', 'set', 'later', '2')
@@ -58,7 +58,7 @@ describe('a founder that has left its cell', function () {
     await mesh.join('beta', 'new', '--cell', 'beta', '--rights', 'issue', 'found')
     await mesh.connect('beta', 'sensor')
     await mesh.admit('beta', 'new')
-    await mesh.join('beta-light', 'beta', '--role', 'light')
+    await mesh.join('beta-light', 'beta', '--role', 'light', '--allow', 'all')
     for (const member of ['new', 'sensor']) await mesh.connect('beta-light', member)
   })
 

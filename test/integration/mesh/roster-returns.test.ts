@@ -14,7 +14,7 @@ describe('a member that returns to its cell', function () {
   it('finds the cell after every machine that it knew was replaced', async () => {
     await mesh.found('a')
     await mesh.join('laptop', 'a', '--sleeps')
-    await mesh.join('sensor', 'a', '--role', 'light')
+    await mesh.join('sensor', 'a', '--role', 'light', '--allow', 'all')
     await mesh.succeeds('laptop', 'kv', 'set', 'key', 'before')
     await mesh.succeeds('sensor', 'kv', 'get', 'key')
     await Promise.all([mesh.end('laptop'), mesh.end('sensor')])
@@ -59,7 +59,7 @@ describe('a member that returns to its cell', function () {
     await mesh.succeeds('desk', 'member', 'label', 'early', 'domain=attic')
     await mesh.did('desk', 'backup', '-o', mesh.stage.path('backup'))
     await mesh.join('laptop', 'desk', '--sleeps')
-    await mesh.join('sensor', 'desk', '--role', 'light')
+    await mesh.join('sensor', 'desk', '--role', 'light', '--allow', 'all')
     await mesh.succeeds('laptop', 'kv', 'set', 'key', '1')
     await Promise.all(['desk', 'early', 'laptop'].map((name) => mesh.end(name)))
     await rm(mesh.stage.path('desk'), { recursive: true })

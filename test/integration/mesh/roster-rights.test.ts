@@ -10,7 +10,7 @@ describe('a cell that has removed its founder', function () {
     await mesh.found('old')
     await mesh.join('new', 'old')
     await mesh.join('laptop', 'old', '--sleeps')
-    await mesh.join('sensor', 'old', '--role', 'light')
+    await mesh.join('sensor', 'old', '--role', 'light', '--allow', 'all')
     await mesh.signers('new', ['old', 'new'])
     await mesh.succeeds('laptop', 'members')
     await mesh.connect('sensor', 'new')

@@ -7,7 +7,7 @@ import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 const PROFILE = ['--profile', 'test', '-q']
 const MEMBERS = {
   'web-1': ['--role', 'full'],
-  'web-2': ['--role', 'light'],
+  'web-2': ['--role', 'light', '--allow', 'all'],
   lamp: ['--role', 'light', '--allow', 'status.read'],
 }
 /** Nobody has these blocks. */

@@ -50,7 +50,7 @@ describe('a successor of the only node', function () {
   })
 
   it('takes the old name and the signals with their secrets', async () => {
-    await mesh.join('lamp', 'desk', '--role', 'light')
+    await mesh.join('lamp', 'desk', '--role', 'light', '--allow', 'all')
     await mesh.join('sensor', 'desk', '--role', 'light', '--allow', 'kv.read')
     await mesh.connect('sensor', 'lamp')
     await mesh.did('desk', 'folder', 'resume', 'notes')

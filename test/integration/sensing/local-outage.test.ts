@@ -28,7 +28,7 @@ describe('an outage at one of two sites, on whose line a little voltage remains'
     stage = await Stage.open()
     await stage.did('north', ['init', '--name', 'north', ...PROFILE])
     await stage.run('north', PATIENT)
-    const ticket = (await did('north', 'invite --role light -q')).trim()
+    const ticket = (await did('north', 'invite --role light --allow all -q')).trim()
     await stage.did('south', ['join', ticket, '--name', 'south', ...PROFILE])
     south = await stage.run('south', PATIENT)
     sensors = new PushedWaves(stage, 200)

@@ -25,7 +25,7 @@ describe('kept readings of a full and two light sites', function () {
       `/ip4/127.0.0.1/tcp/${await freePort()}`,
     ])
     full = await stage.run('full', QUICK_HAND_IN)
-    const limits = { light: [], limited: ['--allow', 'signal.write', '--allow', 'signal.keep:own'] }
+    const limits = { light: ['--allow', 'all'], limited: ['--allow', 'signal.write', '--allow', 'signal.keep:own'] }
     for (const [name, flags] of Object.entries(limits)) {
       const ticket = await stage.did('full', ['invite', '--role', 'light', '-q', ...flags])
       await stage.did(name, ['join', ticket.trim(), '--name', name, '--profile', 'test'])

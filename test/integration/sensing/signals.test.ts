@@ -16,7 +16,7 @@ describe('named signals on two nodes', function () {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
     await stage.run('one')
-    const ticket = await stage.did('one', ['invite', '--role', 'light', '-q'])
+    const ticket = await stage.did('one', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('two', ['join', ticket.trim(), '--name', 'two', '--profile', 'test'])
     two = await stage.run('two')
   })

@@ -35,7 +35,7 @@ describe('the events of a new mesh', function () {
     north = await stage.run('north', PATIENT)
     await stage.did('south', [
       'join',
-      (await did('north', 'invite --role light -q')).trim(),
+      (await did('north', 'invite --role light --allow all -q')).trim(),
       '--name',
       'south',
       ...PROFILE,

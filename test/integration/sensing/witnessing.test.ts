@@ -33,7 +33,7 @@ describe('a journal that is changed while its node is off', () => {
     await stage.did('one', ['init', '--name', 'one', ...PROFILE])
     running.one = await stage.run('one', ENV)
     for (const [name, role] of Object.entries({ eye: 'witness', liar: 'light', worn: 'relay' })) {
-      const ticket = (await stage.did('one', ['invite', '--role', role, '-q'])).trim()
+      const ticket = (await stage.did('one', ['invite', '--role', role, '--allow', 'all', '-q'])).trim()
       await stage.did(name, ['join', ticket, '--name', name, ...PROFILE])
       running[name] = await stage.run(name, ENV)
     }

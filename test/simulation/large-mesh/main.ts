@@ -57,7 +57,16 @@ async function found(): Promise<void> {
 async function join(role: 'full' | 'light', numbers: number[]): Promise<string[]> {
   if (numbers.length === 0) return []
   const joined = cells.map(async (cell, at) => {
-    const ticket = await stage.did(founders[at]!, ['invite', '--role', role, '--uses', `${numbers.length}`, '-q'])
+    const ticket = await stage.did(founders[at]!, [
+      'invite',
+      '--role',
+      role,
+      '--allow',
+      'all',
+      '--uses',
+      `${numbers.length}`,
+      '-q',
+    ])
     const names = numbers.map((number) => `${cell}-${role}${number}`)
     for (const name of names) await stage.did(name, ['join', ticket.trim(), '--name', name, ...PROFILE])
     return names

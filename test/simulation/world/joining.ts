@@ -10,7 +10,7 @@ export const NEW_VOTER = '{new} joins {node} as a voter'
 export const NEW_OPERATOR = '{new} joins {node} as a new operator'
 
 export function invitation(kind: Kind): string {
-  return { voter: 'invite', sleeper: 'invite --sleeps' }[kind] ?? `invite --role ${kind}`
+  return { voter: 'invite', sleeper: 'invite --sleeps' }[kind] ?? `invite --role ${kind} --allow all`
 }
 
 export function setUpFlags({ names, address }: Node): string {

@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import type { Push } from '../../../../protocols/blocks/index.ts'
 import { asError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { free } from '../format/index.ts'
 import type { HomeHead } from '../home/types.ts'
@@ -37,7 +38,7 @@ export class SendAhead {
   /** @returns undefined if a file of this size has to wait for its commit */
   senderFor(size: number, { peerId, freeBytes }: HomeHead, { signal, onSent }: Ahead): Send | undefined {
     const { self } = this.#node.membership
-    const mayPush = self.cell === this.#cell && self.allow === undefined && self.peerId !== peerId
+    const mayPush = self.cell === this.#cell && holds(self.allow, ['content.add']) && self.peerId !== peerId
     // The blocks of a failed push are held for minutes, and must leave room for other changes.
     if (!mayPush || size < SENT_AHEAD_FROM_BYTES || this.#uncommittedBytes + size > freeBytes / 2) return undefined
     this.#uncommittedBytes += size

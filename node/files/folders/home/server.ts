@@ -3,7 +3,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
-import { holds, requireRight, type Limit } from '../../../base/host/member-limit.ts'
+import { hasDefaultRights, holds, requireRight, type Limit } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { hosting } from '../../hosting/index.ts'
@@ -126,10 +126,10 @@ export class HomeServer {
   async #checkNew({ id, hosts }: RequestOf<'commit'>, peerId: string, signal: AbortSignal): Promise<void> {
     const { membership } = this.#node
     const member = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
-    if (member?.cell !== membership.self.cell || member.allow !== undefined)
+    if (member?.cell !== membership.self.cell || !hasDefaultRights(member.allow))
       throw new CodedError(
         'E_FOLDER_DENIED',
-        `only an unlimited member of cell ${membership.self.cell} can add a folder to it`,
+        `only a member of cell ${membership.self.cell} with at least the default rights can add a folder to it`,
       )
     if (folders.get(this.#cell.tree, id) !== undefined) throw this.#unknown(id)
     await this.#checkHosts(hosts, signal)

@@ -18,6 +18,7 @@ import {
   termsOf,
   withAtLeast,
   without,
+  withOwnersJoined,
   type ClaimedPin,
 } from './claims.ts'
 import type { ClaimChange } from './owners.ts'
@@ -43,7 +44,7 @@ export function followersOf(tree: Tree, cid: string): readonly (readonly [name: 
 /** Returns the claims on a pin. If none are stored, they are read from the pin and the names that follow it. */
 export function claimsOn(tree: Tree, pin: AgreedPin): Claim[] {
   const stored = storedClaims(tree, pin)
-  if (stored.length > 0) return stored
+  if (stored.length > 0) return withOwnersJoined(stored)
   const terms = termsOf({ mode: pin.mode, ...pin.asked, expires: pin.expires })
   const followers = followersOf(tree, pin.cid)
   const names = followers.map(([name]) => ({ ...terms, by: byName(name) }))
@@ -95,7 +96,11 @@ export class ClaimEdit {
   }
 
   get changes(): ClaimChange[] {
-    return Array.from(this.pins, ([cid, pin]) => [cid, this.before(cid), pin])
+    return Array.from(this.pins, ([cid, pin]) => [
+      cid,
+      this.before(cid),
+      pin && { ...pin, claims: withOwnersJoined(pin.claims) },
+    ])
   }
 
   put(cid: string, pin: ClaimedPin | undefined): void {

@@ -14,6 +14,7 @@ import type { PinRemoval } from '../schemas.ts'
 export const OWNER = 'owner'
 export const GLYPH = 'glyph'
 const JOB = 'job'
+const LIGHT = 'light:'
 /** The metadata by which `glyph ls` finds and shows a glyph. */
 const GLYPH_KEYS = ['type', 'version', 'symbol', 'harmony', 'breath']
 /** Every CID of version 1 with the codec dag-cbor begins so in base32. */
@@ -39,6 +40,22 @@ export type PinRequest = Omit<PinSpec, 'cid' | 'owner'>
 
 export function byName(name: string): string {
   return `name:${name}`
+}
+
+export function byLightNode(peerId: string): string {
+  return LIGHT + peerId
+}
+
+/**
+ * Only a light node's own requests tell its claim from the owner's. Everything else sees one claim of the owner, and a
+ * change that is planned on it hands the pin to the owner.
+ */
+export function withOwnersJoined(claims: readonly Claim[]): Claim[] {
+  if (!claims.some(({ by }) => by.startsWith(LIGHT))) return [...claims]
+  const { own = [], other = [] } = Object.groupBy(claims, ({ by }) =>
+    by === OWNER || by.startsWith(LIGHT) ? 'own' : 'other',
+  )
+  return [...other, { ...strongestTerms(own), by: OWNER }].sort((a, b) => (a.by < b.by ? -1 : 1))
 }
 
 export function claimantOf(by: string): { kind: string; id: string | undefined } {
@@ -97,8 +114,13 @@ export function withClaim(before: ClaimedPin | undefined, by: string, request: P
 }
 
 /** @throws {CodedError} E_PIN_EXISTS if the request would make a recursive claim direct */
-export function refuseWeakening(cid: string, before: ClaimedPin | undefined, request: PinRequest): void {
-  if (request.mode !== 'direct' || claimOf(before, claimantFor(cid, request))?.mode !== 'recursive') return
+export function refuseWeakening(
+  cid: string,
+  before: ClaimedPin | undefined,
+  request: PinRequest,
+  by = claimantFor(cid, request),
+): void {
+  if (request.mode !== 'direct' || claimOf(before, by)?.mode !== 'recursive') return
   throw new CodedError('E_PIN_EXISTS', `${cid} is already pinned with all that it links to`, {
     hint: 'remove that pin first',
   })

@@ -3,6 +3,7 @@ import { registerTickets } from './cli-tickets.ts'
 import { inviteMember, type InviteDocument } from '../routes.ts'
 import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
 import type { Right, Role } from '../../../../protocols/admission/types.ts'
+import { limitText } from '../../../base/host/member-limit.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
@@ -39,7 +40,7 @@ export const register: Register = (program, io) => {
     .option('--sleeps', 'the full node may be off at any time, like a laptop: it keeps copies, but gets no vote')
     .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
     .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
-    .option('--allow <rights...>', 'limit a light node to these rights, each as ACTION or ACTION:PREFIX')
+    .option('--allow <rights...>', 'the rights of a light node: default, ACTION or ACTION:PREFIX; all lifts the limit')
     .addOption(
       new Option('--folder <folder>', 'invite a light node that is limited to this folder').implies({ role: 'light' }),
     )
@@ -72,7 +73,8 @@ export const register: Register = (program, io) => {
     command,
     'kairos invite --sleeps',
     'kairos invite --role light',
-    'kairos invite --role light --allow signal.write kv.read:config/',
+    'kairos invite --role light --allow signal.write:hall',
+    'kairos invite --role light --allow default kv.read:config/',
     'kairos invite --folder photos --as reader',
     'kairos invite --folder photos --phone',
     'kairos invite --link',
@@ -86,7 +88,7 @@ export const register: Register = (program, io) => {
 async function announce(io: Io, document: InviteDocument, link: boolean): Promise<void> {
   const { ticket, id, role, cell, uses, allow, sleeps, expires } = document
   const nodes = `${counted(uses, `${role} node`)} to the cell ${cell}`
-  const terms = `${allow === undefined ? '' : `, limited to ${allow.join(' ')},`}${sleeps ? ', without a vote,' : ''}`
+  const terms = `${allow === undefined ? '' : `, limited to ${limitText(allow)},`}${sleeps ? ', without a vote,' : ''}`
   io.note(printable(`The ticket ${id} admits ${nodes}${terms} until ${expires.slice(0, 19)}Z:`))
   await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
   // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.

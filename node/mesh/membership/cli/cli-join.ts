@@ -1,3 +1,4 @@
+import { limitText } from '../../../base/host/member-limit.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { choosesAddresses, profileOption, profileSettings, type ProfileFlags } from '../profiles.ts'
@@ -63,7 +64,7 @@ async function join(io: Io, pasted: string, flags: JoinFlags): Promise<void> {
   await io.document(document, () =>
     list([
       ['mesh', `${meshName} ${meshId}`],
-      ['node', `${name}, ${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${allow.join(' ')}`}`],
+      ['node', `${name}, ${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${limitText(allow)}`}`],
       ['peer', peerId],
     ]),
   )

@@ -14,9 +14,9 @@ const HIDDEN = storedAs('first steps hidden')
 /** A mesh with more nodes than this is no longer new. */
 const MAX_NODES = 5
 
-/** Witnesses and relays have no folders and no signals, and a limited node may do little else than what it was invited for. */
+/** Witnesses and relays have no folders and no signals, and a sensor or a guest may do little else than what it was invited for. */
 export function isNewcomer({ role, allow }: StatusDocument, nodes: number): boolean {
-  const canBegin = role === 'full' || (role === 'light' && allow === undefined)
+  const canBegin = role === 'full' || (role === 'light' && (allow?.includes('pin.own') ?? true))
   return canBegin && nodes <= MAX_NODES && localStorage.getItem(HIDDEN) === null
 }
 
