@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import {
   checkpointText,
   formatNote,
+  isConsistent,
   parseCheckpoint,
   signatureLine,
   signText,
@@ -89,6 +90,8 @@ interface Followed {
   /** The newest consistent checkpoint and a conflicting one. Together they prove that the journal was rewritten. */
   checkpoint: string
   conflict: string | undefined
+  /** The newest checkpoint of a node of another cell, which gives proofs instead of entries. The copy then ends earlier. */
+  proved?: string | undefined
   contradictedAt?: number | undefined
   checkedAt: number
   notedAt: number
@@ -96,7 +99,12 @@ interface Followed {
   isStored?: boolean | undefined
 }
 
-/** Follows the journals of others, keeps a copy of each, and as a witness signs what it has checked. */
+/** Returns the newest head that this node has checked. */
+function checkedHead({ proved, store }: Followed): { size: number; root: Uint8Array } {
+  return proved === undefined ? { size: store.size, root: store.root() } : parseCheckpoint(proved)!
+}
+
+/** Follows the journals of others, keeps a copy of those of its cell, and as a witness signs what it has checked. */
 export class JournalCopies {
   readonly #init: CopiesInit
   readonly #followed = new Map<string, Followed>()
@@ -147,14 +155,15 @@ export class JournalCopies {
   list(): StoredJournal[] {
     const newest = new Map(Array.from(this.#followed.values(), (one) => [one.peerId, one]))
     const live = new Set(this.#init.network.libp2p.getPeers().map((peer) => newest.get(peer.toString())))
-    return Array.from(this.#followed, ([origin, one]) => {
+    const copied = [...this.#followed].filter(([, { proved, store }]) => proved === undefined || store.size > 0)
+    return copied.map(([origin, one]) => {
       const { store, cell } = one
       return {
         origin,
         store,
         cell,
         name: this.#nameOf(one),
-        isLive: live.has(one),
+        isLive: live.has(one) && one.proved === undefined,
         checkpoint: async () => one.checkpoint,
       }
     })
@@ -183,8 +192,8 @@ export class JournalCopies {
       origin,
       peerId: followed.peerId,
       name: this.#nameOf(followed),
-      size: followed.store.size,
-      root: Buffer.from(followed.store.root()).toString('base64'),
+      size: checkedHead(followed).size,
+      root: Buffer.from(checkedHead(followed).root).toString('base64'),
       checked: new Date(followed.checkedAt).toISOString(),
       state: stateOf(at, followed),
       conflict: followed.conflict ?? null,
@@ -198,6 +207,7 @@ export class JournalCopies {
   /** Returns the copy of a node's current journal. */
   copyOf(peerId: string): Source | undefined {
     const followed = [...this.#followed.values()].findLast((one) => one.peerId === peerId && one.checkpoint !== '')
+    if (followed?.proved !== undefined) return undefined
     return followed && { store: followed.store, checkpoint: async () => followed.checkpoint }
   }
 
@@ -276,11 +286,25 @@ export class JournalCopies {
 
   async #check(peer: PeerId): Promise<void> {
     const known = [...this.#followed.values()].findLast((one) => one.peerId === peer.toString())
-    const from = known?.store.size ?? 0
-    const { head: newest, entries } = await this.#headOf(peer, { from })
+    const { size: from = 0, root } = known === undefined ? {} : checkedHead(known)
+    const { head: newest, entries, proof } = await this.#headOf(peer, { from, ...(root && { root }) })
     const followed = await this.#follow(peer, newest.origin)
     // The peer has missed the news, or was restored from the same copy again.
     if (followed.conflict !== undefined) return this.#tellKnown(peer, followed)
+    if (proof !== undefined) {
+      const before = checkedHead(followed)
+      // The node has begun another journal, or has gone back to an earlier one. The proof is then of no use.
+      const { head, proof: own = [] } =
+        followed === known
+          ? { head: newest, proof }
+          : await this.#headOf(peer, { from: before.size, root: before.root })
+      if (head.origin !== newest.origin) return
+      return isConsistent(before, head, own)
+        ? this.#take(peer, followed, head, 'proved')
+        : this.#contradict(peer, followed, head)
+    }
+    // Entries are checked against the copy, which would let the node take back what it has proved since.
+    if (followed.proved !== undefined) throw new CodedError('E_JOURNAL_LIE', 'the head came without its proof')
     const { store } = followed
     for (let step = 1; ; step++) {
       const next = (Math.floor(store.size / TILE_WIDTH) + MAX_BUNDLES) * TILE_WIDTH
@@ -300,8 +324,8 @@ export class JournalCopies {
   /** @throws {CodedError} E_JOURNAL_LIE if the checkpoint is not the peer's own, or the peer did not sign it */
   async #headOf(
     peer: PeerId,
-    wanted: { size: number } | { from: number },
-  ): Promise<{ head: Checkpoint; entries: readonly Uint8Array[] }> {
+    wanted: { size: number } | { from: number; root?: Uint8Array },
+  ): Promise<{ head: Checkpoint; entries: readonly Uint8Array[]; proof: Uint8Array[] | undefined }> {
     const { meshId } = this.#init
     const answer = await this.#call(peer, readHead, wanted)
     const checkpoint = parseCheckpoint(answer.checkpoint)
@@ -315,7 +339,7 @@ export class JournalCopies {
       ('size' in wanted && wanted.size !== checkpoint.size)
     )
       throw new CodedError('E_JOURNAL_LIE', 'the head is not one that the peer has signed')
-    return { head: checkpoint, entries: answer.entries ?? [] }
+    return { head: checkpoint, entries: answer.entries ?? [], proof: answer.proof }
   }
 
   /**
@@ -350,17 +374,22 @@ export class JournalCopies {
     return true
   }
 
-  async #take(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
+  async #take(
+    peer: PeerId,
+    followed: Followed,
+    head: Checkpoint,
+    as: 'checkpoint' | 'proved' = 'checkpoint',
+  ): Promise<void> {
     const { isWitness, say } = this.#init
     const { size, root } = head
     if (followed.checkpoint === '') await this.#noteConfession(followed)
-    const before = [followed.checkpoint, followed.cell, followed.name].join()
-    followed.checkpoint = formatNote(head.note)
+    const before = [followed[as], followed.cell, followed.name].join()
+    followed[as] = formatNote(head.note)
     followed.checkedAt = (this.#init.now ?? machineTime)()
     followed.cell ??= this.#init.membership?.member(peer)?.cell
     followed.name = this.#nameOf(followed)
     // The time of a check alone is not worth a write before the node stops.
-    followed.isStored &&= before === [followed.checkpoint, followed.cell, followed.name].join()
+    followed.isStored &&= before === [followed[as], followed.cell, followed.name].join()
     if (!followed.isStored) await this.#keep(head.origin, followed)
     followed.isStored = true
     this.#init.onChecked?.(peer, head.origin)
@@ -396,11 +425,13 @@ export class JournalCopies {
     await this.#keep(head.origin, followed)
     const name = nameOf(followed.peerId)
     log.error('a journal was rewritten: two heads that its node signed do not fit', { name, peer: peer.toString() })
-    say({ kind: 'event', type: 'journal.conflict', data: { peer: followed.peerId, name, size: followed.store.size } })
+    const { size } = checkedHead(followed)
+    say({ kind: 'event', type: 'journal.conflict', data: { peer: followed.peerId, name, size } })
     await this.#tellKnown(peer, followed)
   }
 
-  async #tellKnown(peer: PeerId, { checkpoint }: Followed): Promise<void> {
+  async #tellKnown(peer: PeerId, followed: Followed): Promise<void> {
+    const checkpoint = followed.proved ?? followed.checkpoint
     if (checkpoint !== '') await this.#call(peer, showKnownHead, { checkpoint })
   }
 
@@ -421,10 +452,10 @@ export class JournalCopies {
   }
 
   async #keep(origin: string, followed: Followed): Promise<void> {
-    const { peerId, name, cell, checkpoint, conflict, contradictedAt, checkedAt } = followed
-    const kept: Kept = { peerId, name, cell, checkpoint, conflict, contradictedAt, checkedAt }
+    const { peerId, name, cell, checkpoint, proved, conflict, contradictedAt, checkedAt } = followed
+    const kept: Kept = { peerId, name, cell, checkpoint, proved, conflict, contradictedAt, checkedAt }
     await this.#heads.put(origin, Buffer.from(JSON.stringify(kept)))
   }
 }
 
-type Kept = Pick<Followed, 'peerId' | 'name' | 'cell' | 'checkpoint' | 'conflict' | 'contradictedAt' | 'checkedAt'>
+type Kept = Omit<Followed, 'store' | 'notedAt' | 'isStored'>

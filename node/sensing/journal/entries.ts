@@ -16,6 +16,9 @@ const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is n
 /** `t` is in Unix milliseconds and never decreases within a journal. */
 const common = { v: z.literal(1), t: z.int().min(0) }
 
+/** Random bytes. Witnesses of other cells see hashes of the tree, and could otherwise confirm a guess of the entry. */
+const salt = bytes.exactOptional()
+
 /** This node's coherence and the mesh's, as it saw them; null while no signal came. */
 export const phaseEntry = z.strictObject({
   ...common,
@@ -47,11 +50,12 @@ function isJson(value: unknown): boolean {
 }
 
 /** An event of `/api/v1/events`. Events that occur every second are left out. */
-const event = z.strictObject({ ...common, kind: z.literal('event'), type: z.string().max(64), data: json })
+const event = z.strictObject({ ...common, salt, kind: z.literal('event'), type: z.string().max(64), data: json })
 
 /** An API call that was meant to change something. */
 const call = z.strictObject({
   ...common,
+  salt,
   kind: z.literal('call'),
   path: z.string().max(128),
   /** The object of the call: a CID, a name or a peer. */
@@ -86,7 +90,10 @@ const ofLater = defineCodec('journal entry', MAX_ENTRY_BYTES, z.looseObject({ t:
  */
 export function readEntry(bytes: Uint8Array): Entry {
   try {
-    return entryCodec.decode(bytes)
+    const read = entryCodec.decode(bytes)
+    if (!('salt' in read)) return read
+    const { salt: _salt, ...told } = read
+    return told
   } catch {
     return { v: 1, kind: 'event', data: null, ...timeAndType(bytes) }
   }

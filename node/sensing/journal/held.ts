@@ -70,16 +70,17 @@ export class HeldJournals {
     return followed
   }
 
-  /** Witnesses keep copies of all journals. Full nodes keep copies of their cell's journals. */
+  /** Full nodes and witnesses keep copies of their cell's journals. */
   #refuse(peerId: string, name: string): never {
     const { self } = this.#members
     const members = this.#members.members()
     const cell = members.find((one) => one.peerId === peerId)?.cell
     const holders = members.filter(
-      (one) => one.peerId !== self.peerId && (one.role === 'witness' || (one.role === 'full' && one.cell === cell)),
+      (one) => one.peerId !== self.peerId && one.cell === cell && (one.role === 'witness' || one.role === 'full'),
     )
-    const names = holders.map((one) => one.name || one.peerId).join(' or ') || 'a witness of the mesh'
-    throw new CodedError('E_JOURNAL_NO_COPY', `this node has no copy of the journal of ${name}`, {
+    const names = holders.map((one) => one.name || one.peerId).join(' or ') || 'a full node or a witness of its cell'
+    const why = cell === undefined || cell === self.cell ? '' : `, which stays in the cell ${cell}`
+    throw new CodedError('E_JOURNAL_NO_COPY', `this node has no copy of the journal of ${name}${why}`, {
       hint: `ask ${names}: with --path DIR, or with --api URL and --token`,
     })
   }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import {
   checkpointText,
@@ -88,7 +89,8 @@ export class Journal {
     if (this.#waiting.length >= MAX_WAITING) return void (this.#lost += 1)
     const last = this.#waiting.at(-1)?.summary.to ?? this.store.lastTime
     const t = Math.max(last, Math.round(this.#init.now()))
-    this.#waiting.push(ready(bounded({ ...said, v: 1, t } as Entry)))
+    const isPrivate = said.kind === 'call' || said.kind === 'event'
+    this.#waiting.push(ready(bounded({ ...said, v: 1, t, ...(isPrivate && { salt: randomBytes(16) }) } as Entry)))
     this.#said += 1
     if (!isPeriodic && this.#urgent <= this.#written) this.#pause.end()
     if (!isPeriodic) this.#urgent = this.#said

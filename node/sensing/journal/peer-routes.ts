@@ -32,15 +32,21 @@ export const readHead = definePeerRoute({
   ...ofFollowers,
   name: 'journal/head',
   summary:
-    'Returns the signed head, or that of an earlier size. The cell and witnesses also get the entries after `from`.',
-  params: z.strictObject({ size: size.optional(), from: size.optional() }),
-  answers: { document: z.strictObject({ checkpoint, entries: entries.optional() }) },
+    'Returns the signed head. The cell also gets the entries after `from`, and witnesses of other cells a proof that the head extends `root`.',
+  params: z.strictObject({ size: size.optional(), from: size.optional(), root: bytes(32).optional() }),
+  answers: {
+    document: z.strictObject({
+      checkpoint,
+      entries: entries.optional(),
+      proof: z.array(bytes(32)).max(128).optional(),
+    }),
+  },
 })
 
 export const readEntries = definePeerRoute({
   ...ofFollowers,
   name: 'journal/entries',
-  summary: 'Returns entries, or the hashes of pruned ones, to the members of the cell and to witnesses.',
+  summary: 'Returns entries, or the hashes of pruned ones, to the cell, except for its relays.',
   params: z.strictObject({ from: size, count: z.int().min(1).max(MAX_ENTRIES) }),
   answers: { document: z.strictObject({ entries, hashes: z.array(bytes(32)).max(MAX_ENTRIES).optional() }) },
 })
@@ -67,7 +73,8 @@ export const listStretches = definePeerRoute({
   ...ofJournals,
   name: 'journal/stretches',
   maxAnswerBytes: 16_777_216,
-  summary: 'Lists the stretches that the caller may read: its own, and for the cell and witnesses also others.',
+  summary:
+    'Lists the stretches that the caller may read: its own, and for the cell, except for its relays, also others.',
   params: z.strictObject({
     about: z.strictObject({ peerId: z.string().max(128), name: name.optional(), times }).nullable(),
   }),

@@ -84,7 +84,7 @@ export class RemoteJournal implements ReadableJournal {
   // oxlint-disable-next-line require-yield
   async *summaries(): ReturnType<JournalStore['summaries']> {
     throw new CodedError('E_JOURNAL_LONG', 'this node has no copy of that journal, and so much of it is not fetched', {
-      hint: 'ask for a shorter time, or ask a node that has a copy: a full node of its cell, or a witness',
+      hint: 'ask for a shorter time, or ask a node that has a copy: a full node or a witness of its cell',
     })
   }
 

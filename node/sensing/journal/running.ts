@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
 import { checkpointText, formatNote, formatVerifierKey } from '../../../consensus/tlog/index.ts'
-import type { Member, Role } from '../../../protocols/admission/index.ts'
+import type { Role } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -26,7 +26,7 @@ import { prove } from './reader.ts'
 import { openRemote, type RemoteJournal } from './remote.ts'
 import type { JournalHead, MemoryDocument, WitnessRow } from './schemas.ts'
 import { listen, phaseOf } from './sources.ts'
-import { headAnswer } from './head-answer.ts'
+import { headAnswer, provedHead, readsEntries, refuseStranger } from './head-answer.ts'
 import { DEFAULT_MAX_BYTES, trimJournals } from './size-limit.ts'
 import { JournalStore, readOrHashes } from './store.ts'
 import type { Source } from './tiles.ts'
@@ -427,15 +427,16 @@ export class RunningJournal {
   }
 
   servePeers(): Handler[] {
-    const { cell } = this.#node.membership.self
-    const mayRead = (peer: Member): boolean => peer.role === 'witness' || peer.cell === cell
+    const { self } = this.#node.membership
     return [
-      servePeer(readHead, ({ params: { size, from } }, peer) =>
-        headAnswer(this.#journal, size, mayRead(peer) ? from : undefined),
-      ),
+      servePeer(readHead, ({ params }, peer) => {
+        if (readsEntries(self, peer)) return headAnswer(this.#journal, params.size, params.from)
+        if (peer.role !== 'witness' || params.size !== undefined) throw refuseStranger()
+        return provedHead(this.#journal, params)
+      }),
       servePeer(readEntries, ({ params: { from, count } }, peer) => {
-        if (mayRead(peer)) return readOrHashes(this.#journal.store, from, count)
-        throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses and members of the cell read the journal')
+        if (readsEntries(self, peer)) return readOrHashes(this.#journal.store, from, count)
+        throw refuseStranger()
       }),
       // The checkpoint carries this node's own signature, so any peer may deliver it.
       servePeer(showKnownHead, ({ params }) => this.#compare(params.checkpoint).then(() => null)),

@@ -1,6 +1,6 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import type { Entry } from '../../../node/sensing/journal/entries.ts'
-import { headAnswer } from '../../../node/sensing/journal/head-answer.ts'
+import { headAnswer, provedHead } from '../../../node/sensing/journal/head-answer.ts'
 import { Journal } from '../../../node/sensing/journal/journal.ts'
 import { originOf } from '../../../node/sensing/journal/origin.ts'
 import { JournalStore, readOrHashes, ready } from '../../../node/sensing/journal/store.ts'
@@ -30,9 +30,13 @@ export async function showJournal(
   libp2p: TestLibp2p,
   journal: () => Journal,
   told: (request: object) => void,
+  isOfCell = true,
 ): Promise<void> {
   await answerRoutes(libp2p, [
-    [routes.readHead, ({ size, from }) => headAnswer(journal(), size, from)],
+    [
+      routes.readHead,
+      (asked) => (isOfCell ? headAnswer(journal(), asked.size, asked.from) : provedHead(journal(), asked)),
+    ],
     [routes.readEntries, ({ from, count }) => readOrHashes(journal().store, from, count)],
     [routes.addCosignature, (params) => (told({ type: 'cosigned', ...params }), null)],
     [routes.showKnownHead, (params) => (told({ type: 'known', ...params }), null)],

@@ -10,6 +10,7 @@ import { servePeer } from '../../../base/http/peer-route.ts'
 import type { DocumentOf, ParamsOf } from '../../../base/http/route.ts'
 import type { Handler } from '../../../base/http/serve.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
+import { readsEntries } from '../head-answer.ts'
 import { listStretches, readStretch, takeJournals } from '../peer-routes.ts'
 import { isOfCell } from '../../../mesh/membership/index.ts'
 import { createPart, findWriter, overlaps, type Part } from './parts.ts'
@@ -119,10 +120,10 @@ export class Exchange {
     return lists.flatMap((parts = [], at) => parts.filter((part) => isMeant(part, asked[at]!)).slice(-mostOfPeer))
   }
 
-  /** Whether this is a light node that has neither a full node of its cell nor a witness to ask. */
+  /** Whether this is a light node that has neither a full node nor a witness of its cell to ask. */
   get isAlone(): boolean {
     const { network, membership } = this.#node
-    const keepsCopies = (peer: PeerId): boolean => this.#isFellow(peer) || membership.member(peer)?.role === 'witness'
+    const keepsCopies = (peer: PeerId): boolean => isOfCell(membership, peer, ['full', 'witness'])
     return membership.self.role === 'light' && !network.libp2p.getPeers().some(keepsCopies)
   }
 
@@ -164,16 +165,13 @@ export class Exchange {
     })
   }
 
-  /** Everybody may read their own journals. Those of this node and its cell are for the cell and for witnesses. */
+  /** Everybody may read their own journals. Those of this node and its cell stay in the cell. */
   async *#offer(peer: PeerId, about: About, signal: AbortSignal): AsyncGenerator<Part> {
     const { membership } = this.#node
-    const { meshId, self } = membership
-    const isInside = isOfCell(membership, peer, ['full', 'light', 'witness', 'relay'])
-    const isWitness = membership.member(peer)?.role === 'witness'
+    const { self } = membership
+    const isInside = readsEntries(self, membership.member(peer))
     const mayRead = (part: Part): boolean =>
-      findWriter(part) === `${peer}` ||
-      ((isInside || (isWitness && part.origin.includes(meshId))) &&
-        (self.role === 'full' || findWriter(part) === self.peerId))
+      findWriter(part) === `${peer}` || (isInside && (self.role === 'full' || findWriter(part) === self.peerId))
     const isAll = about === null && self.role === 'full' && isInside
     const wanted = about
       ? [about]

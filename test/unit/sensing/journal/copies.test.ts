@@ -5,6 +5,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import type { UntimedEntry } from '../../../../node/sensing/journal/entries.ts'
+import { provedHead } from '../../../../node/sensing/journal/head-answer.ts'
 import type { Journal } from '../../../../node/sensing/journal/journal.ts'
 import { originOf } from '../../../../node/sensing/journal/origin.ts'
 import { entriesFrom as entriesFromIndex } from '../../../../node/sensing/journal/reader.ts'
@@ -174,6 +175,36 @@ describe('a witness of journals', () => {
       revoked.add(visitor.peerId.toString())
     }
     expect([...revoked].map((peerId) => watching.copyOf(peerId)?.store.size)).to.deep.equal([undefined, 20, 20, 20])
+  })
+
+  for (const [what, entries, isRewritten] of TAMPERED.slice(0, -1))
+    it(`${isRewritten ? 'finds' : 'takes'} ${what} in another cell, from proofs alone and after a restart`, async () => {
+      const privateKey = await generateKeyPair('Ed25519')
+      const other = await startLibp2p({ privateKey })
+      const peerId = other.peerId.toString()
+      let journal = await journalOf(peerId, privateKey, HONEST)
+      await showJournal(
+        other,
+        () => journal,
+        () => undefined,
+        false,
+      )
+      await connect(witness, other)
+      await watching.visit(other.peerId)
+      await watching.stop()
+      watching = new JournalCopies(init)
+      await watching.start()
+      journal = await journalOf(peerId, privateKey, entries())
+      await watching.visit(other.peerId)
+      await other.stop()
+      const row = watching.rows().find((one) => one.peerId === peerId)
+      expect(row).to.include(isRewritten ? { state: 'rewritten', size: 400 } : { state: 'whole', size: 420 })
+      expect(watching.copyOf(peerId)).to.equal(undefined)
+      expect(watching.list().map(({ origin }) => origin)).to.deep.equal([shown.origin])
+    })
+
+  it('gets no proof from a size whose root it does not know', async () => {
+    expect((await provedHead(shown, { from: 7, root: new Uint8Array(32) })).proof).to.deep.equal([])
   })
 
   it('takes no head of another signer', async () => {
