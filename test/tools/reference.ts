@@ -130,6 +130,16 @@ async function peersPage(): Promise<string> {
         `${humanSize(limitsOf(route).maxBytes)}, ${limitsOf(route).atOnce}`,
       ]),
     ),
+    '## Topics of queries',
+    'An open topic tells other cells only what the mesh needs, or what is shared with them.',
+    table(
+      ['topic', 'who may ask', 'limited members that may ask'],
+      sortedBy(Object.entries(declaredTable('queries')), ([topic]) => topic).map(([topic, { openTo, need = [] }]) => [
+        code(topic),
+        openTo === undefined ? 'cell' : openTo.includes('relay') ? 'mesh' : `${openTo.join(', ')} of any cell`,
+        needs(need),
+      ]),
+    ),
     '## Other protocols',
     'Each of these protocols checks its callers itself. A limited member may use no protocol that is not listed.',
     table(

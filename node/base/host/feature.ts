@@ -184,11 +184,11 @@ export interface RunningFeature<Provided = never> {
   answers?: Readonly<Record<string, QueryAnswer>>
   /** The handlers of the feature's gossip topics. They receive messages between `start` and `stop`. */
   gossip?: readonly TopicSpec[]
-  /** Lines for `kairos status`. Every member of the mesh can read them. */
+  /** Lines for `kairos status`. They stay in the cell, as the warnings do. */
   status?(): StatusLine[]
   /** Warnings for `kairos status`. */
   warnings?(): string[]
-  /** The reasons why the node is not ready. While there is one, `/readyz` answers 503. */
+  /** The reasons why the node is not ready. While there is one, `/readyz` answers 503. The whole mesh can read them. */
   notReady?(): string[]
   /** Findings for `kairos doctor`, each with its remedy. */
   checks?(): Promise<Finding[]> | Finding[]

@@ -1,4 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
+import type { Member, Role } from '../../../protocols/admission/types.ts'
+import { mayRead, PRIVATE } from './audience.ts'
 import type { Need } from './member-limit.ts'
 
 /** A value in a peer's answer. It may be missing or have any type; every method then returns `-`. */
@@ -33,13 +35,21 @@ export type QueryColumn = readonly [
 export type FieldKind = readonly string[] | 'number' | 'time' | 'words'
 
 export const YES_OR_NO = ['yes', 'no']
-export const ROLE_WORDS = ['full', 'light', 'witness', 'relay']
+export const MEMBERS: readonly Role[] = ['full', 'light', 'witness', 'relay']
+export const ROLE_WORDS = MEMBERS
+/** The roles that may read what is shared with their cell. */
+export const READERS: readonly Role[] = ['full', 'light']
 
 /** A topic of `kairos query`. Its name has up to 32 lower-case letters and hyphens. */
 export interface QueryDeclaration {
   /** The parameters of `kairos query` that apply to the topic. */
   params?: readonly ('cid' | 'history' | 'limit' | 'after' | 'from')[]
   columns: readonly QueryColumn[]
+  /**
+   * The roles of any cell that may ask. Without it, only the full and light nodes of the answering node's cell may. An open
+   * topic must name nothing that the cell has not shared with the asker.
+   */
+  openTo?: readonly Role[]
   /** What a limited member needs to ask for the topic. Without it, they are all refused. */
   need?: Need
   /** Further fields, which the table shows only on request. */
@@ -59,14 +69,25 @@ export interface QueryDeclaration {
   inLargeMesh?: 'connected' | 'known'
 }
 
+export function mayAsk(self: Member, peer: Member | undefined, { openTo = [] }: QueryDeclaration): boolean {
+  return mayRead(self, peer, PRIVATE) || (peer !== undefined && openTo.includes(peer.role))
+}
+
+/** Whether a question to all goes only to the own cell: other cells would refuse it, or learn a private CID from it. */
+export function staysInCell({ openTo, params = [] }: QueryDeclaration): boolean {
+  return openTo === undefined || params.includes('cid')
+}
+
 export interface Asker {
   /** Undefined when the question comes from this node's own API. */
   peer?: PeerId
+  /** The peer is of another cell, a witness, a relay or a limited member, so it must be told no path and no free text. */
+  isOutsider?: boolean
   /** Aborts when nobody reads the answer any more. */
   signal: AbortSignal
 }
 
-/** Yields JSON rows of at most 64 KiB each. Any member may ask, so `params` must be checked and bounded. */
+/** Yields JSON rows of at most 64 KiB each. Peers choose `params`, so they must be checked and bounded. */
 export type QueryAnswer = (
   params: Readonly<Record<string, string | number | boolean | null | undefined>>,
   asker: Asker,

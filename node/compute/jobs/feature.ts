@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { READERS } from '../../base/host/query-topic.ts'
 import { ERRORS } from './errors.ts'
 
 /** Programs that turn content into content, on the node that has it. */
@@ -18,6 +19,7 @@ export const jobs = defineFeature({
   eventRights: { job: { action: 'job.read', resource: 'id' } },
   queries: {
     jobs: {
+      openTo: READERS,
       need: ['job.read'],
       columns: [
         ['SLOTS', 8, (row) => row.at('slots').text(), 'number'],

@@ -5,7 +5,6 @@ import { holds, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { Handler } from '../../base/http/serve.ts'
-import { usesCell } from '../../mesh/membership/index.ts'
 import type { ModelsConfig } from './config.ts'
 import { Disk } from './disk.ts'
 import { inferenceHandlers } from './handlers.ts'
@@ -69,9 +68,7 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
     ],
     answers: {
       async *models(_, { peer }) {
-        const mayRead =
-          peer === undefined || (usesCell(node, peer) && holds(node.membership.limitOf(peer), ['model.read']))
-        if (mayRead) yield* member.pool.list()
+        if (peer === undefined || holds(node.membership.limitOf(peer), ['model.read'])) yield* member.pool.list()
       },
     },
     tasks: [

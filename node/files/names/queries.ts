@@ -1,7 +1,8 @@
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { READERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   names: {
+    openTo: READERS,
     need: ['name.read'],
     params: ['limit', 'after'],
     cursor: 'name',

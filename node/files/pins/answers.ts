@@ -1,15 +1,28 @@
+import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { mayRead } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { QueryAnswer } from '../../base/host/query-topic.ts'
+import { READERS, type QueryAnswer } from '../../base/host/query-topic.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
+import { audienceOf } from '../../mesh/shares/index.ts'
 import { localStatuses } from './holders.ts'
 import { pinsOf } from './unavailable.ts'
 
-/** Answers `kairos query pins`, but only within the node's own cell. */
-export function answerPins(node: Pick<NodeContext, 'pins' | 'membership'>): QueryAnswer {
-  return (params, { peer, signal }) => {
-    if (peer !== undefined && !isOfCell(node.membership, peer, ['light', 'full']))
-      throw new CodedError('E_PINS_STRANGER', 'this node shows its pins to light and full members of its own cell only')
-    return localStatuses(pinsOf(node), params, signal)
+/** Answers `kairos query pins`. Another cell learns only whether this node holds a pin that is shared with it. */
+export function answerPins(node: Pick<NodeContext, 'pins' | 'membership' | 'cellState'>): QueryAnswer {
+  return async function* (params, { peer, signal }) {
+    const { membership, cellState } = node
+    if (peer === undefined || isOfCell(membership, peer, READERS))
+      return yield* localStatuses(pinsOf(node), params, signal)
+    const cid = params['cid'] === undefined ? undefined : `${parseCid(String(params['cid'])).toV1()}`
+    const audience = cid !== undefined && cellState !== undefined ? audienceOf(cellState.tree, 'pin', cid) : []
+    if (!mayRead(membership.self, membership.member(peer), audience))
+      throw new CodedError('E_PINS_STRANGER', 'the node tells another cell only about a pin that is shared with it', {
+        hint: 'give the CID, and ask the operator of that cell to share it',
+      })
+    // The name of the pin and the reason of a failure may belong to a private claim.
+    const { copies, pinned, replicationMin, replicationMax } = await pinsOf(node).status(cid!, { local: true }, signal)
+    const shown = copies.map((copy) => ({ ...copy, reason: null }))
+    yield { cid, name: '', replicationMin, replicationMax, pinned, copies: shown }
   }
 }

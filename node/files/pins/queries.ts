@@ -1,4 +1,4 @@
-import type { PeerValue, QueryDeclaration } from '../../base/host/query-topic.ts'
+import { READERS, type PeerValue, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const PIN_STATUSES = [
   'pinned',
@@ -19,6 +19,7 @@ const copy = (pin: PeerValue): PeerValue => pin.at('copies', '0')
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   pins: {
+    openTo: READERS,
     need: ['pin.read'],
     params: ['cid', 'limit', 'after'],
     cursor: 'next',

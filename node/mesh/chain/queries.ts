@@ -1,7 +1,8 @@
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   epochs: {
+    openTo: MEMBERS,
     need: ['chain.read'],
     params: ['limit', 'from'],
     maxRows: 100,

@@ -1,8 +1,9 @@
-import { ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import { EVERYBODY, NOBODY } from '../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   issuers: {
+    openTo: MEMBERS,
     // A node needs this to check the certificates of its peers.
     need: EVERYBODY,
     maxRows: 1000,
@@ -10,6 +11,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   },
   roster: {
+    openTo: MEMBERS,
     need: EVERYBODY,
     columns: [
       ['PEER', 52, (entry) => entry.at('peerId').text()],
@@ -37,6 +39,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   revocations: {
+    openTo: MEMBERS,
     need: EVERYBODY,
     params: ['after'],
     cursor: 'peerId',

@@ -1,8 +1,9 @@
 import { EVERYBODY } from '../../base/host/member-limit.ts'
-import { ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   peers: {
+    openTo: MEMBERS,
     need: ['status.read'],
     columns: [
       ['PEER', 53, 'peerId'],
@@ -22,6 +23,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   'full-nodes': {
+    openTo: MEMBERS,
     // A limited sensor must find its cell too.
     need: EVERYBODY,
     columns: [

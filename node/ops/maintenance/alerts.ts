@@ -16,15 +16,15 @@ const answer = z.object({
   quietMs: z.number().min(0).nullable(),
 })
 
-/** The critical facts of this node. It gives only their ids, because their texts may name content. */
+/** The critical facts of this node. It gives only their kinds, because their ids and texts may name the cell's data. */
 export async function ownAlerts(node: NodeContext): Promise<z.output<typeof answer>> {
   const watch = await node.load(alerts)
   const firing = (await watch.facts())
     .filter(({ state, severity, isSilenced }) => state === 'firing' && severity === 'critical' && !isSilenced)
-    .map(({ id }) => id.slice(0, 128))
+    .map(({ id }) => id.split('/')[0]!.slice(0, 128))
   const lastMs = watch.lastFactAtMs()
   return {
-    firing: firing.slice(0, MAX_NAMED),
+    firing: [...new Set(firing)].slice(0, MAX_NAMED),
     quietMs: lastMs === undefined ? null : Math.max(0, node.clock.now() - lastMs),
   }
 }

@@ -1,5 +1,6 @@
 import { invalid, unhealthy } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { MEMBERS } from '../../base/host/query-topic.ts'
 import type { Stability } from './types.ts'
 
 /** Says whether the mesh is stable, and whether a node can be stopped safely (docs/operate/upkeep.md). */
@@ -15,6 +16,7 @@ export const stable = defineFeature<Stability>({
   },
   queries: {
     stable: {
+      openTo: MEMBERS,
       need: ['status.read'],
       columns: [
         ['CELL', 12, (row) => row.at('cell').text()],

@@ -1,6 +1,7 @@
 // Practice has four parts. Each is declared by itself, because they run on different roles and load at different times.
 import { refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { READERS } from '../../base/host/query-topic.ts'
 import { NOBODY } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { QUERIES } from './company/queries.ts'
@@ -48,6 +49,7 @@ export const gatherings = defineFeature({
   routes: () => import('./gatherings/routes.ts'),
   queries: {
     gatherings: {
+      openTo: READERS,
       need: NOBODY,
       inLargeMesh: 'connected',
       columns: [['GATHERINGS', 0, (row) => String(row.at('gatherings').list().length), 'number']],

@@ -1,23 +1,22 @@
 // The questions that operators ask first. Other operators, limited members and tokens learn no path, and no text of a check.
 import { statfs } from 'node:fs/promises'
 import os from 'node:os'
-import type { PeerId } from '@libp2p/interface'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
+import { mayRead } from '../../base/host/audience.ts'
 import { good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { QueryAnswer } from '../../base/host/query-topic.ts'
+import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
+import { audienceOf } from '../../mesh/shares/index.ts'
 
 /** The checks read the disk, so questions that follow each other closely share one run. */
 const CHECKS_SHARED_MS = 1000
-/** The names of these checks end in a name that the operator chose. */
-const CHECK_WITH_NAME = /^(certificate|channel|folder|readings|reminder|signal)\b/
 const WITHHELD = 'only the owners of the nodes of its own cell are told the details'
 /** With this parameter, a node asks for no more than another operator is told. */
 export const BRIEF = 'brief'
 
-type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content'>
+type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content' | 'cellState'>
 
 export function createAnswers(node: Node): Record<string, QueryAnswer> {
   const startedMs = performance.now()
@@ -28,10 +27,10 @@ export function createAnswers(node: Node): Record<string, QueryAnswer> {
     last = run
     return run.findings
   }
-  const answer = (rows: (isOwn: boolean, cid: unknown) => Promise<unknown[]>): QueryAnswer =>
-    async function* ({ cid, [BRIEF]: brief }, { peer }) {
-      const isOwn = brief === undefined && isOfOperator(node, peer)
-      yield* await rows(isOwn, cid).catch((cause: unknown) => {
+  const answer = (rows: (isOwn: boolean, cid: unknown, asker: Asker) => Promise<unknown[]>): QueryAnswer =>
+    async function* ({ cid, [BRIEF]: brief }, asker) {
+      const isOwn = brief === undefined && asker.isOutsider !== true
+      yield* await rows(isOwn, cid, asker).catch((cause: unknown) => {
         // The message of a failed system call names its path.
         throw isOwn ? cause : new CodedError(codeOf(cause), `the node could not answer; ${WITHHELD}`, { cause })
       })
@@ -39,13 +38,8 @@ export function createAnswers(node: Node): Record<string, QueryAnswer> {
   return {
     host: answer(async () => [await hostOf(node, (performance.now() - startedMs) / 1000)]),
     doctor: answer(async (isOwn) => doctorRows(await examine(), isOwn)),
-    block: answer((isOwn, cid) => blockRows(node, String(cid), isOwn)),
+    block: answer((isOwn, cid, asker) => blockRows(node, String(cid), isOwn, asker)),
   }
-}
-
-function isOfOperator({ membership }: Node, peer: PeerId | undefined): boolean {
-  if (peer === undefined) return true
-  return membership.member(peer)?.cell === membership.self.cell && membership.limitOf(peer) === undefined
 }
 
 function percent(used: number, total: number): number {
@@ -102,14 +96,16 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
       const { ok, check, isAdvice } = finding
       const verdict = ok ? (isAdvice ? 'note' : 'warn') : 'bad'
       if (isOwn) return { verdict, ...finding }
-      const kind = CHECK_WITH_NAME.exec(check) ?? /^[a-z]+( [a-z]+)*(?= |$)/i.exec(check)
-      return { verdict, check: kind?.[0] ?? 'other', ok, message: WITHHELD }
+      // After its first word, the name of a check may have a name that the operator chose.
+      return { verdict, check: /^[a-z-]+(?= |$)/i.exec(check)?.[0] ?? 'other', ok, message: WITHHELD }
     })
 }
 
-/** The block is read, but not fetched. A node that lacks it has no row, and only its own cell learns what it pins. */
-async function blockRows({ content }: Node, text: string, isOwn: boolean): Promise<object[]> {
-  const cid = parseCid(text)
+/** The block is read, but not fetched. A node that lacks it has no row, and neither has one that does not share it. */
+async function blockRows(node: Node, text: string, isOwn: boolean, { peer }: Asker): Promise<object[]> {
+  const [{ content, membership, cellState }, cid] = [node, parseCid(text)]
+  const audience = cellState === undefined ? [] : audienceOf(cellState.tree, 'pin', `${cid.toV1()}`)
+  if (peer !== undefined && !mayRead(membership.self, membership.member(peer), audience)) return []
   const sizeBytes = (await content.has(cid)) ? (await content.stored(cid, 'checksum'))?.byteLength : undefined
   if (sizeBytes === undefined) return []
   return [{ cid: cid.toString(), sizeBytes, ...(isOwn && { isPinned: await content.local.isPinned(cid) }) }]

@@ -3,6 +3,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
+import { READERS, staysInCell } from '../../base/host/query-topic.ts'
 import { MAX_LISTED_PEERS, peerIdOf, requireKnownCell, type Introduction } from '../../mesh/network/index.ts'
 import { listOwnRoster } from '../../mesh/cell/index.ts'
 import { Choice } from './choice.ts'
@@ -27,7 +28,7 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
   const { what, target, signal, labels } = question
   const own = () => ownRows(operations, node, question)
   if ('local' in target) return yield* own()
-  const { cell, page, peers, roles } = 'all' in target ? target : {}
+  const { cell, page, peers, roles } = 'all' in target ? narrowed(target, question, membership.self.cell) : {}
   const choice = new Choice(node, { peers, roles, labels })
   const askPeers = (members: readonly Asked[]) => peerRows(node, question, choice, members)
   const known = await network.peers(cell === undefined ? {} : { cell })
@@ -82,6 +83,12 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
   }
   if (isComplete) yield* unlisted.values()
   if (isComplete) choice.requireMatches()
+}
+
+/** A question reaches other cells, and a CID reaches witnesses and relays, only if they would answer or are named. */
+function narrowed(target: Extract<QueryTarget, { all: true }>, { what, params }: Question, cell: string) {
+  if (target.peers !== undefined || !staysInCell(declaredTable('queries')[what] ?? { columns: [] })) return target
+  return { cell, ...(params.cid !== undefined && { roles: READERS }), ...target }
 }
 
 function isFiltered({ where = [], labels = [], allRows = false }: QueryFilter): boolean {

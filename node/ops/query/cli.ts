@@ -11,6 +11,9 @@ import type { GivenParams } from '../../base/http/route.ts'
 import { isNamed } from '../../../protocols/shared/content-path.ts'
 import { getName } from '../../files/names/index.ts'
 import { contentMeant } from '../../files/pins/index.ts'
+import { showPeerOverview } from '../../mesh/network/index.ts'
+import { showId } from '../../base/http/identity-routes.ts'
+import { staysInCell } from '../../base/host/query-topic.ts'
 import { fieldNamed } from './fields.ts'
 import { Report } from './report.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
@@ -62,6 +65,7 @@ export const register: Register = (program, io) => {
     refuseForeign(typed, flags)
     const params = { ...typed, cid: typed.cid === undefined ? undefined : await cidMeant(client, typed) }
     const ask = (to: Io): Promise<void> => askOnce(to, client, params, flags)
+    if (!io.flags.json) await noteOtherCells(io, client, params, flags)
     await (flags.watch ? repeat(io, flags.every, ask) : ask(io))
   })
   examples(
@@ -87,6 +91,18 @@ function withPeers({ peer: _peer, ...params }: Params, { peer, sum }: Flags): Pa
   if (peer === undefined) return params
   const isAlone = peer.length === 1 && (sum ?? params.cell ?? params.nodes ?? params.afterNode) === undefined
   return isAlone ? { ...params, peer: peer[0] } : { ...params, peers: peer }
+}
+
+/** Says so if a question to all leaves out other cells. A token may be unable to see whether there are any. */
+async function noteOtherCells(io: Io, client: Client, params: Params, { peer, sum }: Flags): Promise<void> {
+  const { what, all, cell, role, label, nodes } = params
+  const isToAll = (all || undefined) ?? sum ?? role ?? label ?? nodes ?? what === 'block'
+  if (!isToAll || (peer ?? cell) !== undefined || !staysInCell(declaredTable('queries')[what]!)) return
+  const [{ cells }, self] = await Promise.all([client.ask(showPeerOverview, { limit: 1 }), client.ask(showId)]).catch(
+    () => [{ cells: [] }, undefined] as const,
+  )
+  if (cells.some((one) => one.cell !== self?.cell))
+    io.note(`Only the cell ${self!.cell} is asked, because other cells tell only what they share.`)
 }
 
 async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Promise<void> {

@@ -1,7 +1,8 @@
-import { YES_OR_NO, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { READERS, MEMBERS, YES_OR_NO, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   host: {
+    openTo: MEMBERS,
     need: ['status.read'],
     columns: [
       ['DISK', 6, 'disk.usedPercent'],
@@ -30,6 +31,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   doctor: {
+    openTo: MEMBERS,
     need: ['status.read'],
     columns: [
       ['VERDICT', 8, 'verdict', ['ok', 'note', 'warn', 'bad']],
@@ -42,6 +44,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   block: {
+    openTo: READERS,
     need: ['content.read'],
     params: ['cid'],
     columns: [

@@ -88,7 +88,7 @@ export const queryMesh = defineRoute({
       .exactOptional()
       .describe('Peer id, name or pattern such as web-*; this node by default'),
     peers: texts(64).describe('Several peer ids, names or patterns'),
-    all: z.boolean().default(false).describe('The whole mesh'),
+    all: z.boolean().default(false).describe('The whole mesh, or this cell for a topic that other cells do not answer'),
     cell: z.string().min(1).max(128).exactOptional().describe('All members of this cell'),
     role: z.array(roleSchema).min(1).max(4).exactOptional().describe('The members with one of these roles'),
     label: texts(MAX_LABELS).describe('The members with this label, as KEY=VALUE; all labels must match'),

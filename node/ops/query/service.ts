@@ -1,9 +1,11 @@
 import { createQueryHandler, type QueryRequest } from '../../../protocols/query/index.ts'
 import { isCid, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { mayRead, PRIVATE } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { mayAsk, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
@@ -29,10 +31,17 @@ export function create(node: NodeContext): RunningFeature {
     libp2p: node.network.libp2p,
     topics: [...Object.keys(declared), SELECT],
     async *serve(what, params, signal, peer) {
-      const source = (asked: QueryRequest) => node.operations.answersOf(asked.what, asked.params, { peer, signal })
       const selection = what === SELECT ? selectionIn(params) : undefined
-      const limit = node.membership.limitOf(peer)
-      requireRight(limit, declared[selection?.what ?? what]?.need ?? NOBODY)
+      const { self } = node.membership
+      const [topic, member, limit] = [
+        selection?.what ?? what,
+        node.membership.member(peer),
+        node.membership.limitOf(peer),
+      ]
+      if (!mayAsk(self, member, declared[topic]!)) throw refuseOutsider(topic, declared[topic]!)
+      requireRight(limit, declared[topic]!.need ?? NOBODY)
+      const asker = { peer, signal, isOutsider: limit !== undefined || !mayRead(self, member, PRIVATE) }
+      const source = (asked: QueryRequest) => node.operations.answersOf(asked.what, asked.params, asker)
       // Whether a node answers shows its labels, even for a topic that needs no right.
       if (selection?.labels?.length) requireRight(limit, ['status.read'])
       yield* selection === undefined ? source({ what, params }) : answerSelection(node, source, selection)
@@ -60,6 +69,13 @@ export function create(node: NodeContext): RunningFeature {
       })),
     ],
   }
+}
+
+function refuseOutsider(topic: string, { openTo }: QueryDeclaration): CodedError {
+  const whom = openTo === undefined ? 'the full and light nodes of its own cell' : `the roles ${openTo.join(', ')}`
+  return new CodedError('E_FORBIDDEN', `the node answers ${topic} only to ${whom}`, {
+    hint: 'a cell’s data stays in the cell unless its owner shares it',
+  })
 }
 
 /** A token learns as much as another operator does. @throws {CodedError} E_FORBIDDEN */

@@ -11,6 +11,7 @@ import { judgeHealth } from './health.ts'
 import { listIncidents } from './incidents.ts'
 import { observeNode } from './metrics.ts'
 import type * as routes from './routes.ts'
+import { withoutDetails } from './status.ts'
 
 /** What a node answers about itself. */
 export function create(node: NodeContext): RunningFeature {
@@ -19,10 +20,11 @@ export function create(node: NodeContext): RunningFeature {
   node.api.explainRole(() => ({ role: node.membership.self.role, hint: askFullNodes(node) }))
   return {
     answers: {
-      async *status() {
+      async *status(_params, { isOutsider }) {
         // This answer ends the node's lease to stop. The next member must not stop while this start can still fail.
         await node.started
-        yield await operations.status()
+        const status = await operations.status()
+        yield isOutsider === true ? withoutDetails(status) : status
       },
     },
     serveRoutes: (route: typeof routes) => [

@@ -1,7 +1,8 @@
-import { ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   status: {
+    openTo: MEMBERS,
     need: ['status.read'],
     columns: [
       ['ROLE', 8, (status) => status.at('role').text(), ROLE_WORDS],

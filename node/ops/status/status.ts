@@ -67,6 +67,21 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
   }
 }
 
+/** Returns the status for the mesh. Lines, warnings and the messages of errors may have names of data, and paths. */
+export function withoutDetails({ lines: _lines, ...status }: StatusDocument): StatusDocument {
+  const { chain, cells, caveats = [] } = status
+  const told = { ...status, warnings: caveats }
+  const brief = <Part extends Pick<typeof chain, 'problem'>>(part: Part): Part => {
+    if (part.problem === null) return part
+    const [{ code, message }, withheld] = [part.problem, 'its operator can see the details']
+    told.reasons = told.reasons.map((reason) => reason.replace(message, withheld))
+    return { ...part, problem: { code, message: withheld } }
+  }
+  // The reasons for which a mesh halts name only members.
+  const parts = { chain: chain.problem?.code.startsWith('E_MESH_') ? chain : brief(chain), cells: cells.map(brief) }
+  return { ...told, ...parts }
+}
+
 /** Thousands of nodes may answer a query with their status, so it has no row for a node that is in step. */
 function briefOf({ nodes, moreNodes, ...overview }: SyncOverview): SyncOverview {
   const named = nodes.filter(({ state }) => state === 'out-of-step' || state === 'silent').slice(0, MAX_OUT_OF_STEP)

@@ -1,5 +1,6 @@
 import { denied, invalid, io, refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
+import { MEMBERS } from '../../base/host/query-topic.ts'
 import { hasUpdates } from './places.ts'
 
 /** Installs signed releases on one node at a time, and goes back if a node does not return (docs/features/updates.md). */
@@ -25,6 +26,7 @@ export const update = defineFeature({
   events: ['update'],
   queries: {
     update: {
+      openTo: MEMBERS,
       need: ['status.read'],
       columns: [
         ['VERSION', 12, (row) => row.at('version').text()],

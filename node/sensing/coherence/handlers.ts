@@ -19,11 +19,13 @@ export function create(node: NodeContext): RunningFeature {
       return isTold ? [{ label: 'signal sites', text: outlookText(outlook) }] : []
     },
     answers: {
-      async *coherence({ history }) {
+      async *coherence({ history }, { isOutsider }) {
         // The reports are left out: every node has the same ones, and a hundred of them would not fit into one row.
         const { reports: _reports, cells: _cells, ...values } = operations.coherence()
         const { nodes: _nodes, ...overview } = node.overviewNow()
-        const own = { ...values, overview }
+        // The error of a signal may name its file.
+        const { error: _error, ...signal } = values.signal
+        const own = { ...values, ...(isOutsider === true && { signal }), overview }
         const limit = Math.min(MAX_QUERIED_POINTS, Number(history ?? 0))
         yield limit > 0 ? { ...own, history: operations.coherenceHistory({ limit }) } : own
       },

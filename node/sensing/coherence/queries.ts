@@ -1,4 +1,4 @@
-import type { PeerValue, QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, type PeerValue, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import { SYNC_STATES } from './overview/states.ts'
 
 /** T_sync if the node has a master transducer, or else the emissary's value. */
@@ -14,6 +14,7 @@ function formatCount(document: PeerValue): string {
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   coherence: {
+    openTo: MEMBERS,
     need: ['coherence.read'],
     params: ['history'],
     columns: [

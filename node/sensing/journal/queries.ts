@@ -1,8 +1,9 @@
-import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+import { READERS, MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import { EVERYBODY } from '../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   journal: {
+    openTo: [...READERS, 'witness'],
     need: ['journal.read'],
     columns: [
       ['ENTRIES', 10, (journal) => journal.at('size').text(), 'number'],
@@ -20,6 +21,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   witnesses: {
+    openTo: MEMBERS,
     // Every light node of a large mesh visits witnesses.
     need: EVERYBODY,
     inLargeMesh: 'known',
@@ -32,6 +34,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     ],
   },
   witness: {
+    openTo: [...READERS, 'witness'],
     need: ['journal.read'],
     columns: [
       ['JOURNAL OF', 12, (journal) => journal.at('name').text()],

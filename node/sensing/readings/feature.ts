@@ -1,4 +1,5 @@
 import { defineFeature } from '../../base/host/feature.ts'
+import { READERS } from '../../base/host/query-topic.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 import type { Readings } from './types.ts'
@@ -16,6 +17,7 @@ export const readings = defineFeature<Readings>({
   errors: ERRORS,
   queries: {
     readings: {
+      openTo: READERS,
       need: ['readings.read'],
       columns: [
         ['SIGNAL', 24, (row) => row.at('signal').text()],

@@ -1,7 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { usesCell } from '../../mesh/membership/index.ts'
 import { checkValues } from '../schemas/index.ts'
 import type { KeysConfig } from './config.ts'
 import { KeyDisk } from './disk.ts'
@@ -50,8 +49,8 @@ export function create(node: NodeContext, config: KeysConfig): RunningFeature<Ke
       { name: 'report progress to watchers', everyMs: 5_000, run: () => local.notifyWatchers() },
     ],
     answers: {
-      async *kv(_params, { peer }) {
-        if (peer === undefined || usesCell(node, peer)) yield local.status()
+      async *kv() {
+        yield local.status()
       },
     },
     checks: () => [checkRoom(local.status(), disk.isFull)],

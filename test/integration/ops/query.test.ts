@@ -59,7 +59,7 @@ describe('/kairos/query/1.0.0', () => {
     ])
   })
 
-  it('shows pins to whom the node lets see them, and all else to everybody', async () => {
+  it('shows pins to whom the node lets see them, and its status to everybody', async () => {
     const cells = new Map<string, string>()
     const member = (peerId: string) => ({ peerId, role: 'light', cell: cells.get(peerId) ?? 'other' })
     const answer = answerPins({
@@ -70,7 +70,7 @@ describe('/kairos/query/1.0.0', () => {
       what === 'pins' ? answer(params, asker) : fakeOperations().answersOf(what)
     const service = create({
       network: { libp2p: answerer },
-      membership: { limitOf: () => undefined },
+      membership: { self: { cell: 'home' }, member, limitOf: () => undefined },
       operations: { answersOf },
       log: answerer.logger,
     } as unknown as NodeContext)

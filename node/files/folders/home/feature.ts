@@ -1,4 +1,5 @@
 import { defineFeature } from '../../../base/host/feature.ts'
+import { READERS } from '../../../base/host/query-topic.ts'
 import { NOBODY } from '../../../base/host/member-limit.ts'
 import type { FolderHome } from './types.ts'
 
@@ -12,6 +13,7 @@ export const folderHome = defineFeature<FolderHome>({
   actions: ['folder.sync'],
   queries: {
     folders: {
+      openTo: READERS,
       need: ['folder.sync'],
       columns: [
         ['FOLDER', 64, (row) => row.at('id').text()],
@@ -19,6 +21,7 @@ export const folderHome = defineFeature<FolderHome>({
       ],
     },
     'hosted-folders': {
+      openTo: READERS,
       need: NOBODY,
       columns: [
         ['STATE', 8, (row) => row.at('state').text(), ['held', 'lacking']],

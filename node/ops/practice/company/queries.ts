@@ -1,8 +1,9 @@
-import type { QueryDeclaration } from '../../../base/host/query-topic.ts'
+import { READERS, type QueryDeclaration } from '../../../base/host/query-topic.ts'
 import { NOBODY } from '../../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   practice: {
+    openTo: READERS,
     need: NOBODY,
     inLargeMesh: 'connected',
     columns: [
