@@ -1,6 +1,8 @@
+import { bytes } from '../../protocols/shared/fields.ts'
 import { defineCommand } from './command-table.ts'
 import type { Draft } from './draft.ts'
 import { complexSchema, whole } from './fields.ts'
+import { requireVersion } from './needed-version.ts'
 import { attestedRecord, counterRecord, KEY, type AttestedRecord } from './records.ts'
 
 /**
@@ -26,7 +28,22 @@ export function noteShared(draft: Draft): void {
   draft.set(KEY.shared, counterRecord, draft.index)
 }
 
-export const EPOCH_COMMANDS = [epochAttest] as const
+/** From now on, the cell attests the root of its tree of proofs (`proof-tree.ts`). The first secret stays. */
+const proofSecret = defineCommand({
+  type: 'proof-secret',
+  since: 11,
+  schema: { secret: bytes(32) },
+  grows: 0,
+  apply(draft, { secret }) {
+    if (draft.has(KEY.proofSecret)) return { ok: true }
+    draft.setBytes(KEY.proofSecret, secret)
+    requireVersion(draft, 11)
+    noteShared(draft)
+    return { ok: true }
+  },
+})
+
+export const EPOCH_COMMANDS = [epochAttest, proofSecret] as const
 
 type T = AttestedRecord['t']
 

@@ -16,6 +16,7 @@ export { commandCodec, CORE_COMMANDS, CORE_TABLE, versionOf, type Command } from
 export { findDeparture, formatDeparture, LEFT } from './departure.ts'
 export type { Draft, StateChange } from './draft.ts'
 export { noteShared } from './epochs.ts'
+export { deriveProvable, hasProofSecret, proofOf, type Provable } from './proof-tree.ts'
 export {
   decidesAccess,
   defineFeatureMap,

@@ -51,6 +51,8 @@ export const KEY = {
   attested: 'meta/attested',
   /** index of the last change of what other cells read */
   shared: 'meta/shared',
+  /** the secret from which the salts of proofs are derived */
+  proofSecret: 'meta/proof-secret',
   /** the total number of pins */
   pinCount: 'meta/pins',
   member: (peerId: string) => `member/${peerId}`,

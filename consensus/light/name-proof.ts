@@ -18,7 +18,7 @@ const LAST_DATE = 8.64e15
 export interface NameProof {
   readonly cell: string
   readonly name: string
-  /** blocks of the cell's state, from its root to the name */
+  /** blocks from the attested root to the name */
   readonly path: readonly Uint8Array[]
   /** an exported epoch, with the state of the mesh before it */
   readonly epoch: Uint8Array
@@ -65,8 +65,8 @@ export function decodeNameProof(bytes: Uint8Array): NameProof {
  * Verifies what content a name of a cell stands for: more than half of the cell's members have signed the state that
  * contains the name, and the mesh's validators have signed an epoch with that attestation.
  *
- * @throws {CodedError} as `verifyExport`; E_LIGHT_PATH: the blocks prove nothing; E_LIGHT_NO_NAME: they prove that
- *   there is no such name
+ * @throws {CodedError} as `verifyExport`; E_LIGHT_PATH: the blocks prove nothing; E_LIGHT_NO_NAME: they show
+ *   no such name
  */
 export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName {
   const { cell, name, path, epoch: exported } = decodeNameProof(bytes)
@@ -74,7 +74,7 @@ export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName 
   const { index, root } = attestedIn(epoch.content, cell)
   const versions = versionsIn(root, name, path)
   if (versions === undefined)
-    throw new CodedError('E_LIGHT_NO_NAME', `the file proves that the cell ${cell} had no name ${name}`, {
+    throw new CodedError('E_LIGHT_NO_NAME', `the file shows no name ${name} of the cell ${cell}`, {
       hint: 'ask the people of that cell what it is called now',
     })
   return { cell, name, versions, index, epoch }
@@ -114,7 +114,7 @@ function wordOf(what: string, value: Data): string {
 export interface AttestedRoot {
   /** An index in the cell's log. */
   readonly index: number
-  /** CID of the cell's state, 36 bytes */
+  /** CID of the cell's tree of proofs, 36 bytes */
   readonly root: Uint8Array
 }
 

@@ -229,6 +229,8 @@ describe('two cells', function () {
       'set',
       'site',
       (await mesh.stage.did('desk', ['add', '-Q', '-'], { input: 'hi' })).trim(),
+      '--share',
+      'mesh',
     )
     await eventually('it is read', async () => (await mesh.kairos('friend', 'cat', '@home/site')).stdout === 'hi')
   })

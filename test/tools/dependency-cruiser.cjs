@@ -16,7 +16,7 @@ const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 /** The folders of the features in `CORE`, and what starts them (docs/internals/architecture.md, "The core"). */
 const CORE = [
   'base/[^/]+',
-  'mesh/(calls|cell|chain|clock|membership|network)',
+  'mesh/(calls|cell|chain|clock|membership|network|shares)',
   'files/(content|names|pins)',
   'sensing/(clocks|coherence|journal|signals|witness)',
   'ops/(admin|query|status|tasks)',

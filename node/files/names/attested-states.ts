@@ -1,7 +1,7 @@
-import { pathTo, root, sharedAt, type Tree } from '../../../consensus/cell-state/index.ts'
+import { proofOf, root, sharedAt, type Mark, type Provable } from '../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { AttestingState } from '../../mesh/cell/index.ts'
+import { provableAt, requireSalted, type AttestingState } from '../../mesh/cell/index.ts'
 import { agreedNames, type Versions } from './commands.ts'
 
 /** A requester may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
@@ -12,7 +12,7 @@ const ATTESTING_MS = 30_000
 /** The states that this node's cell has attested of late: other cells know their roots. */
 export class AttestedStates {
   readonly #cell: AttestingState
-  #kept: { readonly tree: Tree; readonly index: number }[] = []
+  #kept: Mark[] = []
 
   constructor(cell: AttestingState) {
     this.#cell = cell
@@ -46,7 +46,7 @@ export class AttestedStates {
   /** @throws {CodedError} E_NO_QUORUM, E_NAME_UNPROVEN if the version in that state may have been outdated for long */
   async requireRecent(name: string, attested: Uint8Array, now: number): Promise<void> {
     await this.#cell.requireCurrent()
-    const proved = agreedNames.get(this.#treeOf(attested), name) as Versions | undefined
+    const proved = agreedNames.get((await this.#find(attested)).state, name) as Versions | undefined
     if (this.isCurrent(name, proved)) return
     const later = agreedNames.get(this.#cell.tree, name)?.findLast(([, , time]) => time > (proved?.[0][2] ?? 0))
     if (later === undefined || now - later[2] > ATTESTING_MS)
@@ -54,22 +54,22 @@ export class AttestedStates {
   }
 
   /**
-   * @param attested - root of the state, 36 bytes
-   * @returns blocks that prove what a name stands for in it, or that it is not there
+   * @param attested - the root, 36 bytes
+   * @param isHidden - the asker may not read the entry, so it gets the blocks of an entry that is not there
+   * @returns the blocks that prove an entry of the state
    * @throws {CodedError} E_NAME_UNPROVEN
    */
-  prove(name: string, attested: Uint8Array): Uint8Array[] {
-    return this.proveEntry(agreedNames.keyOf(name), attested)
+  async proveEntry(key: string, attested: Uint8Array, isHidden = false): Promise<Uint8Array[]> {
+    const provable = await this.#find(attested)
+    await requireSalted(this.#cell, provable)
+    return proofOf(provable, key, { isHidden })
   }
 
-  /** Like `prove`, for any key of the state. */
-  proveEntry(key: string, attested: Uint8Array): Uint8Array[] {
-    return pathTo(this.#treeOf(attested), key)
-  }
-
-  #treeOf(attested: Uint8Array): Tree {
-    const state = this.#kept.findLast(({ tree }) => equalBytes(root(tree).bytes, attested))
-    if (state !== undefined) return state.tree
+  async #find(attested: Uint8Array): Promise<Provable> {
+    for (const mark of this.#kept.toReversed()) {
+      const provable = await provableAt(this.#cell, mark)
+      if (equalBytes(root(provable.tree).bytes, attested)) return provable
+    }
     throw new CodedError('E_NAME_UNPROVEN', 'the node that was asked lacks the state that the cell attested', {
       hint: 'try again in a moment, or ask another member',
     })

@@ -28,8 +28,10 @@ export function registerIpns(name: Command, io: Io): void {
       name: ownName(name),
       ...(key !== undefined && { key: await base64Of(key, KEY_FILE, io.signal) }),
     }),
-    text: ({ ipns, cid, holders }) => {
-      io.note(`${cid} is published, and its record has reached ${counted(holders, 'other node')} of the mesh`)
+    text: ({ name: called, ipns, cid, holders }) => {
+      if (holders > 0)
+        io.note(`${cid} is published, and its record has reached ${counted(holders, 'other node')} of the mesh`)
+      else io.note(`${cid} is published. Other cells get the record if ${called} is shared with them, or is public.`)
       io.note('Outside the mesh, the gateway and the public peer serve the name if its content is public.')
       return ipns
     },

@@ -23,9 +23,13 @@ export const register: Register = (program, io) => {
   routeVerb(name, io, setName, {
     name: 'set',
     arguments: ['name', 'cid'],
-    flags: { was: { value: 'cid' } },
+    flags: { was: { value: 'cid' }, share: { value: 'cells' } },
     description: 'point a name at a CID, and pin it; a conflicting change is refused and shows the current value',
-    examples: [`kairos name set site ${CID}`, `kairos name set site ${OTHER} --was ${CID}`],
+    examples: [
+      `kairos name set site ${CID}`,
+      `kairos name set site ${OTHER} --was ${CID}`,
+      `kairos name set site ${CID} --share mesh`,
+    ],
     meant: async (given, client) => ({
       ...given,
       name: plainName(given.name),
@@ -33,6 +37,8 @@ export const register: Register = (program, io) => {
     }),
     text(document) {
       if (document.heldBack !== undefined) io.note(`the public site keeps its old version: ${document.heldBack}`)
+      if (document.audience)
+        io.note(`${document.name} and its content are shared with ${document.audience.join(', ')}.`)
       return io.flags.quiet === undefined ? setText(document) : document.cid
     },
   })

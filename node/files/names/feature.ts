@@ -19,6 +19,8 @@ export const names = defineFeature({
   events: ['name'],
   eventRights: { name: { action: 'name.read', resource: 'name' } },
   queries: QUERIES,
+  peerRoutes: () => import('./peer-routes.ts'),
+  shared: async ({ cellState }) => (await import('./sharing.ts')).listShared(cellState!.tree),
   dht: { ipns: async () => (await import('./ipns/record.ts')).ipnsRecords },
   service: () => import('./service.ts'),
   limits: {

@@ -68,7 +68,7 @@ export function createFollowing(
     })
   return {
     tasks: follower === undefined ? [] : [follower.task],
-    checks: () => (cellState === undefined ? [] : gate.findings()),
+    checks: () => (follower === undefined ? [] : [...gate.findings(), ...follower.findings()]),
     serveRoutes: (route) => [
       serve(route.listFollowed, async function* ({ params, caller }) {
         if (params.stale !== true) await cell().read()

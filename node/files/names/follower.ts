@@ -2,6 +2,7 @@ import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import {
   type ClaimEdit,
@@ -43,10 +44,25 @@ export class Follower {
     this.#init = init
   }
 
+  /** Only the leader asks for the names of other cells, so only it has these findings. */
+  findings(): Finding[] {
+    const lost = [...this.#foreign].filter(
+      ([name, { cid }]) => cid === undefined && follows.get(this.#init.cell.tree, name),
+    )
+    return lost.map(([name]) => {
+      const [cell, own] = name.split('/')
+      return warning(
+        'followed',
+        `the cell ${cell} has removed ${own} or no longer shares it, so the pin keeps its last version`,
+        `ask the operator of ${cell} to share it with your cell, or stop following it: \`kairos pin rm @${name}\``,
+      )
+    })
+  }
+
   /** One step for each name that is followed. */
   async run(signal: AbortSignal, longestMs = LONGEST_STEP_MS): Promise<void> {
     const { cell, log } = this.#init
-    if (!cell.isLeader) return
+    if (!cell.isLeader) return this.#foreign.clear()
     for (const name of this.#foreign.keys()) if (follows.get(cell.tree, name) === undefined) this.#foreign.delete(name)
     for (const [name, follow] of follows.entries(cell.tree)) {
       try {

@@ -1,9 +1,11 @@
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { includesCell } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
+import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import { audienceOf, parseAudience, requireSharing, shareOf } from '../../mesh/shares/index.ts'
 import {
   publishingRisk,
   isWhollyPublic,
@@ -23,6 +25,7 @@ import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
 import { plainName } from './plain-name.ts'
+import { KIND } from './sharing.ts'
 
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */
@@ -84,10 +87,13 @@ function reading(route: typeof routes, { own, proofs, resolver, ipns, nameOf }: 
 function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, nameOf, resolver }: Names): Handler[] {
   const { cellState, clock, content, events, membership } = node
   const { peerId: self } = membership.self
+  const ownAudience = (name: string) => shareOf(cellState!.tree, KIND, name)?.audience ?? []
   return [
-    serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
+    serve(route.setName, async ({ params: { name, cid: path, was, share }, caller, signal }) => {
       const by = caller.peer?.peerId ?? self
       own().checkNew(name)
+      const wanted = share && parseAudience(membership, share)
+      await requireSharing(cellState!, wanted ?? [])
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
       let heldBack: string | undefined
@@ -98,7 +104,11 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
         else heldBack = await publishingRisk(node, cid, signal)
       }
       const set = async (): Promise<string | null> => {
+        // The cells that lose access must not see the new version, and a refused change must not widen the audience.
+        const kept = wanted && ownAudience(name).filter((cell) => includesCell(wanted, cell))
+        if (kept) await own().share(name, kept)
         const replaced = await own().set(name, cid, was === 'none' ? null : was && cidIn(was), by)
+        if (wanted) await own().share(name, wanted)
         await ipns.onSet(name)
         return replaced
       }
@@ -107,7 +117,8 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
         .get(name)
         ?.find((one) => one[0] === cid) ?? [cid, by, clock.now()]
       if (before !== cid) events.publish('name', { change: 'set', name, cid, was: before, by })
-      const about = { ...ipns.about(name), ...(heldBack && { heldBack }) }
+      const audience = [...audienceOf(cellState!.tree, KIND, name)]
+      const about = { ...ipns.about(name), ...(heldBack && { heldBack }), ...(audience.length > 0 && { audience }) }
       return { ...rowOf(name, version), ...about, names: namesOf([version[1]], nameOf), was: before }
     }),
     serve(route.removeName, async ({ params: { name, was }, caller, signal }) => {
@@ -141,6 +152,9 @@ async function checkFollowers(
   const cell = node.cellState!
   await cell.read()
   await requireModelRights(node, caller, changes, signal)
+  // Whoever moves a shared name shares the new content.
+  if (changes.some(([name]) => shareOf(cell.tree, KIND, name) !== undefined))
+    demand(caller, 'share.write', ALL_RESOURCES)
   if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
   for (const [name, cid] of changes)
     if (publishesAll(cell.tree, `@${name}`) && !isWhollyPublic(cell.tree, cid))

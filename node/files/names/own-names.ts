@@ -1,10 +1,13 @@
 import { get, requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf, suggestName } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { setShare } from '../../mesh/shares/index.ts'
+import { PRIVATE, type Audience } from '../../base/host/audience.ts'
 import { editDistance } from '../../base/config/keys.ts'
 import { editClaims, pinCidOfText, timeOf, follows } from '../pins/index.ts'
 import { nameRemove, agreedNames, nameSet, type Version, type Versions } from './commands.ts'
 import type { NameExportRow, NameImportDocument } from './schemas.ts'
+import { KIND } from './sharing.ts'
 
 /** At most this many names are compared with an unknown one, to bound the work of a suggestion. */
 const MAX_COMPARED = 1_000
@@ -67,9 +70,11 @@ export class OwnNames {
   }
 
   /** One page as it was applied here. What a peer asks is brought into bounds. */
-  newest({ limit, after }: { limit?: unknown; after?: unknown }): Iterable<[name: string, newest: Version]> {
+  newest({ limit, after }: { limit?: unknown; after?: unknown }, isVisible = (_name: string) => true) {
     const most = Math.min(Math.max(1, Math.trunc(Number(limit ?? 100)) || 1), 1000)
-    return this.#rows(typeof after === 'string' ? after : undefined).take(most)
+    return this.#rows(typeof after === 'string' ? after : undefined)
+      .filter(([name]) => isVisible(name))
+      .take(most)
   }
 
   #rows(after?: string, start?: string) {
@@ -87,6 +92,7 @@ export class OwnNames {
   async set(name: string, cid: string, was?: string | null, by = this.#self): Promise<string | null> {
     await this.#cell.read()
     const expected = was === undefined ? (this.get(name)?.[0][0] ?? null) : was
+    if (this.get(name) === undefined) await this.share(name, PRIVATE)
     await this.#submit(name, requestOf(nameSet, { name, cid, by, was: expected }))
     return expected
   }
@@ -95,7 +101,13 @@ export class OwnNames {
   async remove(name: string, was?: string): Promise<Version> {
     const [newest] = await this.read(name)
     await this.#submit(name, requestOf(nameRemove, { name, was: was ?? newest[0] }))
+    await this.share(name, PRIVATE)
     return newest
+  }
+
+  /** A crash can leave the share of a removed name behind, so whoever creates a name ends such a share first. */
+  share(name: string, audience: Audience): Promise<void> {
+    return setShare(this.#cell, { kind: KIND, name, audience })
   }
 
   async *export(stale = false): AsyncGenerator<NameExportRow> {
@@ -119,6 +131,7 @@ export class OwnNames {
       const [[cid, , time], before] = [past[0]!, this.get(name)?.[0]]
       const isReplaced = before !== undefined && before[0] !== cid
       const goesBack = isReplaced && time <= before[2] && follows.get(this.#cell.tree, name) !== undefined
+      if (before === undefined) await this.share(name, PRIVATE)
       if (goesBack) await this.#keepFollowed(name)
       await this.#cell.submit(requestOf(nameSet, { name, cid, by: this.#self, past }))
       if (!isReplaced) return {}

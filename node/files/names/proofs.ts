@@ -85,7 +85,7 @@ export class NameProofs {
     return this.#node.chain.state.operators.some((operator) => operator.cell === cell)
   }
 
-  /** @returns undefined where the cell has no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
+  /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
   async find(cell: string, name: string, signal: AbortSignal): Promise<Versions | undefined> {
     const root = this.#operator(cell).attested?.root
     if (root === undefined) throw unproven(cell, 'it has not said anything of itself yet')
@@ -101,7 +101,9 @@ export class NameProofs {
       return known.versions
     }
     if (this.#proved.size >= MAX_KEPT) this.#proved.clear()
-    this.#proved.set(`${cell}/${name}`, { root, versions, ageMs: current ? ageMs : () => Infinity })
+    // A new share changes no root, so another cell is asked again for a name that it has not shown.
+    const isKept = current && (versions !== undefined || cell === this.#node.membership.self.cell)
+    this.#proved.set(`${cell}/${name}`, { root, versions, ageMs: isKept ? ageMs : () => Infinity })
     return versions
   }
 
@@ -203,9 +205,13 @@ function versionsOf(root: Uint8Array, name: string, path: readonly Uint8Array[])
 
 /** @throws {CodedError} E_NAME_UNKNOWN */
 export function refuseUnknown(cell: string, name: string): never {
-  throw new CodedError('E_NAME_UNKNOWN', `nothing is called ${name} in the cell ${cell}`, {
-    hint: 'a new name is known to other cells within seconds; `kairos query names --all` lists what there is',
-  })
+  throw new CodedError(
+    'E_NAME_UNKNOWN',
+    `nothing is called ${name} in the cell ${cell}, or it is not shared with this node`,
+    {
+      hint: `another operator must share a name first, with \`kairos name set ${name} @${name} --share CELL\`; a new name is known within seconds, and \`kairos query names --all\` lists what you may read`,
+    },
+  )
 }
 
 function unproven(cell: string, why: string, what = 'names'): CodedError {

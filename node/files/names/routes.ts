@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { stale, cidPath } from '../../base/http/shapes.ts'
+import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 import { markOptions, markRights, pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
 import {
   askedName,
@@ -71,13 +72,14 @@ export const setName = defineRoute({
   path: '/api/v1/names/set',
   policy: 'admin',
   action: 'name.set',
-  resources: ({ name }) => [name],
+  resources: (params) => [params.name, ...shareRights(params)],
   peers: { from: 'cell', isPreparedLocally: true },
   summary: 'Points a name at content, and pins that content. If two changes conflict, the second is refused.',
   params: z.strictObject({
     name: givenName,
     cid: cidPath.describe('The new value: CID, CID/path or another @NAME'),
     was: was.describe('Change the name only if it has this CID now; `none` requires that the name is new'),
+    share: shareParam,
   }),
   answers: { document: nameSetDocument },
 })

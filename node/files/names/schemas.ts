@@ -44,6 +44,7 @@ export type NameListDocument = z.output<typeof nameListDocument>
 export const nameSetDocument = nameDocument
   .extend({
     was: z.string().nullable().describe('The CID before; null where the name is new'),
+    audience: z.array(z.string()).exactOptional().describe('The other cells that may read it, if there are any'),
     heldBack: z.string().exactOptional().describe('Why the public pin that follows the name keeps its old version'),
   })
   .meta({ id: 'NameSetDocument' })

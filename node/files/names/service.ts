@@ -6,6 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { acceptsStale, callerOf } from '../../base/http/call-signals.ts'
 import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
+import { agreedNames } from './commands.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
@@ -16,6 +17,7 @@ import { OwnNames } from './own-names.ts'
 import { NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
 import { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
+import { mayReadName } from './sharing.ts'
 
 /** What names provides to other features. */
 export interface Names {
@@ -24,11 +26,11 @@ export interface Names {
   /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
   isForeign(path: string): boolean
   /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
-  proveEntry: (key: string, root: Uint8Array) => Uint8Array[]
+  proveEntry: (key: string, root: Uint8Array) => Promise<Uint8Array[]>
   /** Asks the members of any cell for the blocks that prove an entry of its attested state. */
   pathIn(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]>
   /** Answers the query of such a question. */
-  pathRows(key: string, root: unknown): Iterable<unknown>
+  pathRows(key: string, root: unknown): AsyncIterable<unknown>
   ipns: IpnsNames
 }
 
@@ -48,16 +50,20 @@ export function create(node: NodeContext): RunningFeature<Names> {
   const ipns = createIpns(node, known)
   const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
   const following = createFollowing(node, resolver, ipns.lookup)
+  async function* pathRows(key: string, root: unknown, isHidden = false): AsyncGenerator<unknown> {
+    yield* partsOf((await states?.proveEntry(key, rootIn(root), isHidden)) ?? [])
+  }
   let end = (): void => undefined
   return {
     provides: {
-      proveEntry: (key, root) => states?.proveEntry(key, root) ?? [],
+      proveEntry: async (key, root) => states?.proveEntry(key, root) ?? [],
       pathIn: (question, signal) => proofs.path(question, signal),
-      pathRows: (key, root) => partsOf(states?.proveEntry(key, rootIn(root)) ?? []),
+      pathRows,
       resolvePath: resolvingPaths(node, resolver),
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
     },
+    handlers: ipns.handlers,
     tasks: [...following.tasks, ...(ipns.tasks ?? []), ...(claims ? [claims.task] : [])],
     async start() {
       end = states?.start() ?? end
@@ -70,10 +76,13 @@ export function create(node: NodeContext): RunningFeature<Names> {
     onRewind: async (generation) => ipns.onRewind?.(generation),
     checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],
     answers: {
-      async *names({ name, root, limit, after, current }) {
-        if (current === true) await states?.requireRecent(String(name), rootIn(root), node.clock.now())
-        if (root !== undefined) yield* partsOf(states?.prove(String(name), rootIn(root)) ?? [])
-        else for (const one of known?.newest({ limit, after }) ?? []) yield rowOf(...one)
+      async *names({ name, root, limit, after, current }, { peer }) {
+        const isVisible = (one: string): boolean => peer === undefined || mayReadName(node, peer.toString(), one)
+        if (root === undefined)
+          return yield* (known?.newest({ limit, after }, isVisible) ?? []).map((one) => rowOf(...one))
+        const asked = String(name)
+        if (current === true && isVisible(asked)) await states?.requireRecent(asked, rootIn(root), node.clock.now())
+        yield* pathRows(agreedNames.keyOf(asked), root, !isVisible(asked))
       },
     },
     serveRoutes: (route: typeof routes) => [

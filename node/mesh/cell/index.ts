@@ -27,3 +27,4 @@ export { close, derive, open, openWithAny, seal, sealFor, unseal, unsealFor } fr
 export { resealSecrets, secretsOf, type CellSecrets } from './secrets.ts'
 export { listYielded, unmarkYielded } from './recovery/yielded.ts'
 export { askFullNodes } from './operations.ts'
+export { beginSalting, provableAt, requireSalted } from './state/proofs.ts'

@@ -28,6 +28,7 @@ import {
   sharedAt,
   sleeps,
   type Mark,
+  type Provable,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
@@ -55,6 +56,8 @@ export interface ProposerInit {
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit'> & { readonly attested?: Mark | undefined }
   chain: { readonly state: MeshState }
   newcomers?: Pick<Newcomers, 'holdBack'>
+  /** Runs before the cell's first attestation. */
+  prepare?: () => Promise<unknown>
   log: Pick<Log, 'debug'>
 }
 
@@ -112,7 +115,8 @@ export class AttestationProposer {
     this.#isProposing = true
     this.#proposed = proposed
     try {
-      const { newcomers, cell } = this.#init
+      const { newcomers, cell, prepare } = this.#init
+      if (prepare !== undefined && attestedOf(cell.tree) === undefined) await prepare()
       if (newcomers !== undefined && (await newcomers.holdBack(epoch))) this.#proposed = undefined
       else await cell.submit({ type: 'epoch-attest', epoch, t: t === null ? null : [...t] })
     } catch (error) {
@@ -184,16 +188,22 @@ export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' |
 /**
  * Builds the cell's attestation for one entry of its log. Every member must compute the same bytes.
  *
- * @param mark - the cell's state right after that entry
+ * @param provable - the cell's state right after that entry, and its tree of proofs
  * @param state - the chain's state after the epoch that the entry names
  * @returns undefined if the chain does not have this generation of the cell, or the cell has no member to list
  */
-export function attestationOf(cell: string, { tree, index }: Mark, state: MeshState): Attestation | undefined {
+export function attestationOf(
+  cell: string,
+  index: number,
+  provable: Provable,
+  state: MeshState,
+): Attestation | undefined {
+  const tree = provable.state
   const attested = attestedOf(tree)
   const facts = factsOf(cell, tree, state)
   if (attested === undefined || facts === undefined) return undefined
   const { epoch, t } = attested
-  return { mesh: state.mesh, cell, epoch, index, root: root(tree).bytes, t, ...facts }
+  return { mesh: state.mesh, cell, epoch, index, root: root(provable.tree).bytes, t, ...facts }
 }
 
 export function operatorOf(cell: string, { operators }: Pick<MeshState, 'operators'>): Operator | undefined {

@@ -15,13 +15,14 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { asReport, summariesIn } from '../../../consensus/chain/summaries/summary.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
-import { changesMembers, attestedOf, type Mark } from '../../../consensus/cell-state/index.ts'
+import { changesMembers, attestedOf, type Mark, type Provable } from '../../../consensus/cell-state/index.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
 import { sign, verify } from '../../../protocols/shared/signature.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import { reportIn } from '../../../protocols/phase/index.ts'
-import type { CellState } from '../cell/index.ts'
+import { beginSalting, provableAt, type CellState } from '../cell/index.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { AttestationProposer, attestationOf, operatorOf, cellMean } from './attestation-proposer.ts'
@@ -51,6 +52,7 @@ export interface AttestInit {
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit' | 'subscribe'> & { readonly attested: Mark | undefined }
   chain: Pick<ChainService, 'state' | 'onFinal'>
   newcomers?: Newcomers
+  prepare?: () => Promise<unknown>
   openReport: OpenReport
   /** Sends this node's signature to the other members of the cell. */
   share: (bytes: Uint8Array) => void
@@ -181,11 +183,20 @@ export class Attester implements Service {
 
   /** Builds the attestation once this node has both the log entry and the epoch that the entry names. */
   #build(): void {
-    const { cell, name } = this.#init
+    const { cell, log } = this.#init
     const mark = cell.attested
     const state = mark && this.#states.get(attestedOf(mark.tree)?.epoch ?? -1)
-    if (mark === undefined || state === undefined || this.#own.some(isAt(mark))) return
-    const attestation = attestationOf(name, mark, state)
+    if (mark === undefined || state === undefined) return
+    provableAt(cell, mark).then(
+      (provable) => this.#attest(mark, provable, state),
+      (error: unknown) => log.debug('a state was not attested', { reason: messageOf(error) }),
+    )
+  }
+
+  #attest(mark: Mark, provable: Provable, state: MeshState): void {
+    const { name } = this.#init
+    if (this.#ends.length === 0 || this.#own.some(isAt(mark))) return
+    const attestation = attestationOf(name, mark.index, provable, state)
     const operator = operatorOf(name, this.#init.chain.state)
     if (attestation === undefined || !isNewer(attestation, operator?.attested)) return
     const own = { attestation, body: attestationCodec.encode(attestation), isSubmitted: false }
@@ -261,6 +272,7 @@ export function createAttester(init: AttestingInit): Attester {
   const oldest = (): number => localChain.chain.head.oldest
   return new Attester({
     newcomers: new Newcomers({ name, self: membership.self.peerId, cell, chain: localChain, oldest, heightOf }),
+    prepare: () => beginSalting(cell),
     name,
     key: privateKey,
     cell,

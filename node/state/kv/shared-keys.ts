@@ -41,10 +41,10 @@ function provedEntry({ key, root }: Question, path: readonly Uint8Array[]) {
 export async function prove(
   view: kv.KeyView,
   question: Question,
-  pathTo: (name: string, root: Uint8Array) => Uint8Array[],
+  pathTo: (name: string, root: Uint8Array) => Promise<Uint8Array[]> | Uint8Array[],
 ): Promise<Proof> {
   const { key, root } = question
-  const path = pathTo(entryName(key), root)
+  const path = await pathTo(entryName(key), root)
   const [, , mod] = provedEntry(question, path) ?? []
   if (mod === undefined) return { path, value: new Uint8Array(0) }
   const revision = view.record(keyOf(key))?.[1] === mod ? 0 : Math.max(mod, view.meta.kept - 1)

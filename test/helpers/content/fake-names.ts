@@ -16,6 +16,7 @@ import { genesisState } from '../../../consensus/chain/genesis-state.ts'
 import { encode } from '../../../consensus/light/cbor.ts'
 import { encodeExport } from '../../../consensus/light/file.ts'
 import type { AttestingState } from '../../../node/mesh/cell/types.ts'
+import { shareSet } from '../../../node/mesh/shares/commands.ts'
 import { COMMANDS } from '../../../node/files/names/all-commands.ts'
 import { addressOf } from '../../../node/files/names/ipns/address.ts'
 import { recordKey, signRecord } from '../../../node/files/names/ipns/record.ts'
@@ -31,6 +32,7 @@ const TABLE = createCommandTable<AnyDefinition>([
   secretReplace,
   ...COMMANDS,
   ...PIN_COMMANDS,
+  shareSet,
 ])
 
 /** The state of a cell that agrees on names, without a cell around it. */

@@ -34,7 +34,8 @@ describe('names of another cell of the mesh', () => {
     await mesh.reach(2, ['alpha', 'beta', 'guest'])
     await writeFile(mesh.stage.path('index.html'), 'hello')
     site = await did('alpha', 'add', '--no-pin', '-Qw', mesh.stage.path('index.html'))
-    await did('alpha', 'name', 'set', 'site', site)
+    await did('alpha', 'name', 'set', 'taxes', site)
+    await did('alpha', 'name', 'set', 'site', site, '--share', 'beta')
     await eventually('beta knows the name', async () => (await cidOf('beta', 'alpha/site')) === site)
   })
   after(() => mesh.close())
@@ -49,6 +50,31 @@ describe('names of another cell of the mesh', () => {
     expect(await refused('beta', 'name', 'set', 'alpha', site)).to.include('alpha is a cell of the mesh')
   })
 
+  it('stay in their cell until they are shared, and so do their IPNS records', async () => {
+    const refusal = async (name: string) =>
+      (await refused('beta', 'name', 'get', `alpha/${name}`)).replaceAll(name, 'N')
+    expect(await refusal('taxes'))
+      .to.equal(await refusal('missing'))
+      .and.include('another operator must share')
+    expect(await did('beta', 'query', 'names', '--all', '--json')).not.to.include('taxes')
+    expect(await cidOf('guest', 'taxes')).to.equal(site)
+    const [shared, own] = [
+      await did('alpha', 'name', 'publish', 'site'),
+      await did('alpha', 'name', 'publish', 'taxes'),
+    ]
+    expect([await cidOf('beta', shared), await cidOf('beta', own), await cidOf('guest', own)]).to.deep.equal([
+      site,
+      undefined,
+      site,
+    ])
+    await did('alpha', 'name', 'set', 'taxes', '@taxes', '--share', 'mesh')
+    expect(await cidOf('beta', 'alpha/taxes')).to.equal(site)
+    expect(await did('alpha', 'share', 'ls')).to.match(/name +taxes +mesh/)
+    await did('alpha', 'name', 'rm', 'taxes')
+    await did('alpha', 'name', 'set', 'taxes', site)
+    expect(await did('alpha', 'share', 'ls')).not.to.match(/name +taxes/)
+  })
+
   it('are proved to a stranger by a file', async () => {
     const file = mesh.stage.path('site.proof')
     await did('beta', 'name', 'prove', 'alpha/site', '-o', file)
@@ -60,6 +86,7 @@ describe('names of another cell of the mesh', () => {
     expect(await did('stranger', 'name', 'verify', file, '--genesis', meshId)).to.include(site)
 
     const forged = Buffer.from(bytes)
+    expect(forged.toString('latin1')).not.to.match(/taxes|pin\//)
     forged[forged.indexOf(site) + 20]! ^= 1
     expect(() => verifyName(forged, trust))
       .to.throw()
@@ -78,5 +105,13 @@ describe('names of another cell of the mesh', () => {
     await did('alpha', 'name', 'set', 'site', next)
     await eventually('beta knows the next version', async () => (await cidOf('beta', 'alpha/site')) === next)
     await eventually('its pin has followed', async () => (await pinned()).join() === next)
+  })
+
+  it('leave a follower its version when the share ends, and `doctor` says whom to ask', async () => {
+    await did('alpha', 'share', 'rm', 'name', 'site')
+    await did('alpha', 'name', 'set', 'site', site)
+    const doctor = async () => (await mesh.stage.kairos('beta', ['doctor'])).stdout
+    await eventually('beta has noticed', async () => (await doctor()).includes('ask the operator of alpha'))
+    expect(await pinned()).to.deep.equal([next])
   })
 })

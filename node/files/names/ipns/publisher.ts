@@ -5,6 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import type { CellSecrets, CellState } from '../../../mesh/cell/index.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import { agreedNames } from '../commands.ts'
+import { isRecordOpen } from '../sharing.ts'
 import { addressOf } from './address.ts'
 import { namePublish, nameUnpublish, publications, type Publication } from './commands.ts'
 import type { IpnsResolver } from './resolver.ts'
@@ -31,7 +32,7 @@ export class IpnsPublisher {
   readonly #resolver: IpnsResolver
   readonly #log: Log
   /** By name: the record that was published, and when it is due again. */
-  readonly #due = new Map<string, { sequence: number; isTaken: boolean; at: number }>()
+  readonly #due = new Map<string, { sequence: number; isTaken: boolean; isOpen?: boolean; at: number }>()
 
   constructor(cell: CellState, secrets: CellSecrets, resolver: IpnsResolver, log: Log) {
     this.#cell = cell
@@ -82,7 +83,8 @@ export class IpnsPublisher {
       return
     }
     const due = this.#due.get(name)
-    if (now === cid && due?.sequence === sequence && performance.now() < due.at) return
+    const isOpened = due?.isOpen === false && isRecordOpen(this.#cell.tree, name, now)
+    if (now === cid && due?.sequence === sequence && !isOpened && performance.now() < due.at) return
     await this.publish(name, signal)
   }
 
@@ -107,11 +109,22 @@ export class IpnsPublisher {
     }
     const publication = publications.get(this.#cell.tree, name)!
     const record = await signRecord(privateKey, `/ipfs/${publication.cid}`, publication.sequence)
-    const holders = await this.#resolver.publish(key, record, signal)
-    const isTaken = holders > 0
+    const isOpen = isRecordOpen(this.#cell.tree, name, publication.cid)
+    const holders = isOpen ? await this.#resolver.publish(key, record, signal) : 0
+    if (!isOpen) this.#resolver.note(key, record)
+    const isTaken = holders > 0 || !isOpen
     const at = performance.now() + (isTaken ? RENEW_MS : AGAIN_MS)
-    this.#due.set(name, { sequence: publication.sequence, isTaken, at })
+    this.#due.set(name, { sequence: publication.sequence, isTaken, isOpen, at })
     return { ...publication, record, holders }
+  }
+
+  /** Signs the present record of an address that the cell publishes, if the asker may read its name. */
+  async recordOf(address: string, mayRead: (name: string) => boolean = () => true): Promise<Uint8Array | undefined> {
+    const [name, published] = publications.entries(this.#cell.tree).find(([, one]) => one.address === address) ?? []
+    if (name === undefined || this.#cidOf(name) === undefined || !mayRead(name)) return undefined
+    // A member that has just joined does not have the cell's secrets yet.
+    const key = await this.keyOf(name).catch(() => undefined)
+    return key && (await signRecord(key, `/ipfs/${published!.cid}`, published!.sequence)).bytes
   }
 
   /** @throws {CodedError} E_NAME_KEY */

@@ -21,15 +21,20 @@ interface FindOptions {
   isFresh?: boolean
 }
 
+interface Records extends Pick<Network['records'], 'get' | 'put'> {
+  /** Returns the records that cells keep out of the DHT. */
+  ofCells?(address: string, signal: AbortSignal): Promise<Uint8Array[]>
+}
+
 interface CachedRecord {
   record: IpnsRecord | undefined
   until: number
 }
 
-/** IPNS records in the DHT of the mesh. Nobody outside is asked. */
+/** IPNS records of the mesh. Nobody outside is asked. */
 export class IpnsResolver {
   readonly #now: () => number
-  readonly #records: Network['records']
+  readonly #records: Records
   readonly #content: Pick<Content, 'resolve'>
   readonly #own: (address: string) => string | undefined
   /** By address; those found last are at the end. */
@@ -37,7 +42,7 @@ export class IpnsResolver {
 
   /** @param own - returns the CID of a name that this node's cell publishes, which needs no lookup */
   constructor(
-    records: Network['records'],
+    records: Records,
     content: Pick<Content, 'resolve'>,
     own: (address: string) => string | undefined,
     now = machineTime,
@@ -52,9 +57,12 @@ export class IpnsResolver {
   async find(key: PeerId, signal: AbortSignal, { isFresh = false }: FindOptions = {}): Promise<IpnsRecord | undefined> {
     const known = this.#known.get(addressOf(key))
     if (known !== undefined && !isFresh && performance.now() < known.until) return known.record
-    const found = await this.#records.get(recordKey(key), signal)
+    const found = await Promise.all([
+      this.#records.get(recordKey(key), signal),
+      this.#records.ofCells?.(addressOf(key), signal) ?? [],
+    ])
     let newest = known?.record !== undefined && known.record.expires > this.#now() ? known.record : undefined
-    for (const bytes of found) {
+    for (const bytes of found.flat()) {
       const record = await readRecord(key, bytes).catch(() => undefined)
       if (record !== undefined && isNewer(record, newest)) newest = record
     }
@@ -64,8 +72,12 @@ export class IpnsResolver {
 
   /** @returns how many other nodes have taken it */
   async publish(key: PeerId, record: IpnsRecord, signal: AbortSignal): Promise<number> {
-    if (isNewer(record, this.#known.get(addressOf(key))?.record)) this.#keep(key, record)
+    this.note(key, record)
     return this.#records.put(recordKey(key), record.bytes, signal)
+  }
+
+  note(key: PeerId, record: IpnsRecord): void {
+    if (isNewer(record, this.#known.get(addressOf(key))?.record)) this.#keep(key, record)
   }
 
   /**
@@ -114,6 +126,6 @@ function contentIn(value: string): string {
 /** @throws {CodedError} E_IPNS_UNKNOWN */
 export function refuseUnknownAddress(address: string): never {
   throw new CodedError('E_IPNS_UNKNOWN', `no node of this mesh has a valid record of /ipns/${address}`, {
-    hint: 'fetch an external record with `kairos name import … --outside`, or give it with `--record FILE`; Kubo exports one with `ipfs routing get`',
+    hint: 'another operator must share its name with your cell; fetch an external record with `kairos name import … --outside`, or give it with `--record FILE`; Kubo exports one with `ipfs routing get`',
   })
 }

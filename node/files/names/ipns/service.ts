@@ -5,12 +5,16 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { notInCell, secretsOf } from '../../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { servePeer } from '../../../base/http/peer-route.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { markAsForeign, timeOf } from '../../pins/index.ts'
 import { agreedNames } from '../commands.ts'
 import type { OwnNames } from '../own-names.ts'
+import { askRecord } from '../peer-routes.ts'
 import type * as routes from '../routes.ts'
+import { mayReadName } from '../sharing.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
+import { askCellsForRecord } from './cell-records.ts'
 import { checkIpns } from './checks.ts'
 import { imports, nameUnpublish, publications } from './commands.ts'
 import { IpnsResolver, refuseUnknownAddress } from './resolver.ts'
@@ -24,6 +28,7 @@ const EVERY_MS = 2_000
 const OUTSIDE_MS = 60_000
 
 export interface Ipns extends Pick<RunningFeature, 'tasks' | 'checks' | 'onRewind'> {
+  readonly handlers: Handler[]
   readonly resolver: IpnsResolver
   readonly lookup: IpnsNames
   serveRoutes(route: typeof routes): Handler[]
@@ -38,8 +43,13 @@ type Cell = NonNullable<NodeContext['cellState']>
 /** IPNS names: those of others, and names of the cell that others can follow. */
 export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   const { cellState: cell } = node
-  const resolver = new IpnsResolver(
-    node.network.records,
+  const { records } = node.network
+  const ofCells = async (address: string, signal: AbortSignal): Promise<Uint8Array[]> => {
+    const record = cell && own && (await publisher.recordOf(address))
+    return record === undefined ? askCellsForRecord(node, address, signal) : [record]
+  }
+  const resolver: IpnsResolver = new IpnsResolver(
+    { get: (...given) => records.get(...given), put: (...given) => records.put(...given), ofCells },
     node.content,
     (address) => cell && ownCid(cell, address),
     node.clock.latest,
@@ -54,7 +64,14 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
       [route.publishName, route.unpublishName, route.readNameKey, route.importName, route.readNameRecord].map((one) =>
         serve(one, refuse),
       )
-    return { resolver, lookup, serveRoutes, about: () => ({ ipns: null, follows: null }), onSet: async () => undefined }
+    return {
+      resolver,
+      lookup,
+      handlers: [],
+      serveRoutes,
+      about: () => ({ ipns: null, follows: null }),
+      onSet: async () => undefined,
+    }
   }
   const { peerId: self } = node.membership.self
   const log = node.log.forComponent('kairos:names')
@@ -64,6 +81,11 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   return {
     resolver,
     lookup,
+    handlers: [
+      servePeer(askRecord, async ({ params }, { peerId }) => {
+        return (await publisher.recordOf(params.address, (name) => mayReadName(node, peerId, name))) ?? null
+      }),
+    ],
     tasks: [
       { name: 'published names', everyMs: EVERY_MS, run: (signal) => publisher.run(signal) },
       { name: 'imported names', everyMs: EVERY_MS, run: (signal) => importer.run(signal) },

@@ -5,8 +5,9 @@ import {
   entryRecord,
   MAX_MEMBERS,
   newNames,
-  pathTo,
+  hasProofSecret,
   peerIdSchema,
+  proofOf,
   root,
   rosterKey,
 } from '../../../../consensus/cell-state/index.ts'
@@ -15,9 +16,9 @@ import { entryIn, MAX_PATH } from '../../../../consensus/light/state-entry.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { query } from '../../../../protocols/query/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Asker } from '../../../base/host/query-topic.ts'
+import { beginSalting, provableAt } from '../../cell/index.ts'
 import type { Answer, RosterNetwork } from './learned-entries.ts'
 import { entryOf } from './short-entry.ts'
 
@@ -57,11 +58,13 @@ export async function* answerRoster(
     const { certificate: _, ...shown } = entry
     yield { peerId, ...shown, entry: base64(entryRecord.encode(entry)) }
   }
-  const tree = cellState?.attested?.tree
-  if (peer === undefined || tree === undefined || cidText(root(tree).bytes) !== wanted) return
-  // The blocks of a path hold other entries of the state too, as in the proof of a name.
-  if (asker.peer !== undefined && !holds(membership.limitOf(asker.peer), ['name.read'])) return
-  const path = pathTo(tree, rosterKey(peer))
+  if (peer === undefined || wanted === undefined || cellState?.attested === undefined) return
+  const provable = await provableAt(cellState, cellState.attested)
+  if (cidText(root(provable.tree).bytes) !== wanted) return
+  // Without a secret, the blocks of a path hold other entries of the state too.
+  if (asker.isOutsider === true && !hasProofSecret(provable.state))
+    return void beginSalting(cellState).catch(() => undefined)
+  const path = proofOf(provable, rosterKey(peer))
   if (path.every(({ length }) => length <= MAX_BLOCK_BYTES)) for (const block of path) yield { block: base64(block) }
 }
 

@@ -133,7 +133,7 @@ describe('bytes that are no command of this release', () => {
   it('a later version: the node stops with its state as it was, since its neighbours may know what it means', () => {
     const replica = new Replica()
     const before = replica.state
-    const { result, halt, changes } = replica.apply(encode({ v: 3, type: 'pin-add', pin: [1, { deep: true }] }))
+    const { result, halt, changes } = replica.apply(encode({ v: 99, type: 'pin-add', pin: [1, { deep: true }] }))
     expect(halt).to.equal('E_COMMAND_VERSION')
     expect(result).to.deep.equal({ ok: false, code: 'E_COMMAND_VERSION' })
     expect(changes).to.deep.equal([])

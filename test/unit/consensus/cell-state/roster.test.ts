@@ -129,20 +129,24 @@ describe('the roster of a cell', () => {
     expect(cell.entryOf(B)).to.deep.include({ status: 'revoked', certificate })
   })
 
-  it('proves an entry by the attested root while it is current, but not to a member that may not read the state', async () => {
+  it('proves an entry by the attested root while it is current, but not to an outsider by a path through the state', async () => {
     const cell = new Cell()
     cell.derive()
     const attested = { tree: cell.tree }
     const { bytes: top } = root(attested.tree)
-    const ask = (limit) => {
-      const membership = { verifier: { roster: { hasState: true, entry: cell.entryOf } }, limitOf: () => limit }
-      const rows = answerRoster({ cellState: { attested }, membership }, { peer: A, root: cidText(top) }, { peer: D })
+    const ask = (isOutsider) => {
+      const membership = { verifier: { roster: { hasState: true, entry: cell.entryOf } } }
+      const rows = answerRoster(
+        { cellState: { attested }, membership },
+        { peer: A, root: cidText(top) },
+        { peer: D, isOutsider },
+      )
       return readAnswer(rows, [A], top).then(({ entries, isProven }) => [entries.get(A).status, isProven])
     }
-    expect(await ask(undefined)).to.deep.equal(['active', true])
-    expect(await ask(['signal.write'])).to.deep.equal(['active', false])
+    expect(await ask(false)).to.deep.equal(['active', true])
+    expect(await ask(true)).to.deep.equal(['active', false])
     cell.leave(A)
-    expect(await ask(undefined)).to.deep.equal(['left', false])
+    expect(await ask(false)).to.deep.equal(['left', false])
   })
 
   it('keeps entries and labels in a new generation, but not in a new mesh', () => {

@@ -112,12 +112,23 @@ describe('a cell that publishes names as IPNS names', () => {
     one = new Member(records)
     one.join(ONE)
     one.set('site', V1)
+    one.run({ type: 'share-set', key: 'all/*', share: { audience: ['mesh'] } })
   })
 
   const recordOf = async (address: string) => {
     const [bytes] = await records.get(recordKey(keyIn(address)))
     return readRecord(keyIn(address), bytes!)
   }
+
+  it('keeps the record of a name out of the DHT until the mesh may read that name', async () => {
+    one.run({ type: 'share-set', key: 'all/*', share: { audience: ['beta'] } })
+    const { address } = await one.publisher.publish('site', NEVER)
+    expect([records.kept.size, one.publisher.untaken]).to.deep.equal([0, []])
+    expect(await one.publisher.recordOf(address, () => false)).to.equal(undefined)
+    one.run({ type: 'share-set', key: 'name/site', share: { audience: ['mesh'] } })
+    await one.publisher.run(NEVER)
+    expect((await recordOf(address)).value).to.equal(`/ipfs/${V1}`)
+  })
 
   it('renews them when they move on, and ends with the name', async () => {
     const { address, sequence } = await one.publisher.publish('site', NEVER)
