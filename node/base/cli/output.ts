@@ -16,7 +16,7 @@ export const STDOUT = '-'
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
 export interface OutputOptions {
-  /** The permissions of a new file, such as 0o600 for a secret. */
+  /** The permissions of the file. By default a new one is private, like the store that it comes from, and a replaced one keeps its own. */
   mode?: number
   /** Text may go to a terminal. Binary data may not. */
   isText?: boolean
@@ -49,7 +49,9 @@ export async function writeOutput(
   }
   if (await isPipeOrDevice(target)) await pipeline(chunks, createWriteStream(target), { signal: io.signal })
   else {
-    await createWhole(target, (place) => writeNew(place, chunks, options.mode, options.isDurable), options)
+    const replaced = options.replaces === true ? await stat(target).catch(() => undefined) : undefined
+    const mode = options.mode ?? (replaced === undefined ? 0o600 : replaced.mode & 0o777)
+    await createWhole(target, (place) => writeNew(place, chunks, mode, options.isDurable), options)
     if (options.isDurable === true) await syncDirectory(dirname(resolve(target)))
   }
   return true

@@ -69,9 +69,9 @@ class LocalSource implements Source {
 async function save({ out }: Exited, directory: string): Promise<void> {
   for (const { path, bytes, link } of out) {
     const target = join(directory, path.slice('out'.length))
-    if (bytes !== undefined) await writeFile(target, bytes, { flag: 'wx' })
+    if (bytes !== undefined) await writeFile(target, bytes, { flag: 'wx', mode: 0o600 })
     else if (link !== undefined) await symlink(link, target)
-    else await mkdir(target, { recursive: path === 'out' })
+    else await mkdir(target, { recursive: path === 'out', mode: 0o700 })
   }
 }
 

@@ -19,15 +19,16 @@ type RelativePath = string
  * Unpacks an archive whose entries all lie under its first one, which becomes `target`.
  *
  * @param options.mayBlock - a command may block for small files, which is several times faster
+ * @param options.isPrivate - an entry without a stored mode may have been private, so only its owner gets access
  * @throws {CodedError} E_EXISTS; E_TAR for an entry that lies elsewhere
  */
 export async function extractTar(
   archive: AsyncIterable<Uint8Array>,
   target: string,
-  { mayBlock = false } = {},
+  { mayBlock = false, isPrivate = false } = {},
 ): Promise<void> {
   const directories: [RelativePath, FileAttributes][] = []
-  await createWhole(target, (place) => unpack(archive, place, directories, mayBlock))
+  await createWhole(target, (place) => unpack(archive, place, directories, { mayBlock, isPrivate }))
   // A read-only directory can be neither filled, moved nor cleaned up, so directories come last, the deepest first.
   for (const [below, attributes] of directories.toReversed()) await restore(encodeName(target + below), attributes)
 }
@@ -36,8 +37,10 @@ async function unpack(
   archive: AsyncIterable<Uint8Array>,
   place: string,
   directories: [RelativePath, FileAttributes][],
-  mayBlock: boolean,
+  { mayBlock, isPrivate }: { mayBlock: boolean; isPrivate: boolean },
 ): Promise<void> {
+  const allowed = isPrivate ? 0o700 : 0o777
+  const mode = allowed & 0o666
   const yieldTurn = shareEventLoop()
   let root: string | undefined
   const made = new Set<RelativePath>()
@@ -58,15 +61,15 @@ async function unpack(
     if (link !== undefined) links.push([file, link, attributes])
     else if (type === 'directory') {
       // A private directory is private from the start.
-      await (mayBlock ? mkdirSync : mkdir)(file, { mode: ((attributes.mode ?? 0o777) & 0o777) | 0o700 })
+      await (mayBlock ? mkdirSync : mkdir)(file, { mode: ((attributes.mode ?? allowed) & 0o777) | 0o700 })
       made.add(below)
       if (Object.keys(attributes).length > 0) directories.push([below, attributes])
     } else {
       if (mayBlock && size <= SMALL_FILE_BYTES) {
         const chunks: Uint8Array[] = []
         for await (const chunk of content) chunks.push(chunk)
-        writeFileSync(file, chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks), { flag: 'wx' })
-      } else await pipeline(content, createWriteStream(file, { flags: 'wx' }))
+        writeFileSync(file, chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks), { flag: 'wx', mode })
+      } else await pipeline(content, createWriteStream(file, { flags: 'wx', mode }))
       await restore(file, attributes)
     }
   }

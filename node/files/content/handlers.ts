@@ -29,7 +29,10 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
       serve(route.getContent, ({ params: { path, car, name }, signal }) => {
         if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
-        return { type: TAR_TYPE, chunks: writeTar(asTarEntries(content.walk(path, signal), path, name)) }
+        return {
+          type: TAR_TYPE,
+          chunks: writeTar(asTarEntries(content.walk(path, signal), path, name), { isPrivate: true }),
+        }
       }),
       serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
       serve(route.statContent, ({ params: { path, ...options }, signal }) => content.stat(path, signal, options)),

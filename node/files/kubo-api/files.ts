@@ -23,7 +23,12 @@ export function fileHandlers(node: NodeContext): Handler[] {
       { path: plainPath(params.arg[0]!), car },
       { caller, signal },
     )
-    return cutOnError(call, car ? chunks : writeTar(readTar(chunks), ''), type, STREAM)
+    return cutOnError(
+      call,
+      car ? chunks : writeTar(readTar(chunks), { directoryEnd: '', isPrivate: true }),
+      type,
+      STREAM,
+    )
   }
   return [
     serve(route.add, async (call) => {

@@ -47,7 +47,7 @@ export function filesIn(directory: string): ReadFile {
 export async function writeLog(read: ReadFile, directory: string): Promise<number> {
   const checkpoint = await read('checkpoint')
   const { size } = parseCheckpoint(Buffer.from(checkpoint!).toString())!
-  await mkdir(directory)
+  await mkdir(directory, { mode: 0o700 })
   await writeFile(join(directory, 'checkpoint'), checkpoint!)
   for (const path of pathsOf(size)) {
     const file = join(directory, 'tile', tilePath(path))

@@ -11,7 +11,9 @@ import { printable } from '../../../base/cli/text.ts'
 
 export const register: Register = (program, io) => {
   const command = staleFlag(program.command('get <cid>'), io)
-    .description('save a file or directory (CID or CID/path) to disk')
+    .description(
+      'save a file or directory (CID or CID/path) to disk; it is private unless it was added with --preserve-mode',
+    )
     .option(
       '-o, --output <path>',
       'the output path, by default its name; - is stdout, where a directory is written as tar',
@@ -26,7 +28,7 @@ export const register: Register = (program, io) => {
       if (car !== undefined) await writeOutput(io, target, archive())
       else if (isStdout(target) || (await isPipeOrDevice(target)))
         await writeOutput(io, target, progress.count(fileOrTar(client, path)))
-      else await extractTar(archive(), target, { mayBlock: true })
+      else await extractTar(archive(), target, { mayBlock: true, isPrivate: true })
       progress.clear()
       if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${printable(target)}`)
     })

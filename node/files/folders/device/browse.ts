@@ -103,7 +103,11 @@ async function* archived(folder: Browsed, path: string, as: string): Parameters<
 export async function sendFiles(folder: Browsed, call: Call<{ path: string }>): Promise<Reply> {
   const { path } = call.params
   if (kindAt(folder, path) === 'directory')
-    return bytes(call, writeTar(archived(folder, path, nameOf(path) || folder.record.name)), TAR_TYPE)
+    return bytes(
+      call,
+      writeTar(archived(folder, path, nameOf(path) || folder.record.name), { isPrivate: true }),
+      TAR_TYPE,
+    )
   const { whole, stats } = await onDisk(folder, path)
   const { size, ino, mtimeMs } = stats
   return preview(call, {

@@ -17,7 +17,7 @@ import {
 } from '../format/index.ts'
 import { adviceOnOrphan, adviseOnOwners, orphansOf } from '../home/restored.ts'
 import type { FolderAddress } from '../home/types.ts'
-import { markFolder, unmarkFolder } from '../sync/marker.ts'
+import { closeFolder, markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
 import { hostBlocks } from './host-search.ts'
 import { Joined, readRecords, type FolderRecord } from './joined.ts'
@@ -177,7 +177,9 @@ export class Folders {
       const ownName = this.local(name) === undefined && NAME.test(name) ? name : id.slice(0, 12)
       const only = await selectionOf({ directory, vault }, given.only ?? [], signal)
       const record = { ...vault.address, name: ownName, directory, lists, ...(only.length > 0 && { only }) }
-      return this.#begin({ ...record, marker: await markFolder(directory) })
+      const marker = await markFolder(directory)
+      await closeFolder(directory)
+      return this.#begin({ ...record, marker })
     })
   }
 

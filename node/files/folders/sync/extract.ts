@@ -3,8 +3,9 @@ import { mkdir, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
 import { contentOf, hashOf, inParallel, readUnchanged, TransferBudget } from './content.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
+import { markerFile } from './marker.ts'
 import { MAX_ENTRIES, OWN_DIRECTORY, restoredName, TOO_MANY_FILES } from './names.ts'
-import { permissionsFor } from './permissions.ts'
+import { isOpen, isPrivate, permissionsFor } from './permissions.ts'
 import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
 import { faultOfPath, listChecked } from './remote.ts'
 import { holdsOf, type Holds } from './selection.ts'
@@ -40,7 +41,7 @@ export async function extract(
   for (const name of names)
     entry = entry?.kind === 'directory' ? (await listChecked(reader, entry.ref, signal)).get(name) : undefined
   if (entry === undefined && names.length > 0) return undefined
-  await mkdir(target, { recursive: true })
+  await mkdir(target, { recursive: true, mode: 0o700 })
   const extraction = new Extraction(reader, await realpath(target), { beside, holds }, signal)
   if (root !== undefined) await extraction.run(root, names)
   return extraction.result
@@ -79,28 +80,32 @@ class Extraction {
         const file = join(this.#scratch, name)
         if (name.startsWith(SCRATCH) && !writing.has(file)) await disk.unlink(file)
       }
-      await this.#writeDirectory('', root, only)
+      // The version does not say who could read the top directory, which matters unless the target is a folder itself.
+      const isFolder = (await disk.stat(markerFile(this.#target))) !== undefined
+      await this.#writeDirectory('', root, only, !isFolder && isOpen((await disk.stat(this.#target))!))
     } finally {
       await disk.rmdir(this.#scratch).catch(() => undefined)
     }
   }
 
-  async #writeDirectory(directory: string, ref: string, only: string[]): Promise<void> {
+  /** @param isExposed - the directory is open here, but may have been private, so its entries must protect themselves */
+  async #writeDirectory(directory: string, ref: string, only: string[], isExposed: boolean): Promise<void> {
     const listing = [...(await listChecked(this.#reader, ref, this.#signal))].filter(
       ([name]) => name === (only[0] ?? name) && this.#holds(childOf(directory, name)),
     )
     this.#entries += listing.length
     if (this.#entries > MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
-    const write = async ([name, entry]: [string, StoredEntry]): Promise<void> => {
+    const write = async ([name, stored]: [string, StoredEntry]): Promise<void> => {
+      const entry = isExposed ? { ...stored, isPrivate: true as const } : stored
       const path = childOf(directory, name)
       try {
         const fault = faultOfPath(path, name)
         if (fault !== undefined) throw new Error(fault)
         if (entry.kind === 'file') return await this.#writeFile(directory, name, entry)
         await ensureDirectory(disk, join(this.#target, path), permissionsFor(entry).mode)
-        if ((await disk.stat(join(this.#target, path)))?.kind !== 'directory')
-          throw new Error('a file or link has its name')
-        await this.#writeDirectory(path, entry.ref, only.slice(1))
+        const made = await disk.stat(join(this.#target, path))
+        if (made?.kind !== 'directory') throw new Error('a file or link has its name')
+        await this.#writeDirectory(path, entry.ref, only.slice(1), isPrivate(entry) && isOpen(made))
       } catch (error) {
         if (this.#signal.aborted || this.#entries > MAX_ENTRIES) throw error
         this.result.skipped.push({ path, reason: reasonOf(error) })

@@ -3,7 +3,7 @@ import { Changed } from './content.ts'
 import type { Disk, Facts } from './disk.ts'
 import { checkMarker } from './marker.ts'
 import { isConflictCopy, OWN_DIRECTORY } from './names.ts'
-import { privacy } from './permissions.ts'
+import { isOpen, privacy } from './permissions.ts'
 import type { SyncOptions } from './ports.ts'
 import { SyncIndex } from './sync-index.ts'
 import { Trash } from './trash.ts'
@@ -53,7 +53,7 @@ export class Folder {
   }
 
   privacyOf(facts: Facts | undefined): Privacy {
-    return privacy(this.keepsModes && facts !== undefined && facts.kind !== 'link' && (facts.mode & 0o077) === 0)
+    return privacy(this.keepsModes && facts !== undefined && facts.kind !== 'link' && !isOpen(facts))
   }
 
   /** Finds the folder's disk. @returns whether it was mounted anew, or a copy has taken the folder's place */

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rmdir, unlink } from 'node:fs/promises'
+import { chmod, mkdir, readdir, rmdir, stat, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
 import { Stoppage } from './causes.ts'
 import { readText, realDisk, type Disk, type Facts } from './disk.ts'
 import { OWN_DIRECTORY, TRASH_DIRECTORY } from './names.ts'
 
-const markerFile = (directory: string): string => join(directory, OWN_DIRECTORY, 'id')
+export const markerFile = (directory: string): string => join(directory, OWN_DIRECTORY, 'id')
 const GIT_RULES = '.gitignore'
 
 /**
@@ -19,10 +19,19 @@ export async function hideFromGit(directory: string): Promise<void> {
     await writeFileDurable(file, '*\n').catch(() => undefined)
 }
 
+/**
+ * A version does not say who could read the top directory on other devices, so a device that joins closes its own. The
+ * set-group-id bit shows that the directory is meant for its group. A disk without modes still syncs.
+ */
+export async function closeFolder(directory: string): Promise<void> {
+  const { mode } = await stat(directory)
+  await chmod(directory, mode & ((mode & 0o2000) === 0 ? 0o7700 : 0o7770)).catch(() => undefined)
+}
+
 /** Creates the directory if it is missing, and gives it a new marker. @returns the marker's id */
 export async function markFolder(directory: string): Promise<string> {
   const marker = randomBytes(16).toString('hex')
-  await mkdir(directory, { recursive: true })
+  await mkdir(directory, { recursive: true, mode: 0o700 })
   await mkdir(join(directory, OWN_DIRECTORY), { recursive: true, mode: 0o700 })
   await writeFileDurable(markerFile(directory), marker)
   await hideFromGit(directory)

@@ -1,6 +1,18 @@
 /** Modes and owners stay on each device. A version says only whether an entry is executable and whether it is private. */
 import type { Facts, Permissions } from './disk.ts'
-import type { AnyEntry, Privacy } from './tree.ts'
+import { parentOf, upFrom, type AnyEntry, type Privacy } from './tree.ts'
+
+/** Whether every user may read it. Groups differ between devices, so what only a group may read counts as private. */
+export const isOpen = ({ kind, mode }: Pick<Facts, 'kind' | 'mode'>): boolean =>
+  (mode & 0o004) !== 0 && (kind !== 'directory' || (mode & 0o001) !== 0)
+
+interface Entries {
+  get(path: string): AnyEntry
+}
+
+/** Whether a directory above the path is private in `source` but not in `copy`, so that the entry must protect itself there. */
+export const isExposed = (path: string, source: Entries, copy: Entries): boolean =>
+  upFrom(parentOf(path)).some((above) => isPrivate(source.get(above)) && !isPrivate(copy.get(above)))
 
 export const isPrivate = (entry: AnyEntry): boolean => entry !== undefined && 'isPrivate' in entry
 export const privacy = (isSet: boolean): Privacy => (isSet ? { isPrivate: true } : {})

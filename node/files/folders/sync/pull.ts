@@ -1,7 +1,7 @@
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { Changed, inParallel } from './content.ts'
 import { unlessAbsent } from './disk.ts'
-import { isPrivate } from './permissions.ts'
+import { isOpen, isPrivate } from './permissions.ts'
 import type { LocalStep } from './plan.ts'
 import { renamesIn } from './renames.ts'
 import { twinsIn } from './reuse.ts'
@@ -102,7 +102,7 @@ export class Pull {
       ]
       if (facts === undefined || facts.kind !== stored?.kind) return
       // A rename is only a guess, which must not open a private entry to others.
-      const mustClose = from !== step.path && isPrivate(stored)
+      const mustClose = from !== step.path && isPrivate(stored) && isOpen(facts)
       writer.origins.set(step.path, mustClose ? { ...facts, mode: facts.mode & ~0o077 } : facts)
     })
   }

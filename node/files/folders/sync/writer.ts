@@ -5,7 +5,7 @@ import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'
 import { conflictPath, TRASH_DIRECTORY } from './names.ts'
 import { OpenFiles } from './open-files.ts'
-import { isPrivate, permissionsFor, privacy } from './permissions.ts'
+import { isExposed, isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile, VersionReader } from './ports.ts'
 import { createLink, kindOnDisk, linkageOf } from './symlinks.ts'
 import { childOf, directoryOf, nameOf, parentOf, same } from './tree.ts'
@@ -70,7 +70,8 @@ export class Writer {
     const { disk, options } = this.#folder
     const temporary = this.#folder.own(NEW + keyOf(path))
     const before = old === undefined ? await this.#checkFree(path) : await this.#checkUnchanged(path, old)
-    const permissions = permissionsFor(file, before?.kind === 'link' ? undefined : (before ?? this.origins.get(path)))
+    const entry = isExposed(path, this.#folder.remote, this.#folder.local) ? { ...file, ...privacy(true) } : file
+    const permissions = permissionsFor(entry, before?.kind === 'link' ? undefined : (before ?? this.origins.get(path)))
     try {
       await this.#fill(file, how, { temporary, permissions }, signal)
       const written = await disk.stat(temporary)

@@ -76,6 +76,21 @@ describe('files that are added and written back', () => {
     expect(await readlink(path('kept', 'link'), 'buffer')).to.deep.equal(LATIN1)
   })
 
+  it('are private when they are saved without a stored mode, also as archives', async function () {
+    needs(this, 'POSIX')
+    await writeFile(path('secret'), 'secret', { mode: 0o600 })
+    const cid = await did('add', '-Qw', path('secret'))
+    await did('get', cid, '-o', path('saved'))
+    await did('get', cid, '--car', '-o', path('saved.car'))
+    const found = await Promise.all(
+      [path('saved'), path('saved', 'secret'), path('saved.car')].map((one) => lstat(one)),
+    )
+    expect(found.map(({ mode }) => mode & 0o777)).to.deep.equal([0o700, 0o600, 0o600])
+    expect(await did('get', cid, '-o', '-'))
+      .to.include('0000600')
+      .and.not.include('0000644')
+  })
+
   it('may come through a named pipe, alone or beside a file', async function () {
     needs(this, 'POSIX')
     execFileSync('mkfifo', [path('pipe')])

@@ -175,6 +175,25 @@ describe('the sync loop on a real disk', function () {
     expect(fs.statSync(at('to/f')).mode & 0o777).to.equal(0o600)
   })
 
+  it('opens to others neither what only a group may read, nor what a closed directory has hidden', async function () {
+    needs(this, 'POSIX')
+    const ofOthers = (...paths: string[]) => paths.map((path) => fs.statSync(at(path)).mode & 0o077)
+    write('a/group', 'one', 0o640)
+    write('a/d/old', 'two')
+    const [a, b] = [await start('a'), await start('b')]
+    for (const loop of [a, b]) await loop.syncNow()
+    fs.chmodSync(at('a/d'), 0o700)
+    write('a/d/new', 'three')
+    write('a/open', 'four')
+    for (const loop of [a, b]) await loop.syncNow()
+    fs.mkdirSync(at('there'))
+    fs.chmodSync(at('there'), 0o755)
+    for (const to of ['to', 'there'])
+      await extract(versions.storeFor('a'), versions.head.root, '', at(to), new AbortController().signal)
+    expect(ofOthers('b/group', 'b/d/new', 'to', 'there/open', 'there/d')).to.deep.equal([0, 0, 0, 0, 0])
+    expect(ofOthers('b/open')).to.deep.equal(ofOthers('a/open'))
+  })
+
   it('reports a symbolic link, and writes nothing through it', async function () {
     needs(this, 'POSIX')
     write('a/d/f', 'one')

@@ -28,7 +28,7 @@ function syncVerbs(folder: Command, io: Io): void {
   const join = routeVerb(folder, io, routes.joinFolder, {
     name: 'join',
     arguments: ['name', 'directory'],
-    description: 'sync a directory with a folder that is shared with this node',
+    description: 'sync a directory with a folder that is shared with this node, and close it to other users',
     flags: { only: { value: 'path' } },
     examples: ['kairos folder join photos ~/Photos', 'kairos folder join photos ~/Photos --only 2025 --only 2026'],
     meant: absolute,

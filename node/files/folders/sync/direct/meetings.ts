@@ -3,7 +3,7 @@ import { encode } from '../../../../../protocols/shared/dag-cbor.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { stampOf } from '../content.ts'
 import type { Folder } from '../folder.ts'
-import { isPrivate } from '../permissions.ts'
+import { isExposed, isPrivate } from '../permissions.ts'
 import type { Neighbours, Sharing, StoredFile } from '../ports.ts'
 import { parentOf } from '../tree.ts'
 import type { Edits } from './edits.ts'
@@ -228,8 +228,10 @@ export class Meetings {
   /** A change of permissions alone makes no revision, but a device that takes the content later must keep it private. */
   #withPrivacy(path: string, revision: Revision): Revision {
     const { content } = revision
+    const { local, remote } = this.#folder
     const isClosed =
-      (content.kind === 'file' || content.kind === 'directory') && isPrivate(this.#folder.local.get(path))
+      (content.kind === 'file' || content.kind === 'directory') &&
+      (isPrivate(local.get(path)) || isExposed(path, local, remote))
     return isClosed ? { ...revision, content: { ...content, isPrivate: true } } : revision
   }
 
