@@ -11,7 +11,7 @@
  *
  * @packageDocumentation
  */
-export { startNode, type NodeHelia, type NodeInit, type RunningNode } from './node.ts'
+export { startNode, type HeliaOptions, type NodeHelia, type NodeInit, type RunningNode } from './node.ts'
 export type * from './app/start/operations.ts'
 export { ROLES, type RoleServices } from './base/host/roles.ts'
 export { version } from './base/host/version.ts'

@@ -7,7 +7,7 @@ import type { Scheduler } from './base/host/scheduler.ts'
 import type { NodeContext } from './base/host/node-context.ts'
 import { requireNodeVersion } from './base/host/node-version.ts'
 import { createOperations, type Operations } from './app/start/operations.ts'
-import type { NodeHelia } from './app/library/helia/helia.ts'
+import type { HeliaOptions, NodeHelia } from './app/library/helia/helia.ts'
 import { Api } from './app/start/api.ts'
 import { startCell, startChain } from './app/start/consensus.ts'
 import { startContent, startPins } from './app/start/content.ts'
@@ -16,7 +16,7 @@ import { startNetwork } from './app/start/network.ts'
 import { Runtime, type NodeInit } from './app/start/runtime.ts'
 import { openStorage, startMarks, startReserves } from './app/start/storage.ts'
 
-export type { NodeHelia, NodeInit }
+export type { HeliaOptions, NodeHelia, NodeInit }
 
 export interface RunningNode {
   readonly operations: Operations
@@ -25,9 +25,9 @@ export interface RunningNode {
   /**
    * The node's blocks, pins and libp2p as a Helia, for libraries such as `@helia/unixfs`. It is loaded at the first call.
    *
-   * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content
+   * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content; E_INVALID_INPUT if `share` differs from the first call's
    */
-  helia(): Promise<NodeHelia>
+  helia(options?: HeliaOptions): Promise<NodeHelia>
   /** Runs the node's background work. */
   readonly scheduler: Pick<Scheduler, 'schedule'>
   /** Stops the services in the reverse of their start order. It is safe to call this more than once. */
@@ -77,8 +77,12 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   runtime.events.publish('node', { state: 'started' })
   runtime.main.info('node started', { peerId: self.peerId, mesh: meshId, role: self.role, cell: self.cell, api: url })
   const { stopped } = runtime
-  let loaded: Promise<NodeHelia> | undefined
-  const helia = (): Promise<NodeHelia> =>
-    (loaded ??= import('./app/library/helia/helia.ts').then(({ startHelia }) => startHelia(context, runtime.life)))
+  let loaded: Promise<RunningNode['helia']> | undefined
+  const helia: RunningNode['helia'] = async (options) =>
+    (
+      await (loaded ??= import('./app/library/helia/helia.ts').then(({ offerHelia }) =>
+        offerHelia(context, runtime.life),
+      ))
+    )(options)
   return { operations, api: url, helia, scheduler: runtime.scheduler, stop: () => runtime.stop(), stopped }
 }

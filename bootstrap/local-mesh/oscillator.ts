@@ -18,6 +18,8 @@ const START_DEGREES: Readonly<Record<string, number>> = {
 export async function startOscillators(nodes: readonly PlacedNode[], signal: AbortSignal): Promise<void> {
   try {
     for (const { name, path } of nodes.filter((node) => node.name in START_DEGREES)) {
+      // A full node shares the signal for its whole cell.
+      if (name !== 'light') await kairos(path, ['signal', 'set', NAME, '--share', 'mesh'], signal)
       const known = await documentAt<{ oscillators?: { isOwn: boolean } }>(path, `signals/${NAME}`)
       const flags = ['--oscillator', '--rhythm', '1s', '--start-phase', String(START_DEGREES[name])]
       if (!known?.oscillators?.isOwn) await kairos(path, ['signal', 'add', NAME, ...flags], signal)

@@ -16,6 +16,7 @@ export async function keepWeather(keepers: Record<string, PlacedNode>, signal: A
     for (const [column, { path }] of Object.entries(keepers)) {
       const known = await documentAt<{ input: unknown }>(path, `signals/${column}`)
       if (!known?.input) await kairos(path, ['signal', 'add', column, ...SETTINGS], signal)
+      await kairos(path, ['signal', 'set', column, '--share', 'mesh'], signal)
       await kairos(path, ['signal', 'import', column, RECORDING, '--column', column, '--time-column', 'date'], signal)
     }
   } catch (error) {

@@ -76,6 +76,7 @@ const news = z.object({
     })
     .exactOptional(),
   feed: z.object({ counts: z.boolean() }).exactOptional(),
+  onlyPhases: z.literal(true).exactOptional(),
 })
 export type SignalNews = z.output<typeof news>
 

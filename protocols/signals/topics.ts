@@ -1,4 +1,4 @@
-/** The topic on which the light nodes of a large mesh send their slots to the full nodes of their cell. */
+/** The topic on which the nodes of a cell hear the slots that are not for the whole mesh. */
 export function cellSignalsTopic(meshId: string, cell: string): string {
   return `/kairos/cell-signals/1/${meshId}/${cell}`
 }

@@ -13,16 +13,16 @@ export async function openEmbedded() {
     return stdout.trim()
   }
   /** Starts a light node, and returns its Helia when it is connected. */
-  async function start(name: string) {
+  async function start(name: string, options = {}) {
     nodes[name] = await runHere(stage.path(name))
-    const helia = await nodes[name].node.helia()
+    const helia = await nodes[name].node.helia(options)
     await until(() => helia.libp2p.getPeers().length > 0)
     return helia
   }
-  async function join(name: string, { allow = ['all'], listen = '/ip4/127.0.0.1/tcp/0' } = {}) {
+  async function join(name: string, { allow = ['all'], listen = '/ip4/127.0.0.1/tcp/0', ...options } = {}) {
     const ticket = await kairos('full', 'invite', '--role', 'light', '-q', '--allow', ...allow)
     await kairos(name, 'join', ticket, '--name', name, '--profile', 'test', '--listen', listen)
-    return start(name)
+    return start(name, options)
   }
   async function close() {
     for (const node of Object.values(nodes).toReversed()) await node.stop()

@@ -37,7 +37,10 @@ function replicaOf(entries) {
 /** @returns the bytes of all answers */
 async function pull(replica, from) {
   let bytes = 0
-  const ask = askHandlers(serveReplicas({ byId: () => ({ replica: from }) }), (row) => (bytes += row.length))
+  const ask = askHandlers(
+    serveReplicas({ byId: () => ({ replica: from }) }, () => true),
+    (row) => (bytes += row.length),
+  )
   for await (const batch of missingEntries({ id: SPACE, replica }, ask)) for (const entry of batch) replica.add(entry)
   return bytes
 }

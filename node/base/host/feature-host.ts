@@ -42,7 +42,7 @@ export class FeatureHost {
   gossipTopics(role: Role, meshId: string, cell: string): TopicSpec[] {
     const running = this.#features.filter((feature) => runsIn(feature, role))
     const topics = running.flatMap((feature) => [
-      ...(feature.gossip?.(meshId) ?? []).map((topic) => ({ feature, topic, isManual: false })),
+      ...(feature.gossip?.(meshId, cell) ?? []).map((topic) => ({ feature, topic, isManual: false })),
       ...(feature.manualGossip?.(meshId, cell) ?? []).map((topic) => ({ feature, topic, isManual: true })),
     ])
     return topics.map(({ feature, topic, isManual }) => {
@@ -207,7 +207,7 @@ function checkDeclared(
   meshId: string,
   cell: string,
 ): void {
-  const topics = [...(feature.gossip?.(meshId) ?? []), ...(feature.manualGossip?.(meshId, cell) ?? [])]
+  const topics = [...(feature.gossip?.(meshId, cell) ?? []), ...(feature.manualGossip?.(meshId, cell) ?? [])]
   const declared = [...topics, ...Object.keys(feature.queries ?? {})]
   const handled = [...gossip.map(({ topic }) => topic), ...Object.keys(answers)]
   const missing = handled.find((topic) => !declared.includes(topic))

@@ -102,7 +102,7 @@ export interface Feature<Provided = unknown> {
   /** The topics of `kairos query` that the running feature `answers`. */
   queries?: Readonly<Record<string, QueryDeclaration>>
   /** The gossip topics that the running feature handles. Only the roles that run the feature forward them. */
-  gossip?: (meshId: string) => readonly string[]
+  gossip?: (meshId: string, cell: string) => readonly string[]
   /** Further gossip topics, to which the feature subscribes by itself with `network.pubsub.subscribe`. */
   manualGossip?: (meshId: string, cell: string) => readonly string[]
   /** The kinds of DHT records, by the first segment of their keys. Every role loads them when it starts. */

@@ -67,6 +67,11 @@ export type NameReader = (data: Uint8Array) => string[]
 export interface TopicRule {
   hear: Need
   publish: Need
+  /**
+   * Keeps a topic with data from witnesses and relays. `mesh` leaves all full and light nodes. `cell` leaves those of the
+   * cell whose name ends the topic, and other cells publish there what they share with that cell.
+   */
+  readers?: 'mesh' | 'cell'
   namesIn?(): Promise<NameReader>
 }
 

@@ -1,5 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
+import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
@@ -13,6 +14,11 @@ export function fullNodesOf({ chain, network, membership }: PeerNode, cell: stri
     return member?.cell === cell && member.role === 'full'
   })
   return [...connected, ...listed.filter((peer) => !connected.some((one) => one.equals(peer)))]
+}
+
+/** Picks a full node of a cell at random, other than this node. */
+export function pickOtherFullNode(node: PeerNode, cell: string): string | undefined {
+  return shuffled(fullNodesOf(node, cell).map(String)).find((peerId) => peerId !== node.membership.self.peerId)
 }
 
 /** The cells that this node knows of. A cell that has just joined is not in the chain yet, and the chain may be halted. */

@@ -17,6 +17,7 @@ import { gossipService } from './gossip/gossip.ts'
 import type { LanePort } from './lanes/port.ts'
 import { LineLimits } from './transport/line-limits.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
+import { gateAudiences } from './patches/audience-gate.ts'
 import { gateDht, gateGossip } from './patches/limit-gates.ts'
 import { reusePeerIds } from './patches/libp2p.ts'
 import { mdnsDiscovery } from './peers/mdns.ts'
@@ -98,6 +99,11 @@ export async function assembleLibp2p(
   const libp2p: MeshLibp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
   libp2p.use(streamGate(membership))
   gateGossip(libp2p.services.pubsub, membership)
+  gateAudiences(
+    libp2p.services.pubsub,
+    membership,
+    init.topics.map(({ topic }) => topic),
+  )
   gateDht(libp2p.services.dht, membership)
   parts.own.attach(libp2p)
   libp2p.services.traffic.attach(libp2p)

@@ -17,6 +17,7 @@ import { loadBans, saveBans } from './peers/ban-store.ts'
 import { connectionLimit, reservationLimit } from './connections/capacity.ts'
 import { startListening } from './connections/listen.ts'
 import { joinTopics, ordinaryTopics, separateWindow } from './gossip/dormant-topics.ts'
+import { inOwnCell } from './patches/audience-gate.ts'
 import { offerToSites } from './patches/gossip-offers.ts'
 import { FewPeers } from './peers/few-peers.ts'
 import { createGater } from './connections/gater.ts'
@@ -330,7 +331,8 @@ class MeshNetwork implements Network {
   }
 
   async publish(topic: string, data: Uint8Array): Promise<void> {
-    if (!this.#init.topics.some((spec) => spec.topic === topic)) {
+    const own = inOwnCell(topic, this.#init.membership)
+    if (!this.#init.topics.some((spec) => spec.topic === own)) {
       throw new CodedError('E_GOSSIP_TOPIC', `${topic} is not a topic of this mesh`)
     }
     await this.pubsub.publish(topic, data)

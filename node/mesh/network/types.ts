@@ -170,7 +170,7 @@ export interface Network extends Service {
   expectMembers(members: () => ListedMember[]): void
   /** @returns undefined while the peer is not connected */
   link(peerId: string): Link | undefined
-  /** @throws {CodedError} E_GOSSIP_TOPIC for a topic that is not in `topics` */
+  /** @throws {CodedError} E_GOSSIP_TOPIC unless the topic is in `topics`, or is one of them for another cell */
   publish(topic: string, data: Uint8Array): Promise<void>
   /**
    * @param target - a multiaddr or a peer id

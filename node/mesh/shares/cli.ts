@@ -34,7 +34,7 @@ export const register: Register = (program, io) => {
   })
   routeVerb(share, io, shareAll, {
     name: 'all',
-    description: 'share all present and future data of this cell with the mesh, except its keys and journals',
+    description: 'share all present and future data of this cell with the mesh, except keys, topics and journals',
     examples: ['kairos share all', 'kairos share all --share beta'],
     flags: { share: { value: 'cells' } },
     warning: () => 'Other operators will be able to read and keep everything that this cell stores.',

@@ -10,6 +10,7 @@ export const shares = defineFeature({
   verbs: { share: () => import('./cli.ts') },
   errors: { E_SHARE_UNKNOWN: invalid('The cell shares nothing of that kind and name.', 404) },
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/shares'] },

@@ -1,4 +1,5 @@
 // What other features may import from this one.
+export { askAudiences, checkShare, recordShare } from './any-role.ts'
 export { audienceOf, audienceOfAll, shareOf, shares, sharesOfKind } from './commands.ts'
 export { shareParam, shareRights } from './params.ts'
 export { parseAudience, requireSharing, setShare } from './set-share.ts'

@@ -5,8 +5,11 @@ import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import { serve } from '../../base/http/serve.ts'
-import { ALL, sharesOfKind } from './commands.ts'
+import { recordShare } from './any-role.ts'
+import { ALL, audienceOf, sharesOfKind } from './commands.ts'
+import { readAudiences, setAudience } from './peer-routes.ts'
 import { endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 import { parseAudience, setShare } from './set-share.ts'
 
@@ -21,6 +24,10 @@ export function create(node: NodeContext): RunningFeature {
         await setShare(node.cellState!, { ...ALL, audience })
         return { audience: [...audience] }
       }),
+      servePeer(readAudiences, ({ params: { kind, names } }) =>
+        names.map((name) => [...audienceOf(node.cellState!.tree, kind, name)]),
+      ),
+      servePeer(setAudience, async ({ params, signal }) => (await recordShare(node, params, signal), null)),
     ],
   }
 }

@@ -37,10 +37,18 @@ const ofReaders = {
 } as const
 const toSites = { ...ofReaders, need: ['readings.read'], needToAnswer: ['signal.keep'] } as const
 
+export const signals = definePeerRoute({
+  ...ofReaders,
+  name: 'readings/signals',
+  summary: 'Lists the signals whose records the caller may read, so that it need not name one of its own.',
+  params: z.strictObject({}),
+  answers: { document: z.array(signal).max(MAX_RECORDS) },
+})
+
 export const roots = definePeerRoute({
   ...ofReaders,
   name: 'readings/roots',
-  summary: 'Lists the roots of the cell’s records, or their amendments, with the caller’s own first.',
+  summary: 'Lists the roots of the records that the caller may read, or their amendments, with the caller’s own first.',
   params: z.strictObject({ signal: signal.nullable() }),
   answers: { document: z.strictObject({ cids: z.array(cid).max(MAX_RECORDS), isStale: z.boolean() }) },
 })
@@ -113,6 +121,7 @@ export const handIn = definePeerRoute({
 })
 
 export const ROUTES = {
+  signals,
   roots,
   block,
   head,
@@ -124,5 +133,6 @@ export const ROUTES = {
   'hand-in': handIn,
 }
 export type Op = keyof typeof ROUTES
-export type RequestOf<Of extends Op> = { [One in Op]: { op: One } & ParamsOf<(typeof ROUTES)[One]> }[Of]
+type ParamsBy<Of extends Op> = Of extends 'signals' ? unknown : ParamsOf<(typeof ROUTES)[Of]>
+export type RequestOf<Of extends Op> = { [One in Op]: { op: One } & ParamsBy<One> }[Of]
 export type Answers = { [Of in Op]: DocumentOf<(typeof ROUTES)[Of]> }

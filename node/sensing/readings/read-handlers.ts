@@ -1,7 +1,8 @@
+import type { Member } from '../../../protocols/admission/index.ts'
 import { seriesKey, tagsOf } from '../../../protocols/readings/series.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
-import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { mayAccess } from '../../base/http/rights.ts'
@@ -10,6 +11,7 @@ import { names } from '../../files/names/index.ts'
 import type { Amender } from './cell/amend.ts'
 import { records } from './commands.ts'
 import { exportOf, inTurns } from './export/answer.ts'
+import { recordKey } from './format/root.ts'
 import { PLAIN } from './format/table.ts'
 import { totalOf } from './format/tree.ts'
 import { batchesOf } from './import/pairs.ts'
@@ -22,7 +24,7 @@ import { stateKey } from './proof/contents.ts'
 import { prove } from './proof/prove.ts'
 import { Stamps } from './proof/stamps.ts'
 import * as route from './read-routes.ts'
-import { demandSelection } from './rights.ts'
+import { demandSelection, mayReadRecord } from './rights.ts'
 import type { ReadingsStore } from './types.ts'
 
 const STAMP_EVERY_MS = 3_600_000
@@ -55,11 +57,12 @@ export function createReading(
     tasks: node.cellState === undefined ? [] : [stamping],
     answers: {
       async *readings({ name, site, root }, { peer }) {
-        const limit = peer && node.membership.limitOf(peer)
-        if (root === undefined) return yield* rowsOf(node, limit)
+        const asker = peer === undefined ? node.membership.self : node.membership.member(peer)
+        if (root === undefined) return yield* rowsOf(node, asker)
         if (typeof name !== 'string' || typeof site !== 'string')
           throw new CodedError('E_INVALID_INPUT', 'a proof needs a signal and a site')
-        requireRight(limit, ['readings.read'], name)
+        requireRight(peer && node.membership.limitOf(peer), ['readings.read'], name)
+        if (node.cellState === undefined || !mayReadRecord(node, asker, recordKey(name, site))) return
         yield* node.use(names).pathRows(stateKey(name, site), root)
       },
     },
@@ -127,10 +130,11 @@ async function linesOf(reader: Reader, { sites, span, isWanted }: Selection) {
 }
 
 /** Lists the records of this node's cell. */
-function* rowsOf({ cellState }: NodeContext, limit: Limit) {
+function* rowsOf(node: NodeContext, asker: Member | undefined) {
+  const { cellState } = node
   for (const [key, { root }] of cellState === undefined ? [] : records.entries(cellState.tree)) {
     const [signal, site] = key.split('/')
-    if (holds(limit, ['readings.read'], signal)) yield { signal, site, root }
+    if (mayReadRecord(node, asker, key)) yield { signal, site, root }
   }
 }
 

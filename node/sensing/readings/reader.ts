@@ -53,6 +53,10 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
       if (codeOf(error) === 'E_CONTENT_NOT_FOUND') lacking.add(cell)
     }
     const ask = async (cell: string): Promise<void> => {
+      // The name of a signal is private too, so another cell is asked only for those that it has named.
+      const isOwn = cell === this.#node.membership.self.cell
+      if (!isOwn && name !== undefined && !(await this.#calls.cell(cell, { op: 'signals' }, signal)).includes(name))
+        return
       const { cids, isStale } = await this.#calls.cell(cell, { op: 'roots', signal: name ?? null }, signal)
       if (isStale && this.#isAdmitted(cell)) silent.add(cell)
       const add = async (cid: string): Promise<void> => {

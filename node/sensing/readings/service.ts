@@ -25,6 +25,7 @@ import { findingsOf } from './health.ts'
 import { ROUTES } from './peer-routes.ts'
 import { createReading } from './read-handlers.ts'
 import { Reader } from './reader.ts'
+import { isInAudience } from './rights.ts'
 import { Site } from './site/site.ts'
 import type { Readings } from './types.ts'
 
@@ -48,8 +49,8 @@ export function create(node: NodeContext, config: ReadingsConfig): RunningFeatur
   const allowanceOf = ({ role }: Member): number | null => (role === 'full' ? null : config.allowance_bytes)
   const ports = { node, reader, allowanceOf, stopped: stopping.signal }
   const server = cellState && new CellServer(ports, cellState)
-  const answer = answererOf(site, server)
-  const hurried = new Reader(node, new HurriedCalls(node, answererOf(site, server, true), stopping.signal))
+  const answer = answererOf(node, site, server)
+  const hurried = new Reader(node, new HurriedCalls(node, answererOf(node, site, server, true), stopping.signal))
   const provides = { ...serviceOf(ports, site, calls), hurried }
   function onConnect({ detail: peer }: CustomEvent<PeerId>): void {
     // From now on this site could know of an erasure.
@@ -131,11 +132,14 @@ function servePeers(answer: Answerer): Handler[] {
   )
 }
 
-function answererOf(site: Site, server: CellServer | undefined, isHurried = false): Answerer {
+function answererOf(node: NodeContext, site: Site, server: CellServer | undefined, isHurried = false): Answerer {
   return async (request, asker, signal) => {
     if (request.op === 'open' || request.op === 'open-series' || request.op === 'hand-in') {
       requireRight(asker.allow, ['readings.read'], request.signal)
-      const kept = site.signals.get(request.signal)
+      // A signal that is not shared looks like one that this site does not have.
+      const kept = (await isInAudience(node, asker, request.signal, signal))
+        ? site.signals.get(request.signal)
+        : undefined
       if (request.op === 'hand-in') return (await kept?.handInNow(signal), null)
       const table = (await kept?.open(request, signal)) ?? NO_TABLE
       if (request.op === 'open-series') return tableToBytes(table)
@@ -143,6 +147,7 @@ function answererOf(site: Site, server: CellServer | undefined, isHurried = fals
       throw new CodedError('E_READINGS_PARTIAL', 'the backlog has series')
     }
     if (server === undefined) throw notFull()
+    if (request.op === 'signals') return server.signals(asker)
     if (request.op === 'roots') return server.roots(request, asker, isHurried)
     if (request.op === 'erased') return server.erased(request, asker, signal)
     if (request.op === 'lengthen') return server.lengthen(request, asker, signal)

@@ -37,7 +37,7 @@ import {
 import type { SignalChange, SignalComparison, SignalSettings } from './routes.ts'
 import { LATER_SUBCOMMANDS, showCommand } from './text.ts'
 
-type AddFlags = Omit<SignalSettings, 'name'> & { rhythm?: number | [number, number] } & Partial<
+type AddFlags = Omit<SignalSettings, 'name'> & { rhythm?: number | [number, number]; share?: string[] } & Partial<
     Record<'rate' | 'slot' | 'delay' | 'window' | 'keep' | 'startPhase', number>
   >
 
@@ -64,7 +64,7 @@ export const register: Register = (program, io) => {
   registerEvents(signal, io)
   routeVerb(signal, io, listSignals, {
     name: 'ls',
-    description: 'list the signals of the mesh',
+    description: 'list the signals of this cell, and those that others share',
     examples: ['kairos signal ls'],
     isTable: true,
     text: ({ signals }, width) => listText(signals, width),
@@ -177,6 +177,7 @@ function settingFlags(command: Command): Command {
       repeatedArgument,
     )
     .option('--with <cells>', 'have these other operators keep a copy of the readings', listArgument)
+    .option('--share <cells>', 'let these cells, mesh or none read this signal at all sites of the cell', listArgument)
     .option('--phases', 'the readings are phases in rad instead of samples of a wave')
     .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
     .option(
@@ -220,7 +221,12 @@ function registerSet(signal: Command, io: Io): void {
     .option('--unset <options>', 'remove these options, such as field,tag', listArgument)
     .option('--site <site>', 'on a full node: only give a longer --keep to what the cell holds of this site')
     .action((name: string, flags: AddFlags & SetFlags) => set(io, name, flags))
-  examples(command, 'kairos signal set heat --keep 730d', 'kairos signal set heat --field temp --unset tag')
+  examples(
+    command,
+    'kairos signal set heat --keep 730d',
+    'kairos signal set heat --field temp --unset tag',
+    'kairos signal set heat --share mesh',
+  )
 }
 
 function registerFeed(signal: Command, io: Io): void {
@@ -262,6 +268,8 @@ function settingsOf(name: string, { rhythm, rate, slot, delay, window, keep, sta
 function settingNamed(flag: string): NonNullable<SignalChange['unset']>[number] {
   const key = flag.replace(/^--/, '').replace(/-./g, (pair) => pair[1]!.toUpperCase())
   const [setting] = Object.entries(settingsOf('', { [key]: 1 })).find(([, value]) => value) ?? []
+  if (setting === 'share')
+    throw new CodedError('E_USAGE', 'a share is no option of this node', { hint: 'end it with --share none' })
   if (setting !== 'name' && Object.hasOwn(addSignal.params.shape, setting ?? '')) return setting as never
   throw new CodedError('E_USAGE', `a signal has no option ${flag}`, { hint: '`kairos signal set --help` lists them' })
 }
@@ -283,8 +291,15 @@ async function set(io: Io, name: string, { site, unset, ...flags }: AddFlags & S
     if (io.flags.quiet) return token ?? ''
     return `changed the signal ${name}\n${segments > 0 ? longer(segments) : ''}${token ? list([['token', token]]) : ''}`
   })
+  noteShare(io, name, flags)
   if (flags.keep !== undefined && segments === 0) io.note('What is already kept expires as before.')
   noteKeepProblem(io, keepProblem)
+}
+
+function noteShare(io: Io, name: string, { share }: AddFlags): void {
+  if (share === undefined) return
+  const readers = share.includes('none') ? 'are no longer shared' : `are shared with ${share.join(', ')}`
+  io.note(`The slots and the kept readings of ${name}, at all sites of this cell, ${readers}.`)
 }
 
 function noteKeepProblem(io: Io, problem: string | undefined): void {
@@ -317,6 +332,7 @@ async function add(io: Io, name: string, flags: AddFlags): Promise<void> {
   else if (flags.oscillator) io.note(`\`kairos signal watch ${name} --beats\` shows its lock and its beats.`)
   else if (flags.series) io.note(`\`kairos signal series ${name}\` lists the series that have arrived.`)
   else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
+  noteShare(io, name, flags)
   if (keep !== undefined) io.note(keepText(keep, flags))
   noteKeepProblem(io, added.keepProblem)
 }
@@ -327,7 +343,7 @@ function keepText(keepS: number, { rate, pmu, rhythm }: AddFlags): string {
   const rateHz = rate ?? (pmu !== undefined ? 50 : isFast ? 1000 : 1)
   const [least, most] = [2, 10].map((bytes) => humanSize(Math.ceil(bytes * keepS * rateHz)))
   return (
-    'Every member of the mesh that is not limited can read the kept readings. ' +
+    'Other cells can read the kept readings only if the signal is shared. ' +
     `At ${rate === undefined ? `${rateHz} a second` : 'this rate'} they take ${least} to ${most} on each of up to three full nodes.`
   )
 }

@@ -16,6 +16,7 @@ export interface Site extends Shape, Omit<Series, 'omega'> {
   readonly peerId: string
   readonly name: string
   readonly isOwn: boolean
+  readonly hasOnlyPhases?: boolean
   readonly isStalled: boolean
   /** Its readings arrive, but are kept as series and make no slots. */
   readonly hasSeries?: boolean
@@ -110,7 +111,7 @@ function rowOf(site: Site, reference: Site, pair: Pair | undefined, frequencyHz:
     state: site.isStalled ? 'stalled' : !isSameShape(site, reference) ? 'different' : isWaiting ? 'waiting' : 'running',
     rhythmHz: hertzOf(site),
     slotS: site.slotUs / 1e6,
-    value: site.newest?.value ?? null,
+    value: site.hasOnlyPhases ? null : (site.newest?.value ?? null),
     inStep: pair?.inStep ?? null,
     locked: pair?.locked ?? false,
     nEff: pair?.nEff ?? 0,

@@ -7,6 +7,7 @@ import {
   cellSignalsTopic,
   MAX_SLOTS,
   signalsCodec,
+  slotsFromBytes,
   slotsToBytes,
   tracksToBytes,
 } from '../../../protocols/signals/index.ts'
@@ -14,6 +15,7 @@ import type { SignalNews, SignalsMessage } from '../../../protocols/signals/inde
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../mesh/network/index.ts'
 import { mayBeSite, type LockStatus } from '../coherence/index.ts'
+import { ListSender } from './audiences.ts'
 import { signalsTopic } from './feature.ts'
 import type { Identity } from './oscillators/peers.ts'
 import type { OwnSignal } from './own-signal.ts'
@@ -28,8 +30,6 @@ const SLOW_MS = 10_000
 /** With this many slots of each signal that does not feed the chain, the largest message still fits its limit. */
 const NAMED_SLOTS = 32
 const TRACKED_SLOTS = 29
-/** An empty list is sent a few times, because gossip may lose the news that the last signal was removed. */
-const FAREWELLS = 3
 const STRANGER_BUDGET = { ratePerSecond: 20, burst: 100 }
 const MAX_CARRIERS = 1024
 
@@ -92,7 +92,7 @@ export function hearSlots(
       if (nameOf(peerId) === undefined) return void (node.network.isLarge || authors.ask(peerId))
       if (decoded?.data !== data || !reference.hears(peerId)) return
       const { message } = decoded
-      peers.hear(peerId, message)
+      peers.hear(peerId, message, topic !== signalsTopic(meshId))
       if (message.steady !== undefined) reference.view.hear(peerId, message.steady)
       // In a large mesh, the slots of single sites matter only when the next round begins.
       if (message.steady !== undefined || !node.network.isLarge) reference.changed()
@@ -105,9 +105,12 @@ export function sendSlots(
   node: NodeContext,
   own: ReadonlyMap<string, OwnSignal>,
   reference: MeshReference,
+  authors: AuthorLookup,
 ): () => Promise<void> {
+  const { meshId } = node.membership
+  const topics = { mesh: signalsTopic(meshId), ofCell: (cell: string) => cellSignalsTopic(meshId, cell) }
+  const sender = new ListSender<SignalNews>(node, topics, authors)
   let sent = { at: -Infinity, periodMs: SLOW_MS, states: '' }
-  let farewells = 0
   return async () => {
     const signals = [...own.values()]
     for (const signal of signals) signal.tick?.()
@@ -120,8 +123,7 @@ export function sendSlots(
     const hasNews = hasSlots || states !== sent.states || steady !== undefined
     const now = performance.now()
     if (!hasNews && now - sent.at < sent.periodMs - TICK_MS / 2) return
-    farewells = signals.length > 0 ? FAREWELLS : farewells - 1
-    if (farewells < 0 && steady === undefined) return
+    if (signals.length === 0 && sender.isIdle && steady === undefined) return
     const isQuick = signals.some(
       ({ isLive, isStalled, isSilent = isStalled, series }) => isLive && !isSilent && series.slotUs < SLOW_MS * 1000,
     )
@@ -131,11 +133,22 @@ export function sendSlots(
     const news = [...own].map(([name, signal]) =>
       newsOf(name, signal, lockStatusOf(node, name), signal === feed ? { counts: mayBeSite(node) } : undefined),
     )
-    const message = { periodMs: sent.periodMs, signals: news, ...(steady !== undefined && { steady }) }
-    const { meshId, self } = node.membership
-    const topic = isLarge && self.role === 'light' ? cellSignalsTopic(meshId, self.cell) : signalsTopic(meshId)
-    await node.network.publish(topic, signalsCodec.encode(message))
+    const [{ periodMs }, feedName] = [sent, node.coherence.feed?.name]
+    await sender.send({
+      entries: news,
+      publicPartOf: (one) => (one.name === feedName ? withoutAmplitudes(one) : undefined),
+      isForMesh: steady !== undefined,
+      encode: (listed, isForMesh) =>
+        signalsCodec.encode({ periodMs, signals: listed, ...(isForMesh && steady !== undefined && { steady }) }),
+    })
   }
+}
+
+/** The signal `default` has no amplitudes. */
+function withoutAmplitudes(news: SignalNews): SignalNews {
+  if (news.name === DEFAULT_SIGNAL) return news
+  const slots = slotsFromBytes(news.slots).map((slot) => ({ ...slot, value: Math.sign(slot.value) }))
+  return { ...news, slots: slotsToBytes(slots), onlyPhases: true }
 }
 
 /** A steady site that has lost the mesh may be an island, so its new slot does not wait for the next tick. */

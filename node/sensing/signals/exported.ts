@@ -12,7 +12,7 @@ const source = z.object({
 
 /** A stored signal as a successor takes it. It stays bound to its sensor, and drops what concerns the old session at a broker. */
 export const exportedSignal = z.object({
-  settings: addSignal.params,
+  settings: addSignal.params.omit({ share: true }),
   secretHash: z.hex().length(64).exactOptional(),
   nonce: z.hex().max(64).exactOptional(),
   facts: z

@@ -1,12 +1,17 @@
 import { cellSignalsTopic } from '../../../protocols/signals/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
-import { NOBODY, SIGNAL_WRITERS, type NameReader } from '../../base/host/member-limit.ts'
+import { SIGNAL_WRITERS, type NameReader } from '../../base/host/member-limit.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 import type { Signals, SignalTransfer } from './types.ts'
 
 export const signalsTopic = (meshId: string): string => `/kairos/signals/1/${meshId}`
 export const oscillatorsTopic = (meshId: string): string => `/kairos/oscillators/1/${meshId}`
+export const cellOscillatorsTopic = (meshId: string, cell: string): string =>
+  `/kairos/cell-oscillators/1/${meshId}/${cell}`
+
+const OF_SIGNALS = { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: signalsIn }
+const OF_OSCILLATORS = { ...OF_SIGNALS, namesIn: oscillatorsIn }
 
 /** Named signals, which the sites of a mesh compare on shared slots of time. */
 export const signals = defineFeature<Signals & SignalTransfer>({
@@ -25,8 +30,9 @@ export const signals = defineFeature<Signals & SignalTransfer>({
     disturbance: { action: 'signal.read', resource: 'signal' },
     excursion: { action: 'signal.read', resource: 'signal' },
   },
-  gossip: (meshId) => [signalsTopic(meshId), oscillatorsTopic(meshId)],
-  manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],
+  gossip: (meshId, cell) =>
+    [signalsTopic, cellSignalsTopic, oscillatorsTopic, cellOscillatorsTopic].map((topic) => topic(meshId, cell)),
+  shared: async (node) => (await import('./audiences.ts')).listShared(node),
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/signals', '/api/v2/write', '/write', '/ping$'],
@@ -40,9 +46,10 @@ export const signals = defineFeature<Signals & SignalTransfer>({
       'signal.write': { takesPrefix: true, allowedBy: SIGNAL_WRITERS },
     },
     gossip: {
-      '/kairos/signals/1/': { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: signalsIn },
-      '/kairos/oscillators/1/': { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: oscillatorsIn },
-      '/kairos/cell-signals/1/': { hear: NOBODY, publish: SIGNAL_WRITERS, namesIn: signalsIn },
+      '/kairos/signals/1/': { ...OF_SIGNALS, readers: 'mesh' },
+      '/kairos/cell-signals/1/': { ...OF_SIGNALS, readers: 'cell' },
+      '/kairos/oscillators/1/': { ...OF_OSCILLATORS, readers: 'mesh' },
+      '/kairos/cell-oscillators/1/': { ...OF_OSCILLATORS, readers: 'cell' },
     },
   },
 })

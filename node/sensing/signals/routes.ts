@@ -5,6 +5,7 @@ import { ALL_RESOURCES, type OtherNeed } from '../../base/http/rights.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
 import { cellName } from '../../files/pins/index.ts'
 import { signedEvent } from '../../mesh/chain/index.ts'
+import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 import { DISTURBANCES, standing, UNKNOWN_REASONS } from '../coherence/index.ts'
 import { MAX_KEEP_S } from '../../../protocols/readings/limits.ts'
 
@@ -164,7 +165,10 @@ const site = z
     state: z.enum(['running', 'waiting', 'stalled', 'different']).describe('`different`: another rhythm or slot'),
     rhythmHz: z.number().nullable(),
     slotS: z.number(),
-    value: z.number().nullable().describe('The amplitude or the mean of the last slot; `default` has neither'),
+    value: z
+      .number()
+      .nullable()
+      .describe('The amplitude or the mean of the last slot; null for an amplitude that is not shared'),
     ...pair,
     lag: z
       .object({
@@ -250,7 +254,7 @@ export const listSignals = defineRoute({
   policy: 'read',
   action: 'signal.read',
   resources: () => [],
-  summary: 'Lists the signals of the mesh, each with the comparison of its sites.',
+  summary: 'Lists the signals that this node hears, each with the comparison of its sites.',
   params: nothing,
   answers: { document: z.object({ signals: z.array(comparison) }) },
 })
@@ -354,9 +358,9 @@ export const addSignal = defineRoute({
   policy: 'admin',
   action: 'signal.write',
   otherActions: ['signal.chain', 'signal.keep'],
-  resources: (params) => [params.name, ...needsOf(params)],
+  resources: (params) => [params.name, ...needsOf(params), ...shareRights(params)],
   summary: 'Adds a signal to this node.',
-  params: settings,
+  params: settings.extend({ share: shareParam }),
   answers: {
     document: z.object({
       name: z.string(),
@@ -379,10 +383,13 @@ export const changeSignal = defineRoute({
   policy: 'admin',
   action: 'signal.write',
   otherActions: ['signal.chain', 'signal.keep'],
-  resources: (params) => [params.name, ...needsOf(params)],
+  resources: (params) => [params.name, ...needsOf(params), ...shareRights(params)],
   summary:
     'Changes some settings of a signal of this node. Its secret stays, and a longer `keepS` also applies to what is kept.',
-  params: settings.extend({ unset: z.array(z.enum(OPTIONS)).exactOptional().describe('The settings to remove') }),
+  params: settings.extend({
+    share: shareParam,
+    unset: z.array(z.enum(OPTIONS)).exactOptional().describe('The settings to remove'),
+  }),
   answers: {
     document: z.object({
       name: z.string(),
@@ -392,7 +399,7 @@ export const changeSignal = defineRoute({
     }),
   },
 })
-export type SignalChange = z.output<typeof changeSignal.params>
+export type SignalChange = Omit<z.output<typeof changeSignal.params>, 'share'>
 
 export const lengthenReadings = defineRoute({
   method: 'PATCH',

@@ -1,6 +1,7 @@
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
+import { PRIVATE } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -8,7 +9,8 @@ import { ndjson } from '../../base/http/answer.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import { OWNER, type Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { createAuthorLookup } from '../../mesh/network/index.ts'
+import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
+import { checkShare, recordShare, shareOf } from '../../mesh/shares/index.ts'
 import { Acting } from './acting/acting.ts'
 import type { SensorSignals } from './acting/view.ts'
 import { compareSites, type Site } from './compare.ts'
@@ -20,7 +22,7 @@ import { NamedSignal } from './own-signal.ts'
 import { admitSecrets, pushHandlers } from './push.ts'
 import { MeshReference } from './reference/reference.ts'
 import { WARM_UP_SLOTS } from './reference/rules.ts'
-import { noSignal, Registry } from './registry.ts'
+import { Registry } from './registry.ts'
 import {
   addSignal,
   changeSignal,
@@ -91,9 +93,9 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
       acting.stop()
       await authors.stop()
     },
-    gossip: [...hearSlots(node, peers, reference, authors), acting.view.oscillators.gossip(authors)],
-    tasks: createTasks(node, parts),
-    handlers: [...createReadHandlers(node, parts), ...handlersOf(node, registry), ...pushHandlers(node, registry)],
+    gossip: [...hearSlots(node, peers, reference, authors), ...acting.view.oscillators.gossip(authors)],
+    tasks: createTasks(node, parts, authors),
+    handlers: [...createReadHandlers(node, parts), ...handlersOf(node, parts), ...pushHandlers(node, registry)],
     checks: () => [
       ...findingsOf(compared([...registry.own.keys()]), membership.self.peerId, node.meshTime.now()),
       ...acting.findings(),
@@ -105,8 +107,9 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
 function createTasks(
   node: NodeContext,
   { registry, reference, acting, signals }: Parts,
+  authors: AuthorLookup,
 ): NonNullable<RunningFeature['tasks']> {
-  const send = sendSlots(node, registry.own, reference)
+  const send = sendSlots(node, registry.own, reference, authors)
   signals.onSlot(hurrySlots(node, send))
   const asking = { name: 'ask for phases', everyMs: TICK_MS, run: () => reference.ask() }
   return [
@@ -208,7 +211,9 @@ function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefin
 
 function unheard(node: NodeContext, name: string): CodedError {
   if (holds(node.membership.self.allow, ['signal.read']))
-    return noSignal(`no node that this one hears has a signal ${name}`)
+    return new CodedError('E_NO_SIGNAL', `no node that this one hears has a signal ${name}`, {
+      hint: `\`kairos signal ls\` lists the signals; another operator must first run \`kairos signal set ${name} --share ${node.membership.self.cell}\``,
+    })
   const message = `this node has no signal ${name}, and lacks the right signal.read to hear those of other nodes`
   return new CodedError('E_NO_SIGNAL', message, { hint: 'ask a full node' })
 }
@@ -297,27 +302,53 @@ function createReadHandlers(node: NodeContext, parts: Parts): Handler[] {
   ]
 }
 
-function handlersOf(node: NodeContext, registry: Registry): Handler[] {
+/** A later signal of the same name is private, unless other sites or kept readings still need the share. */
+async function endUnusedShare(node: NodeContext, { signals }: Parts, name: string, signal: AbortSignal): Promise<void> {
+  const { cellState, membership } = node
+  if (cellState === undefined || shareOf(cellState.tree, 'signal', name) === undefined) return
+  if (signals.sitesOf(name).some(({ peerId }) => membership.recall(peerId)?.cell === membership.self.cell)) return
+  await recordShare(node, { kind: 'signal', name, audience: PRIVATE }, signal)
+}
+
+function handlersOf(node: NodeContext, parts: Parts): Handler[] {
+  const { registry } = parts
   return [
-    serve(addSignal, async ({ params: given, caller, signal }) => {
+    serve(addSignal, async ({ params: { share, ...given }, caller, signal }) => {
       requireOwnerForPort(given, caller)
+      const audience = await checkShare(node, share)
       const params = await registry.completeSettings(given, signal)
       const token = await registry.add(params)
+      if (audience !== undefined)
+        await recordShare(node, { kind: 'signal', name: params.name, audience }, signal).catch(
+          async (error: unknown) => {
+            // The secret would be lost with the answer.
+            await registry.remove(params.name)
+            throw error
+          },
+        )
       const warmUpS = params.chain === true ? warmUpOf(node, params) : undefined
       const added = { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token, ...(warmUpS && { warmUpS }) }
       return { ...added, ...(await keepProblemOf(registry, params.name)) }
     }),
-    serve(changeSignal, async ({ params, caller, signal }) => {
+    serve(changeSignal, async ({ params: { share, ...params }, caller, signal }) => {
       requireOwnerForPort(params, caller)
-      const changed = await registry.change(params, (settings) => demandNeeds(caller, settings), signal)
-      return { name: params.name, ...changed, ...(await keepProblemOf(registry, params.name)) }
+      const [{ name }, audience] = [params, await checkShare(node, share)]
+      // The audience belongs to the cell, so any of its nodes can set it, whichever has the sensor.
+      const isOnlySharing = audience !== undefined && Object.keys(params).length === 1
+      const changed = isOnlySharing
+        ? { token: null, segments: 0 }
+        : await registry.change(params, (settings) => demandNeeds(caller, settings), signal)
+      if (audience !== undefined) await recordShare(node, { kind: 'signal', name, audience }, signal)
+      return { name, ...changed, ...(await keepProblemOf(registry, name)) }
     }),
     serve(forgetReadings, async ({ params: { name, site }, signal }) => {
       return { name, site, blocks: await (await node.load(readings)).forget(name, site, signal) }
     }),
-    serve(removeSignal, async ({ params: { name }, caller }) => {
-      demandNeeds(caller, { ...registry.settingsOf(name), name })
+    serve(removeSignal, async ({ params: { name }, caller, signal }) => {
+      const settings = { ...registry.settingsOf(name), name }
+      demandNeeds(caller, settings)
       await registry.remove(name)
+      if (settings.keepS === undefined) await endUnusedShare(node, parts, name, signal)
       return { name }
     }),
   ]

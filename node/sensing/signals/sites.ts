@@ -36,6 +36,8 @@ export class SlotSeries implements Shape {
   standing: LockStatus | undefined
   /** Present if this is a peer's rhythm of `signal add --chain`. */
   feed: SignalNews['feed']
+  /** The site has not shared the amplitudes of its rhythm. */
+  hasOnlyPhases = false
   readonly #kept: number
 
   constructor({ omega, slotUs }: Shape, isLong = false) {
@@ -56,6 +58,8 @@ export class SlotSeries implements Shape {
 interface Peer {
   heardAt: number
   periodMs: number
+  /** Until then, the peer's list for this cell holds, and its shorter list for the mesh only fills gaps. */
+  cellListUntil: number
   signals: Map<string, SlotSeries>
 }
 
@@ -88,12 +92,14 @@ export class PeerSites {
     this.#init = init
   }
 
-  hear(peerId: string, { periodMs, signals }: SignalsMessage): void {
-    const before = this.#peers.get(peerId)?.signals
+  /** @param isForCell - the message came on the topic of this node's cell */
+  hear(peerId: string, { periodMs, signals }: SignalsMessage, isForCell = false): void {
+    const [{ signals: before, cellListUntil = 0 } = {}, now] = [this.#peers.get(peerId), this.#init.now()]
+    if (!isForCell && now < cellListUntil) return this.#fillGaps(peerId, signals)
     this.#remove(peerId)
     const kept = new Map<string, SlotSeries>()
     const events: SlotEvent[] = []
-    for (const { name, omega, slotUs, stalled, slots, tracks, chain, feed } of signals) {
+    for (const { name, omega, slotUs, stalled, slots, tracks, chain, feed, onlyPhases = false } of signals) {
       if (this.#series + kept.size >= MAX_SERIES) break
       const old = before?.get(name) ?? (feed && this.resumed.get(peerId))
       if (feed !== undefined) this.resumed.delete(peerId)
@@ -103,15 +109,35 @@ export class PeerSites {
       series.isStalled = stalled
       series.standing = chain
       series.feed = feed
+      series.hasOnlyPhases = onlyPhases
       for (const slot of slotsFromBytes(slots, tracks)) {
         series.add(slot)
         events.push({ signal: name, peerId, isOwn: false, omega, slotUs, slot })
       }
     }
     if (kept.size === 0) return
-    this.#peers.set(peerId, { heardAt: this.#init.now(), periodMs, signals: kept })
+    this.#peers.set(peerId, {
+      heardAt: now,
+      periodMs,
+      cellListUntil: isForCell ? now + staleAfterMs(periodMs) : 0,
+      signals: kept,
+    })
     this.#series += kept.size
     for (const event of events) this.#init.onSlot(event)
+  }
+
+  #fillGaps(peerId: string, signals: readonly SignalNews[]): void {
+    const peer = this.#peers.get(peerId)!
+    peer.heardAt = this.#init.now()
+    for (const { name, omega, slotUs, slots, tracks, onlyPhases } of signals) {
+      const series = peer.signals.get(name)
+      if (series === undefined || !isSameShape(series, { omega, slotUs })) continue
+      for (const heard of slotsFromBytes(slots, tracks).filter(({ number }) => !series.slots.has(number))) {
+        const slot = onlyPhases ? { ...heard, value: heard.value * (series.newest?.value ?? 1) } : heard
+        series.add(slot)
+        this.#init.onSlot({ signal: name, peerId, isOwn: false, omega, slotUs, slot })
+      }
+    }
   }
 
   keepOnly(isKept: (peerId: string) => boolean): void {

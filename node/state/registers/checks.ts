@@ -13,10 +13,18 @@ export function checksOf(held: Spaces, views: Views, replication: Replication): 
   const findings = roomForRemovals(held.removals)
   if (spaces.length === 0) return findings
   findings.push(...spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space))))
-  findings.push(...roomOf(spaces))
+  findings.push(...roomOf(spaces), ...spaces.filter((space) => replication.isWithheld(space)).map(noteWithheld))
   const { length } = replication.neighbours()
   const summary = `spaces on this node: ${spaces.length}; connected replicas: ${length}`
   return findings.length > 0 ? findings : [good(CHECK, summary)]
+}
+
+function noteWithheld({ label, name, writers }: Space): Finding {
+  const remedy = `ask the operator of ${writers.join(' or ')} to run \`kairos space set ${name} --share\` with the name of this cell`
+  return {
+    ...warning(CHECK, `${label} is not shared with this cell, so its values here stay as they are`, remedy),
+    isAdvice: true,
+  }
 }
 
 function roomOf(spaces: readonly Space[]): Finding[] {

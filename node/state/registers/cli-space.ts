@@ -1,7 +1,7 @@
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { humanSize, table } from '../../base/cli/text.ts'
-import { createSpace, listSpaces, removeSpace, type SpaceDocument } from './routes.ts'
+import { changeSpace, createSpace, listSpaces, removeSpace, type SpaceDocument } from './routes.ts'
 
 export const register: Register = (program, io) => {
   const space = program.command('space').description('manage the spaces that hold registers')
@@ -9,10 +9,19 @@ export const register: Register = (program, io) => {
   routeVerb(space, io, createSpace, {
     name: 'create',
     arguments: ['name'],
-    flags: { writers: { value: 'cells' } },
-    description: 'create a space that some cells may write and the whole mesh may read',
+    flags: { writers: { value: 'cells' }, share: { value: 'cells' } },
+    description: 'create a space that only its writers may read, unless it is shared',
     examples: ['kairos space create crew --writers alpha,beta'],
     text: ({ name, writers }) => `the space ${name} can be written by ${writers.join(', ')}`,
+  })
+  routeVerb(space, io, changeSpace, {
+    name: 'set',
+    arguments: ['name'],
+    flags: { share: { value: 'cells' } },
+    description: 'set the cells that may read a space besides its writers',
+    examples: ['kairos space set crew --share mesh', 'kairos space set crew --share none'],
+    text: ({ name, audience }) =>
+      `this cell shares the space ${name} with ${audience.join(', ') || 'its writers only'}`,
   })
   routeVerb(space, io, removeSpace, {
     name: 'rm',

@@ -1,11 +1,20 @@
-import { MAX_ASKED, MAX_LISTED_IDS, MAX_SPACES, TREE_DEPTH } from '../../../protocols/registers/index.ts'
+import type { Member } from '../../../protocols/admission/index.ts'
+import {
+  MAX_ASKED,
+  MAX_LISTED_IDS,
+  MAX_SPACES,
+  TREE_DEPTH,
+  type SpaceDefinition,
+} from '../../../protocols/registers/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { ParamsOf, Route, RowOf } from '../../base/http/route.ts'
 import type { Handler } from '../../base/http/serve.ts'
+import type { MayRead } from './audience.ts'
 import { decodeEntry, fromHex, toHex, type Entry } from './entry.ts'
 import { DIGITS } from './hash-tree.ts'
-import { compareSpace, fetchEntries, listSpaces } from './peer-routes.ts'
+import { compareSpace, fetchEntries, fetchRemovals, listSpaces } from './peer-routes.ts'
+import { idOfGeneration, REMOVALS_ID, removedBy, spaceIdOf } from './removals.ts'
 import type { Space, Spaces } from './spaces.ts'
 
 /** A node of the tree with no more ids than this is answered with its ids. */
@@ -16,22 +25,47 @@ const BATCH_BYTES = 1_048_576
 export type Ask = <R extends Route>(route: R, params: ParamsOf<R>) => AsyncIterable<RowOf<R>>
 type Compared = Pick<Space, 'id' | 'replica'>
 
-/** A replica gives no rows for a space that it does not hold. */
-export function serveReplicas(spaces: Pick<Spaces, 'all' | 'byId'>): Handler[] {
+/**
+ * A replica gives no rows for a space that it does not hold, and none for one that the caller may not read. The space of
+ * removals names all other spaces and has no writers, so only the own cell compares it.
+ */
+export function serveReplicas(
+  spaces: Pick<Spaces, 'all' | 'byId' | 'current' | 'removals'>,
+  mayRead: MayRead,
+): Handler[] {
+  const find = (id: Uint8Array, peer: Member): Space | undefined => {
+    const space = spaces.byId(toHex(id))
+    return space && mayRead(peer, space) ? space : undefined
+  }
   return [
-    servePeer(listSpaces, async function* () {
-      for (const { name, writers, replica } of spaces.all())
+    servePeer(listSpaces, async function* (_, peer) {
+      for (const { name, writers, replica } of spaces.all().filter((space) => mayRead(peer, space)))
         yield { definition: { name, writers }, digest: fromHex(replica.tree.digest('')) }
     }),
-    servePeer(fetchEntries, async function* ({ params }) {
-      const space = spaces.byId(toHex(params.space))
+    servePeer(fetchEntries, async function* ({ params }, peer) {
+      const space = find(params.space, peer)
       for (const id of params.ids.map(toHex)) {
         const entry = space?.replica.entry(id)?.bytes ?? space?.archive.read(id)
         if (entry !== undefined) yield entry
       }
     }),
-    servePeer(compareSpace, async function* ({ params }) {
-      const tree = spaces.byId(toHex(params.space))?.replica.tree
+    servePeer(fetchRemovals, async function* ({ params }, peer) {
+      let left = MAX_ASKED
+      for (const [first, from] of params.spaces) {
+        const asked = idOfGeneration(toHex(first), from)
+        let [removal] = spaces.removals.replica.visible(asked)
+        if (removal === undefined) continue
+        // A new reader needs the earlier removals to tell the present generation.
+        const definition = removedBy(removal)
+        if (![asked, spaces.current(definition).id].some((id) => mayRead(peer, { ...definition, id }))) continue
+        for (let next = from + 1; removal !== undefined && left-- > 0; next++) {
+          yield removal.bytes
+          removal = spaces.removals.replica.visible(idOfGeneration(toHex(first), next))[0]
+        }
+      }
+    }),
+    servePeer(compareSpace, async function* ({ params }, peer) {
+      const tree = find(params.space, peer)?.replica.tree
       if (tree === undefined) return
       for (const prefix of params.prefixes) {
         if (prefix.length === TREE_DEPTH || tree.count(prefix) <= FEW_IDS)
@@ -46,6 +80,22 @@ export async function spacesOf(ask: Ask): Promise<RowOf<typeof listSpaces>[]> {
   const rows = []
   for await (const row of ask(listSpaces, {})) if (rows.push(row) > MAX_SPACES) throw unexpected()
   return rows
+}
+
+/** Yields the removals of these spaces that a peer of another cell holds and this node lacks. */
+export async function* missingRemovals(
+  spaces: Pick<Spaces, 'current' | 'removals'>,
+  definitions: readonly SpaceDefinition[],
+  ask: Ask,
+): AsyncIterable<Entry[]> {
+  const wanted = [...new Map(definitions.map((one) => [spaceIdOf(one), spaces.current(one).generation]))]
+  while (wanted.length > 0) {
+    const asked = wanted.splice(0, MAX_ASKED).map(([first, from]): [Uint8Array, number] => [fromHex(first), from])
+    const entries: Entry[] = []
+    for await (const row of ask(fetchRemovals, { spaces: asked }))
+      if (entries.push(decodeEntry(row)) > MAX_ASKED || entries.at(-1)!.space !== REMOVALS_ID) throw unexpected()
+    yield entries.filter(({ id }) => !spaces.removals.replica.tree.has(id))
+  }
 }
 
 export async function holds(spaceId: string, ask: Ask): Promise<boolean> {

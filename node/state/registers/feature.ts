@@ -1,12 +1,20 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import type { Shared } from '../../base/host/audience.ts'
+import { defineFeature, type Feature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
 export const registersTopic = (meshId: string): string => `/kairos/registers/1/${meshId}`
+export const cellRegistersTopic = (meshId: string, cell: string): string => `/kairos/cell-registers/1/${meshId}/${cell}`
 /** The store has this key once the node holds a space. */
 export const USED_KEY = 'used'
 
+const RULE = { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] }
+
+export interface Registers {
+  listShared(): Shared[]
+}
+
 /** Values that several cells write, also offline. Concurrent writes stay visible until somebody resolves them. */
-export const registers = defineFeature({
+export const registers: Feature<Registers> = defineFeature<Registers>({
   name: 'registers',
   rooms: ['data'],
   needs: ['schemas'],
@@ -18,7 +26,9 @@ export const registers = defineFeature({
   eventRights: { register: { action: 'reg.read' } },
   routes: () => import('./routes.ts'),
   peerRoutes: () => import('./peer-routes.ts'),
-  gossip: (meshId) => [registersTopic(meshId)],
+  gossip: (meshId, cell) => [registersTopic(meshId), cellRegistersTopic(meshId, cell)],
+  shared: async (node) =>
+    (await node.store('registers').has(USED_KEY)) ? (await node.load(registers)).listShared() : [],
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/registers', '/api/v1/spaces'],
@@ -27,6 +37,9 @@ export const registers = defineFeature({
   },
   limits: {
     actions: { 'reg.read': { allowedBy: ['reg.read', 'reg.write'] }, 'reg.write': {} },
-    gossip: { '/kairos/registers/1/': { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] } },
+    gossip: {
+      '/kairos/registers/1/': { ...RULE, readers: 'mesh' },
+      '/kairos/cell-registers/1/': { ...RULE, readers: 'cell' },
+    },
   },
 })

@@ -1,11 +1,13 @@
-import { MAX_KEY_CHARS } from '../../../protocols/registers/index.ts'
+import { MAX_KEY_CHARS, type SpaceDefinition } from '../../../protocols/registers/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ndjson } from '../../base/http/answer.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { checkShare, recordShare } from '../../mesh/shares/index.ts'
 import { checkValues } from '../schemas/index.ts'
 import { peerOfWriter } from './entry.ts'
 import { groupOf, planObservation, planSeparation, planWrite, type Plan } from './plans.ts'
@@ -34,7 +36,13 @@ export function createHandlers(parts: Parts): Handler[] {
       const readable = spaces.all().filter(({ label }) => mayAccess(caller, 'reg.read', { prefix: `${label}/` }))
       return { spaces: readable.map((space) => views.space(space)) }
     }),
-    serve(routes.createSpace, async ({ params }) => views.space(await createSpace(parts, params))),
+    serve(routes.createSpace, async (call) => views.space(await createSpace(parts, call))),
+    serve(routes.changeSpace, async ({ params: { name, share }, signal }) => {
+      const space = await spaceOf(parts, name)
+      const audience = (await checkShareOf(parts.node, space, share))!
+      await shareSpace(parts, space, audience, signal)
+      return { ...views.space(space), audience: [...audience] }
+    }),
     serve(routes.removeSpace, (call) => removeSpace(parts, call)),
     serve(routes.getRegister, async ({ params }) => {
       const { space, key } = await locate(parts, params.key)
@@ -66,10 +74,24 @@ export function createHandlers(parts: Parts): Handler[] {
   ]
 }
 
-async function createSpace(
-  { node, spaces, replication }: Parts,
-  { name, writers: given }: ParamsOf<typeof routes.createSpace>,
-): Promise<Space> {
+function checkShareOf(
+  node: NodeContext,
+  { name, writers }: SpaceDefinition,
+  words: string[] | undefined,
+): Promise<Audience | undefined> {
+  if (words === undefined || writers.includes(node.membership.self.cell)) return checkShare(node, words)
+  throw new CodedError('E_SPACE_READ_ONLY', `only the writers of the space ${name} may share it`, {
+    hint: `share it on a node of ${writers.join(' or ')}`,
+  })
+}
+
+async function shareSpace({ node, replication }: Parts, space: Space, audience: Audience, signal: AbortSignal) {
+  await recordShare(node, { kind: 'space', name: space.id, audience }, signal)
+  replication.announce(space)
+}
+
+async function createSpace(parts: Parts, { params, signal }: CallOf<'createSpace'>): Promise<Space> {
+  const [{ node, spaces, replication }, { name, writers: given, share }] = [parts, params]
   const { membership, chain } = node
   const writers = [...new Set(given ?? [membership.self.cell])].sort()
   const cells = new Set([...membership.members(), ...chain.state.operators].map(({ cell }) => cell))
@@ -78,7 +100,9 @@ async function createSpace(
     throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${unknown}`, {
       hint: `the cells are ${[...cells].sort().join(', ')}`,
     })
-  if (spaces.find(name) === undefined) await replication.compare()
+  const audience = await checkShareOf(node, { name, writers }, share)
+  if (spaces.find(name) === undefined)
+    await Promise.all([replication.compare(), replication.askRemovals({ name, writers })])
   const known = spaces.find(name)
   if (known !== undefined && known.id !== spaces.current({ name, writers }).id)
     throw new CodedError(
@@ -89,7 +113,8 @@ async function createSpace(
       },
     )
   const space = await spaces.define({ name, writers }, membership.self.cell)
-  replication.announce()
+  replication.announce(space)
+  if (audience !== undefined) await shareSpace(parts, space, audience, signal)
   return space
 }
 
@@ -111,7 +136,7 @@ async function removeSpace(parts: Parts, { params, caller }: CallOf<'removeSpace
     })
   const removal = await signRemoval(node.privateKey, space, node.clock.now())
   await spaces.merge(spaces.removals, [removal])
-  replication.announce()
+  replication.announce(space)
   return document
 }
 
@@ -205,7 +230,7 @@ async function spaceOf({ spaces, replication }: Parts, path: string): Promise<Sp
   const space = spaces.find(label)
   if (space !== undefined) return space
   throw new CodedError('E_SPACE_UNKNOWN', `this node knows no space ${label}`, {
-    hint: 'see `kairos space ls`, or create it with `kairos space create NAME`',
+    hint: 'see `kairos space ls`, or create it with `kairos space create NAME`; another operator must first share its space with `kairos space set NAME --share CELLS`',
   })
 }
 

@@ -18,7 +18,7 @@ const ofReplicas = {
 export const listSpaces = definePeerRoute({
   ...ofReplicas,
   name: 'registers/spaces',
-  summary: 'Lists the spaces, each with the digest of its entries.',
+  summary: 'Lists the spaces that the caller may read, each with the digest of its entries.',
   params: z.strictObject({}),
   answers: { rows: z.strictObject({ definition, digest: bytes(0, 16) }) },
 })
@@ -41,5 +41,13 @@ export const fetchEntries = definePeerRoute({
   name: 'registers/fetch',
   summary: 'Returns those of the entries that the replica still holds.',
   params: z.strictObject({ space: id, ids: z.array(id).max(MAX_ASKED) }),
+  answers: { rows: bytes(1, MAX_ENTRY_BYTES) },
+})
+
+export const fetchRemovals = definePeerRoute({
+  ...ofReplicas,
+  name: 'registers/removals',
+  summary: 'Returns the removals of these spaces from a generation on. Each space is named by its first id.',
+  params: z.strictObject({ spaces: z.array(z.tuple([id, z.int().min(0)])).max(MAX_ASKED) }),
   answers: { rows: bytes(1, MAX_ENTRY_BYTES) },
 })

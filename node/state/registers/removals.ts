@@ -9,7 +9,10 @@ export const REMOVALS_ID = idOf('kairos/register-removals/1')
 
 /** A space that is created again after its removal has the next generation, so the old entries do not fit it. */
 export function spaceIdOf({ name, writers }: SpaceDefinition, generation = 0): string {
-  const first = idOf(definitionCodec.encode({ name, writers }))
+  return idOfGeneration(idOf(definitionCodec.encode({ name, writers })), generation)
+}
+
+export function idOfGeneration(first: string, generation: number): string {
   return generation === 0 ? first : idOf(`${first}/${generation}`)
 }
 

@@ -2,9 +2,14 @@ import { z } from 'zod'
 import { MAX_CELLS, MAX_LINKED_KEYS, MAX_WEIGHT, RULES, SPACE_NAME } from '../../../protocols/registers/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../base/http/shapes.ts'
+import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 
 const key = lineOfText(340).describe('SPACE/KEY')
 const prefix = lineOfText(340).describe('SPACE, or SPACE/PREFIX')
+const label = z
+  .string()
+  .regex(/^[a-z0-9._~-]{1,77}$/, 'must be the name of a space, without a key')
+  .describe('NAME, or NAME~ID')
 const value = z
   .string()
   .refine((text) => text.isWellFormed(), 'holds half of a surrogate pair')
@@ -72,8 +77,8 @@ export const createSpace = defineRoute({
   path: '/api/v1/spaces/create',
   policy: 'admin',
   action: 'reg.write',
-  resources: ({ name }) => [{ prefix: `${name}/` }],
-  summary: 'Creates a space that some cells may write and the whole mesh may read.',
+  resources: (params) => [{ prefix: `${params.name}/` }, ...shareRights(params)],
+  summary: 'Creates a space that only its writers may read, unless it is shared.',
   params: z.strictObject({
     name: z
       .string()
@@ -85,8 +90,20 @@ export const createSpace = defineRoute({
       .max(MAX_CELLS)
       .exactOptional()
       .describe('The cells that may write; the default is this node’s cell'),
+    share: shareParam,
   }),
   answers: { document: spaceDocument },
+})
+
+export const changeSpace = defineRoute({
+  method: 'POST',
+  path: '/api/v1/spaces/set',
+  policy: 'admin',
+  action: 'reg.write',
+  resources: (params) => [{ prefix: `${params.name}/` }, ...shareRights(params)],
+  summary: 'Sets the cells that may read a space besides its writers.',
+  params: z.strictObject({ name: label, share: shareParam.unwrap().describe(shareParam.description!) }),
+  answers: { document: spaceDocument.extend({ audience: z.array(z.string()) }) },
 })
 
 export const removeSpace = defineRoute({
@@ -97,10 +114,7 @@ export const removeSpace = defineRoute({
   resources: ({ name }) => [{ prefix: `${name}/` }],
   summary: 'Removes a space and its registers from every node.',
   params: z.strictObject({
-    name: z
-      .string()
-      .regex(/^[a-z0-9._~-]{1,77}$/, 'must be the name of a space, without a key')
-      .describe('NAME, or NAME~ID'),
+    name: label,
     force: z.boolean().exactOptional().describe('Remove the space even if it holds values'),
   }),
   answers: { document: spaceDocument },

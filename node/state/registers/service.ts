@@ -1,9 +1,11 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { MetricName } from '../../base/telemetry/metrics.ts'
+import { createMayRead, listShared } from './audience.ts'
 import { checksOf } from './checks.ts'
 import { serveReplicas } from './compare.ts'
 import type { Entry } from './entry.ts'
+import type { Registers } from './feature.ts'
 import { createHandlers } from './handlers.ts'
 import { storedBytes } from './limits.ts'
 import { Notifier } from './notifier.ts'
@@ -14,7 +16,7 @@ import { Writer } from './writer.ts'
 
 const COMPARE_EVERY_MS = 10_000
 
-export function create(node: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature<Registers> {
   const { metrics } = node
   const views = new Views(node.membership)
   const notifier = new Notifier(node.events)
@@ -26,7 +28,8 @@ export function create(node: NodeContext): RunningFeature {
   const writes = metrics.counter('kairos_register_writes_total', 'Register entries that this node has written')
   const send = (entry: Entry): void => {
     writes.inc()
-    replication.announce(entry)
+    const space = spaces.byId(entry.space)
+    if (space !== undefined) replication.announce(space, entry)
   }
   const writer = new Writer(node, spaces, send)
   const measure = (name: MetricName, help: string, of: (space: Space) => number): void => {
@@ -45,13 +48,17 @@ export function create(node: NodeContext): RunningFeature {
     ({ replica }) => replica.waitingCount,
   )
   return {
+    provides: { listShared: () => listShared(node, spaces.all()) },
     async start() {
       await spaces.load()
       replication.start()
     },
     stop: () => replication.stop(),
-    handlers: [...createHandlers({ node, spaces, views, writer, replication }), ...serveReplicas(spaces)],
-    gossip: [replication.gossip],
+    handlers: [
+      ...createHandlers({ node, spaces, views, writer, replication }),
+      ...serveReplicas(spaces, createMayRead(node)),
+    ],
+    gossip: replication.gossip,
     tasks: [
       { name: 'compare registers', everyMs: COMPARE_EVERY_MS, run: () => replication.compare() },
       { name: 'archive deleted registers', everyMs: COMPARE_EVERY_MS, run: () => spaces.archive() },

@@ -3,11 +3,17 @@ import type { NameReader } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
 import type { Topics } from './types.ts'
 
-/** The gossip topics that carry all subjects (protocols/topics/spec.md). */
-export const shardTopics = (meshId: string): string[] =>
-  Array.from({ length: 16 }, (_, shard) => `/kairos/topics/1/${meshId}/${shard}`)
+const SHARDS = Array.from({ length: 16 }, (_, shard) => shard)
 
-/** Messages across the mesh, which are delivered at most once. */
+/** The gossip topics that carry the subjects under `shared/`, and those that carry the others (protocols/topics/spec.md). */
+export const shardTopics = (meshId: string, cell: string): Record<'mesh' | 'cell', string[]> => ({
+  mesh: SHARDS.map((shard) => `/kairos/topics/1/${meshId}/${shard}`),
+  cell: SHARDS.map((shard) => `/kairos/cell-topics/1/${meshId}/${shard}/${cell}`),
+})
+
+const RULE = { hear: ['topic.sub'], publish: ['topic.pub'], namesIn: subjectsIn }
+
+/** Messages across the cell or the mesh, which are delivered at most once. */
 export const topics = defineFeature<Topics>({
   name: 'topics',
   needs: ['schemas'],
@@ -16,12 +22,15 @@ export const topics = defineFeature<Topics>({
   verbs: { topic: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  gossip: shardTopics,
+  gossip: (meshId, cell) => Object.values(shardTopics(meshId, cell)).flat(),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/topics'], hasDormantGossip: true },
   limits: {
     actions: { 'topic.pub': { takesPrefix: true }, 'topic.sub': {} },
-    gossip: { '/kairos/topics/1/': { hear: ['topic.sub'], publish: ['topic.pub'], namesIn: subjectsIn } },
+    gossip: {
+      '/kairos/topics/1/': { ...RULE, readers: 'mesh' },
+      '/kairos/cell-topics/1/': { ...RULE, readers: 'cell' },
+    },
   },
 })
 

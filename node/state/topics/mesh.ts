@@ -1,3 +1,4 @@
+import type { PeerId } from '@libp2p/interface'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
@@ -5,6 +6,7 @@ import { createPace, TokenBuckets } from '../../../protocols/shared/token-bucket
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import { frameCodec, MAX_MESSAGE_BYTES, shardOf, sizeOf, type WireMessage } from '../../../protocols/topics/index.ts'
 import type { GossipMessage, Network, TopicSpec } from '../../mesh/network/index.ts'
+import type { shardTopics } from './feature.ts'
 import type { Message, Publication } from './types.ts'
 
 /** The budgets are in bytes, and protocols/topics/spec.md explains them. A signature costs as much as this many bytes. */
@@ -18,6 +20,11 @@ const MAX_WAITING_BYTES = 2_097_152
 /** The heads of a message's array, subject and data in dag-cbor. */
 const HEAD_BYTES = 9
 
+/** Only the subjects that begin with this leave the cell. */
+const SHARED = 'shared/'
+
+type Shards = ReturnType<typeof shardTopics>
+
 interface Frame {
   topic: string
   bytes: Uint8Array
@@ -26,14 +33,16 @@ interface Frame {
 /** Carries messages between this node and the others, within the budgets. */
 export class TopicMesh {
   readonly #network: Pick<Network, 'publish' | 'pubsub'>
-  readonly #topics: readonly string[]
+  readonly #topics: Shards
+  readonly #isOfCell: (peer: PeerId) => boolean
   readonly #pace = createPace(SEND_BYTES_PER_SECOND)
   readonly #received = new TokenBuckets(10_000)
   readonly #stopped = new AbortController()
   readonly #sending = new Semaphore(1)
   #waitingBytes = 0
 
-  constructor(network: Pick<Network, 'publish' | 'pubsub'>, topics: readonly string[]) {
+  constructor(network: Pick<Network, 'publish' | 'pubsub'>, topics: Shards, isOfCell: (peer: PeerId) => boolean) {
+    this.#isOfCell = isOfCell
     this.#network = network
     this.#topics = topics
   }
@@ -48,15 +57,15 @@ export class TopicMesh {
 
   /** Subscribes to the gossip topics on which subjects of this pattern can arrive. */
   join(pattern: string): void {
-    for (const topic of /^[*>]/.test(pattern) ? this.#topics : [this.#topics[shardOf(pattern)]!])
+    for (const topic of /^[*>]/.test(pattern) ? this.#all : [this.#topicOf(pattern)])
       this.#network.pubsub.subscribe(topic)
   }
 
   specs(deliver: (messages: Message[]) => void): TopicSpec[] {
-    return this.#topics.map((topic, shard) => ({
+    return this.#all.map((topic) => ({
       topic,
       budget: FRAMES_OF_ONE_AUTHOR,
-      validate: (message) => this.#validate(message, shard),
+      validate: (message) => this.#validate(message, topic),
       deliver({ data: frame, author }) {
         const from = author.toString()
         deliver(frameCodec.decode(frame).map(([subject, data]) => ({ subject, data, from })))
@@ -80,6 +89,14 @@ export class TopicMesh {
     return this.#sending.run(() => this.#sendInTime(frames)).finally(() => (this.#waitingBytes -= cost))
   }
 
+  get #all(): string[] {
+    return [...this.#topics.mesh, ...this.#topics.cell]
+  }
+
+  #topicOf(subject: string): string {
+    return this.#topics[subject.startsWith(SHARED) ? 'mesh' : 'cell'][shardOf(subject)]!
+  }
+
   async #sendInTime(frames: readonly Frame[]): Promise<void> {
     const { signal } = this.#stopped
     for (const { topic, bytes } of frames) {
@@ -92,8 +109,7 @@ export class TopicMesh {
 
   #framesOf(messages: readonly Publication[]): Frame[] {
     const frames: Frame[] = []
-    for (const [shard, group] of Map.groupBy(messages, ({ subject }) => shardOf(subject))) {
-      const topic = this.#topics[shard]!
+    for (const [topic, group] of Map.groupBy(messages, ({ subject }) => this.#topicOf(subject))) {
       if (this.#network.pubsub.getSubscribers(topic).length === 0) continue
       const batches: WireMessage[][] = []
       let room = 0
@@ -111,15 +127,16 @@ export class TopicMesh {
     return frames
   }
 
-  #validate({ data, author }: GossipMessage, shard: number): Verdict {
+  #validate({ data, author, carrier }: GossipMessage, topic: string): Verdict {
+    if (this.#topics.cell.includes(topic) && !this.#isOfCell(carrier)) return ignore('E_GOSSIP_TOPIC')
     const [cost, now] = [data.length + FRAME_COST, performance.now()]
     const isWithin =
       this.#received.take(author.toString(), FROM_ONE_AUTHOR, now, cost) &&
       this.#received.take('', FROM_ALL_AUTHORS, now, cost)
     if (!isWithin) return ignore('E_GOSSIP_BUDGET')
     try {
-      const isInPlace = frameCodec.decode(data).every(([subject]) => shardOf(subject) === shard)
-      return isInPlace ? ACCEPT : reject('E_GOSSIP_TOPIC')
+      const isInPlace = frameCodec.decode(data).every(([subject]) => this.#topicOf(subject) === topic)
+      return isInPlace ? ACCEPT : ignore('E_GOSSIP_TOPIC')
     } catch (error) {
       return reject(codeOf(error))
     }

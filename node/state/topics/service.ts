@@ -1,5 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isSubject, MAX_MESSAGE_BYTES, sizeOf } from '../../../protocols/topics/index.ts'
+import { mayRead, PRIVATE } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -22,7 +23,10 @@ export function create(node: NodeContext): RunningFeature<Topics> {
   const cutOff = metrics.counter('kairos_topic_slow_subscribers_total', 'Subscribers that were cut off')
   const gauge = metrics.gauge('kairos_topic_subscriber_entries', 'Subscribers on this node')
   const subscribers = new Subscribers(() => cutOff.inc())
-  const mesh = new TopicMesh(node.network, shardTopics(membership.meshId))
+  const { meshId, self } = membership
+  const mesh = new TopicMesh(node.network, shardTopics(meshId, self.cell), (peer) =>
+    mayRead(self, membership.member(peer), PRIVATE),
+  )
   metrics.beforeScrape(() => gauge.set(subscribers.count))
 
   /** The author may be of another cell or a light node, which do not know this cell's schemas. */
@@ -43,8 +47,8 @@ export function create(node: NodeContext): RunningFeature<Topics> {
       total.inc({ event: 'published' }, messages.length)
       await sent
     },
-    subscribe(pattern, signal, mayRead) {
-      const batches = subscribers.add(pattern, signal, mayRead)
+    subscribe(pattern, signal, isAllowed) {
+      const batches = subscribers.add(pattern, signal, isAllowed)
       mesh.join(pattern)
       return batches
     },

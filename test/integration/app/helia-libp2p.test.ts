@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { noise } from '@chainsafe/libp2p-noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
@@ -58,10 +59,33 @@ describe('the libp2p of applications', () => {
     expect(await call(ben, ada, '/shop/1')).to.equal('hello')
     expect(ben.libp2p.getConnections(ada.libp2p.peerId).map(({ direct }) => direct)).not.to.include(true)
     expect(await catchCode(() => call(ben, ada, '/none/1'))).to.equal('UnsupportedProtocolError')
-    const key = CID.createV1(0x55, await sha256.digest(Buffer.from('kairos/pubsub/1:chat')))
+    const { cell } = JSON.parse(await mesh.kairos('ada', 'id', '--json'))
+    const key = CID.createV1(
+      0x55,
+      await sha256.digest(Buffer.from(`kairos/pubsub/1/${cell}:${hash('sha256', 'chat').slice(0, 2)}`)),
+    )
     await eventually('the DHT names the subscriber', async () =>
       (await Array.fromAsync(ben.routing.findProviders(key))).some(({ id }) => id.equals(ada.libp2p.peerId.toCID())),
     )
+  })
+
+  it('reaches another operator only if both have shared it', async () => {
+    const { cell } = JSON.parse(await mesh.kairos('ada', 'id', '--json'))
+    const ticket = await mesh.kairos('full', 'invite', '-q', '--cell', 'friend', '--rights', 'issue', 'found')
+    await mesh.kairos('friend', 'join', ticket, '--name', 'friend', '--profile', 'test')
+    const friend = await mesh.start('friend', { share: cell })
+    const open = await mesh.join('open', { share: ['mesh'] })
+    expect(await catchCode(() => mesh.nodes.open.node.helia())).to.equal('E_INVALID_INPUT')
+    await friend.libp2p.dial(ada.libp2p.getMultiaddrs())
+    pubsub(ada).subscribe('private')
+    const heard = listen(friend, 'private')
+    await expectDelivery(open, friend, 'common')
+    await expectDelivery(friend, open, 'common')
+    await expectDelivery(ada, ben, 'private')
+    expect([heard, knows(friend, 'private', ada), knows(ada, 'private', friend)]).to.eql([[], false, false])
+    expect(await call(friend, ada, '/shop/1').catch(() => '')).to.equal('')
+    await open.libp2p.handle('/shop/1', greet)
+    expect(await call(friend, open, '/shop/1')).to.equal('hello')
   })
 
   it('replaces the streams of pubsub when they break', async () => {

@@ -77,6 +77,7 @@ describe('limited members in a mesh of two cells', () => {
 
   it('lets a sensor report, send its signals and use its keys', async () => {
     await did('sensor', 'signal', 'add', 'hall-heat', '--push', '--level', '--slot', '1s')
+    await did('alpha', 'signal', 'set', 'hall-heat', '--share', 'beta')
     await eventually('the signal', async () => (await did('beta', 'signal', 'ls')).includes('hall-heat'))
     expect(await did('sensor', 'signal', 'hall-heat')).to.include('lacks the right signal.read')
     await eventually('the report', async () =>

@@ -40,6 +40,7 @@ describe('kept readings, read back in a mesh of two cells', function () {
     await mesh.join('east', 'alpha', 'light')
     await mesh.run('east', QUIET)
     meshId = (await json('alpha', 'id')).meshId
+    for (const name of ['alpha', 'beta']) await did(name, 'share all --yes')
     for (const [site, readings] of Object.entries(HEAT)) {
       push = await json(site, 'signal add heat --push --level --slot 1m --times utc --keep 30d')
       await importInto(mesh.stage, site, 'heat', readings)

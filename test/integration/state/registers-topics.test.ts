@@ -55,7 +55,7 @@ describe('registers, topics and schemas in a mesh', () => {
 
   it('carry a space to all nodes, and let only its writers write', async () => {
     await did('alpha', 'space', 'create', 'crew', '--writers', 'alpha,beta')
-    await did('alpha', 'space', 'create', 'own')
+    await did('alpha', 'space', 'create', 'own', '--share', 'beta')
     await did('alpha', 'reg', 'set', 'own/door', 'open')
     await eventually('beta holds registers unasked', async () => /stored_bytes [1-9]/.test(await mesh.metrics('beta')))
     await shows('guest', 'own/door', 'open')
@@ -69,31 +69,33 @@ describe('registers, topics and schemas in a mesh', () => {
 
   it('deliver messages by wildcard, and only those that match the receiver’s schema', async () => {
     const order = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] }
-    await did('beta', 'schema', 'add', 'order', await file('1.json', order), '--bind', 'topic:shop.orders.')
-    expect(await refused('beta', 'topic', 'pub', 'shop.orders.new', '{"id":"x"}')).to.include('/id must be integer')
+    await did('beta', 'schema', 'add', 'order', await file('1.json', order), '--bind', 'topic:shared/shop.orders.')
+    expect(await refused('beta', 'topic', 'pub', 'shared/shop.orders.new', '{"id":"x"}')).to.include(
+      '/id must be integer',
+    )
     const [far, near] = [
-      await rowsOf('beta', 'topics/subscribe?subject=shop.>'),
+      await rowsOf('beta', 'topics/subscribe?subject=shared/shop.>'),
       await rowsOf('alpha', 'topics/subscribe?subject=*.bytes'),
     ]
     await eventually('the subscription has spread', async () => {
-      await did('guest', 'topic', 'pub', 'shop.ping', '')
+      await did('guest', 'topic', 'pub', 'shared/shop.ping', '')
       return far.length > 1
     })
     await eventually('alpha reaches beta', async () => {
-      await did('alpha', 'topic', 'pub', 'shop.ping', 'alpha')
+      await did('alpha', 'topic', 'pub', 'shared/shop.ping', 'alpha')
       return far.some(({ data }) => data === 'alpha')
     })
-    await did('alpha', 'topic', 'pub', 'shop.here', 'only', '--local')
+    await did('alpha', 'topic', 'pub', 'shared/shop.here', 'only', '--local')
     const messages = [
-      { subject: 'shop.orders.new', data: '{}' },
-      { subject: 'shop.orders.new', data: '{"id":7}' },
-      { subject: 'shop.bytes', data: '/wA=', encoding: 'base64' },
+      { subject: 'shared/shop.orders.new', data: '{}' },
+      { subject: 'shared/shop.orders.new', data: '{"id":7}' },
+      { subject: 'shared/shop.bytes', data: '/wA=', encoding: 'base64' },
     ]
     await mesh.call('alpha', 'topics/publish-batch', { messages })
     await eventually('the batch arrives', () => [far, near].every((rows) => rows.some(({ encoding }) => encoding)))
-    const got = far.filter(({ type, subject }) => type === 'message' && subject !== 'shop.ping')
+    const got = far.filter(({ type, subject }) => type === 'message' && subject !== 'shared/shop.ping')
     expect(got.map(({ data }) => data)).to.deep.equal(['{"id":7}', '/wA='])
-    expect(near.slice(1).map(({ subject }) => subject)).to.deep.equal(['shop.bytes'])
+    expect(near.slice(1).map(({ subject }) => subject)).to.deep.equal(['shared/shop.bytes'])
   })
 
   it('refuse an incompatible version of a schema, and check writes against the newest', async () => {
@@ -222,6 +224,7 @@ describe('registers, topics and schemas in a mesh', () => {
     for (const name of ['crew', 'own']) await did('alpha', 'space', 'rm', name, '--force')
     expect(await watching).to.include('E_SPACE_UNKNOWN')
     await did('guest', 'space', 'create', 'own')
+    await did('alpha', 'share', 'all', '--yes')
     await did('guest', 'reg', 'set', 'own/window', 'open')
     await mesh.run('beta', SILENT)
     for (const node of ['beta', 'alpha', 'guest']) {

@@ -14,6 +14,7 @@ async function written(s: Scene): Promise<string[]> {
 
 export const CASES: Cases = {
   'space create': { args: (s) => [s.name()], says: /can be written by/, has: 'writers' },
+  'space set': { args: async (s) => [await space(s), '--share', 'mesh'], says: /shares the space/, has: 'audience' },
   'space rm': { args: async (s) => [await space(s)], says: /removed the space/, has: 'writers' },
   'space ls': { args: async (s) => (await space(s), []), says: /NAME +WRITERS/, has: 'spaces' },
   'reg set': { args: async (s) => [`${await space(s)}/plan`, 'north'], says: /plan: north \(one\)/, has: 'values' },

@@ -6,12 +6,15 @@ import * as json from 'multiformats/codecs/json'
 import { sha512 } from 'multiformats/hashes/sha2'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { Audience } from '../../../base/host/audience.ts'
 import type { Lifecycle } from '../../../base/host/lifecycle.ts'
+import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { version } from '../../../base/host/version.ts'
 import { OWNER } from '../../../base/http/caller.ts'
 import { LevelDatastore } from '../../../base/storage/datastore.ts'
 import { collectGarbage, type Content } from '../../../files/content/index.ts'
+import { parseAudience } from '../../../mesh/shares/index.ts'
 import { NodeBlocks } from './blocks.ts'
 import { shareLibp2p, type ApplicationLibp2p } from './libp2p.ts'
 import { PinnedElsewhere } from './pinned-elsewhere.ts'
@@ -26,13 +29,37 @@ export interface NodeHelia extends Helia {
   libp2p: ApplicationLibp2p
 }
 
+export interface HeliaOptions {
+  /** The other cells that may read its pins and take part in its topics and protocols: their names, or `mesh`. */
+  share?: string | readonly string[]
+}
+
+/** A node has one Helia. Each call must name the same audience, so that no part of a program shares by accident. */
+export function offerHelia(node: NodeContext, life: Lifecycle): (options?: HeliaOptions) => Promise<NodeHelia> {
+  let first: { audience: Audience; helia: Promise<NodeHelia> } | undefined
+  return async ({ share = [] } = {}) => {
+    const words = [share].flat()
+    if (words.length > 0) requireRight(node.membership.self.allow, ['share.write'])
+    const audience = parseAudience(node.membership, words)
+    first ??= { audience, helia: startHelia(node, life, audience) }
+    if (first.audience.join() === audience.join()) return first.helia
+    throw new CodedError(
+      'E_INVALID_INPUT',
+      `the node’s Helia is shared with ${first.audience.join(', ') || 'no other cell'}`,
+      {
+        hint: 'give the same `share` to each call of `node.helia()`',
+      },
+    )
+  }
+}
+
 /**
  * The Helia of a program that embeds a node (docs/operate/packages.md, "Helia"). It is not the instance that runs bitswap, because
  * the pins and the collector of that one know nothing of the node's pins, and would delete their blocks.
  *
  * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content, E_STOPPING
  */
-export async function startHelia(node: NodeContext, life: Lifecycle): Promise<NodeHelia> {
+async function startHelia(node: NodeContext, life: Lifecycle, audience: Audience): Promise<NodeHelia> {
   void node.content.local
   const { createHeliaLight } = await import('../../../files/content/helia-light.ts')
   const [blockstore, routing] = [new NodeBlocks(node.content), createRouting(node)]
@@ -54,7 +81,7 @@ export async function startHelia(node: NodeContext, life: Lifecycle): Promise<No
   // The start is not awaited as a step of the node, because a step that fails would stop the node.
   const { starting } = await life.hold(
     'helia',
-    async () => ({ starting: startPubsub(node, stopping.signal) }),
+    async () => ({ starting: startPubsub(node, audience, stopping.signal) }),
     async (held) => {
       stopping.abort(new CodedError('E_STOPPING', 'the node has stopped'))
       helia.status = 'stopped'
@@ -70,7 +97,7 @@ export async function startHelia(node: NodeContext, life: Lifecycle): Promise<No
     status: 'started',
     blockstore,
     pins: createPins(node, elsewhere),
-    libp2p: shareLibp2p(node, pubsub, routing),
+    libp2p: shareLibp2p(node, audience, pubsub, routing),
     async gc(options = {}) {
       options.signal?.throwIfAborted()
       blockstore.release()

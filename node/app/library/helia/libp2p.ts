@@ -1,6 +1,7 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Libp2p, StreamMiddleware } from '@libp2p/interface'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { mayRead, type Audience } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { invalid } from '../../../base/http/right-list.ts'
 import { isReservedName } from '../../../mesh/network/limit-rules.ts'
@@ -18,7 +19,12 @@ const MAX_PROTOCOL_BYTES = 3072
  * The node's libp2p, without the calls by which a program could break the node by accident. The program shares the
  * node's process, so it is the peers that enforce the limits of a member.
  */
-export function shareLibp2p(node: NodeContext, pubsub: GossipSub, routing: MeshRouting): ApplicationLibp2p {
+export function shareLibp2p(
+  node: NodeContext,
+  audience: Audience,
+  pubsub: GossipSub,
+  routing: MeshRouting,
+): ApplicationLibp2p {
   const { libp2p } = node.network
   const check = (protocols: unknown): string[] =>
     [protocols].flat().map((protocol) => {
@@ -39,7 +45,12 @@ export function shareLibp2p(node: NodeContext, pubsub: GossipSub, routing: MeshR
       // The encoding adds up to three bytes to each name.
       if (all.values().reduce((sum, one) => sum + Buffer.byteLength(one) + 3, 0) > MAX_PROTOCOL_BYTES)
         throw invalid(`the names of all protocols would exceed ${MAX_PROTOCOL_BYTES} bytes`, 'unhandle some of them')
-      await libp2p.handle(protocols, handler, options)
+      // Libraries such as OrbitDB hand their data to whoever opens a stream.
+      const guarded: typeof handler = (stream, connection) =>
+        mayRead(node.membership.self, node.membership.member(connection.remotePeer), audience)
+          ? handler(stream, connection)
+          : stream.abort(new CodedError('E_FORBIDDEN', 'the application is not shared with this peer'))
+      await libp2p.handle(protocols, guarded, options)
     },
     async unhandle(protocols, options) {
       if (libp2p.status === 'started') await libp2p.unhandle(check(protocols), options)

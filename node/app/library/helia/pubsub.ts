@@ -2,12 +2,13 @@
 // node's gossip, and a mistake in their validators bans nobody.
 import { gossipsub, type GossipSub, type GossipSubComponents } from '@libp2p/gossipsub'
 import type { RPC } from '@libp2p/gossipsub/message'
-import { start, stop, type PeerId } from '@libp2p/interface'
+import { start, stop, type Connection, type PeerId } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
 import { decode as decodeDigest } from 'multiformats/hashes/digest'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { createPace, TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
+import { mayRead, type Audience } from '../../../base/host/audience.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { invalid } from '../../../base/http/right-list.ts'
@@ -33,16 +34,19 @@ const TAKEN_BYTES = { ratePerSecond: 2 * MIB, burst: 32 * MIB }
 interface Router extends GossipSub {
   publish(topic: string, data?: Uint8Array, options?: object): ReturnType<GossipSub['publish']>
   handleReceivedRpc(from: PeerId, rpc: RPC): Promise<void>
+  createOutboundStream(to: PeerId, connection: Connection): Promise<void>
 }
 
 export async function startPubsub(
   node: NodeContext,
+  audience: Audience,
   stopping: AbortSignal,
 ): Promise<{ pubsub: GossipSub; stop(): Promise<void> }> {
   const [{ libp2p }, { allow }] = [node.network, node.membership.self]
   const components = componentsOf(libp2p) as unknown as GossipSubComponents
   const router = createRouter(node, components)
-  const rendezvous = new Rendezvous(node, router, stopping)
+  keepToAudience(router, (peer) => mayRead(node.membership.self, node.membership.member(peer), audience))
+  const rendezvous = new Rendezvous(node, audience, router, stopping)
 
   /** libp2p reports no peer that was connected before the start, and gossipsub does not replace a lost stream. */
   async function openStreams(): Promise<void> {
@@ -109,6 +113,13 @@ function createRouter(node: NodeContext, components: GossipSubComponents): Route
   router.protocols = [PROTOCOL]
   enforceLimits(router, node.membership)
   return router
+}
+
+/** A peer outside the audience gets no stream, so it does not even learn the names of the topics. */
+function keepToAudience(router: Router, isReader: (peer: PeerId) => boolean): void {
+  const [open, handle] = [router.createOutboundStream.bind(router), router.handleReceivedRpc.bind(router)]
+  router.createOutboundStream = async (peer, connection) => (isReader(peer) ? open(peer, connection) : undefined)
+  router.handleReceivedRpc = async (peer, rpc) => (isReader(peer) ? handle(peer, rpc) : undefined)
 }
 
 /** Removes from each frame what its sender has no right to, so that such a message ends at its first hop. */

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { GossipSub } from '@libp2p/gossipsub'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
@@ -5,6 +6,7 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { shuffled } from '../../../../protocols/shared/shuffled.ts'
+import { MESH, type Audience } from '../../../base/host/audience.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { reachesDhtServer } from './routing.ts'
@@ -21,13 +23,15 @@ const PUBLISHED_MS = 3_600_000
 /** Only subscribers forward a topic, so they find each other through the DHT and connect, if need be through a relay. */
 export class Rendezvous {
   readonly #node: NodeContext
+  readonly #audience: Audience
   readonly #pubsub: GossipSub
   readonly #stopping: AbortSignal
   readonly #searches = new Map<string, { attempt: number; dueAt: number; peers: number }>()
   readonly #publishedAt = new Map<string, number>()
   #isMeeting = false
 
-  constructor(node: NodeContext, pubsub: GossipSub, stopping: AbortSignal) {
+  constructor(node: NodeContext, audience: Audience, pubsub: GossipSub, stopping: AbortSignal) {
+    this.#audience = audience
     this.#node = node
     this.#pubsub = pubsub
     this.#stopping = stopping
@@ -71,17 +75,28 @@ export class Rendezvous {
   async #search(topic: string, wantsPeers: boolean): Promise<void> {
     const { network, membership } = this.#node
     const limitTime = (): AbortSignal => anySignal([this.#stopping, AbortSignal.timeout(STEP_MS)])
-    const key = CID.createV1(raw.code, await sha256.digest(Buffer.from(`kairos/pubsub/1:${topic}`)))
+    const [own, ...others] = await Promise.all(
+      [membership.self.cell, ...this.#audience].map((cell) => keyOf(topic, cell)),
+    )
+    const provided = this.#audience.includes(MESH[0]!) ? [own!, ...others] : [own!]
     if (this.#pubsub.getTopics().includes(topic) && holds(membership.self.allow, ['content.add']))
-      await network.libp2p.contentRouting.provide(key, { signal: limitTime() }).catch(() => undefined)
+      await Promise.allSettled(
+        provided.map((key) => network.libp2p.contentRouting.provide(key, { signal: limitTime() })),
+      )
     if (!wantsPeers || !holds(membership.self.allow, ['content.read'])) return
-    const found: string[] = []
-    try {
-      for await (const { peerId } of network.findProviders(key, limitTime())) found.push(peerId)
-    } finally {
-      const absent = found.filter((peerId) => network.link(peerId) === undefined)
-      for (const peerId of shuffled(absent).slice(0, WANTED_PEERS))
-        network.connect(peerId, limitTime()).catch(() => undefined)
+    const found = new Set<string>()
+    const find = async (key: CID): Promise<void> => {
+      for await (const { peerId } of network.findProviders(key, limitTime())) found.add(peerId)
     }
+    await Promise.allSettled([own!, ...others].map(find))
+    const absent = [...found].filter((peerId) => network.link(peerId) === undefined)
+    for (const peerId of shuffled(absent).slice(0, WANTED_PEERS))
+      network.connect(peerId, limitTime()).catch(() => undefined)
   }
+}
+
+/** Any member can look up a key, so that of a cell has only one byte of the topic's hash, which confirms no guess. */
+async function keyOf(topic: string, cell: string): Promise<CID> {
+  const name = cell === MESH[0] ? `:${topic}` : `/${cell}:${hash('sha256', topic).slice(0, 2)}`
+  return CID.createV1(raw.code, await sha256.digest(Buffer.from(`kairos/pubsub/1${name}`)))
 }

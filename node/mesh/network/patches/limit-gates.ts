@@ -39,7 +39,8 @@ interface Rpc {
 }
 
 /** The internals of gossipsub, which its types do not expose. */
-interface GossipInternals {
+export interface GossipInternals {
+  allowedTopics: Pick<Set<string>, 'has'>
   mcache: { get(id: Uint8Array): WireMessage | undefined }
   handleReceivedRpc(from: PeerId, rpc: Rpc): Promise<void>
 }

@@ -178,6 +178,7 @@ export class SummaryExchange {
     // A relay may be the only peer of a site, so it forwards the reports of its own cell.
     if (node.membership.self.role === 'relay') network.pubsub.subscribe(this.names.reports)
     if (cell === undefined) return
+    // Even a full node in low power hears the sites of its cell.
     network.pubsub.subscribe(cellSignalsTopic(node.membership.meshId, node.membership.self.cell))
     const tell = (bytes: Uint8Array): void => this.#send(this.names.signing, bytes)
     const isOfCell = (peerId: string): boolean => this.isOfCell(peerId) && !sleeps(cell.tree, peerId)

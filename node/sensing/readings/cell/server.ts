@@ -4,9 +4,11 @@ import type { Member } from '../../../../protocols/admission/index.ts'
 import type { Answers, RequestOf } from '../peer-routes.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
+import { mayRead, PRIVATE } from '../../../base/host/audience.ts'
 import { holds, requireRight } from '../../../base/host/member-limit.ts'
 import { records } from '../commands.ts'
 import { recordKey } from '../format/root.ts'
+import { mayReadRecord } from '../rights.ts'
 import { usedBy } from './allowance.ts'
 import { Amender, requireConfirmedClock } from './amend.ts'
 import { claimantOf, type CellPorts } from './change.ts'
@@ -32,27 +34,29 @@ export class CellServer {
     this.amender = new Amender(ports, this.#commits)
   }
 
+  async signals(asker: Member): Promise<Answers['signals']> {
+    await this.#catchUp(false)
+    const readable = [...records.keys(this.#cell.tree, '')].filter((key) => mayReadRecord(this.#ports.node, asker, key))
+    return [...new Set(readable.map((key) => key.split('/')[0]!))]
+  }
+
   async roots({ signal: name }: RequestOf<'roots'>, asker: Member, isHurried = false): Promise<Answers['roots']> {
     requireRight(asker.allow, ['readings.read', 'signal.keep'], name ?? undefined)
-    const isHopeless = (isHurried || this.#wasStale) && this.#cell.leadership.leader === 0
-    const isStale =
-      isHopeless ||
-      (await this.#cell.read().then(
-        () => false,
-        () => true,
-      ))
-    if (!isHurried) this.#wasStale = isStale
+    const isStale = await this.#catchUp(isHurried)
     const all = records.entries(this.#cell.tree, undefined, name === null ? '' : `${name}/`)
     // A site looks for its own amendments in the first place.
     const rank = ([key]: readonly [string, unknown]): number => Number(!key.endsWith(`/${asker.peerId}`))
-    const allowed = [...all].filter(([key]) => mayRead(asker, key)).sort((a, b) => rank(a) - rank(b))
+    const allowed = [...all]
+      .filter(([key]) => mayReadRecord(this.#ports.node, asker, key))
+      .sort((a, b) => rank(a) - rank(b))
     // A reader that cannot have the amendments must not fall back on the signed index, which lists erased readings.
     return { cids: allowed.map(([, { root, amendments }]) => amendments ?? root), isStale }
   }
 
   async block({ cid }: RequestOf<'block'>, asker: Member, signal: AbortSignal): Promise<Answers['block']> {
-    const { content } = this.#ports.node
-    if (!holds(asker.allow, ['content.read']) && !this.#isReadable(cid, asker)) {
+    const { content, membership } = this.#ports.node
+    const readsAll = mayRead(membership.self, asker, PRIVATE) && holds(asker.allow, ['content.read'])
+    if (!readsAll && !this.#isReadable(cid, asker)) {
       await this.#cell.read()
       // It is not forbidden for good: a block that a newer root has replaced has no claim either.
       if (!this.#isReadable(cid, asker))
@@ -98,16 +102,25 @@ export class CellServer {
     return null
   }
 
+  /** @returns whether the state may be out of date */
+  async #catchUp(isHurried: boolean): Promise<boolean> {
+    const isHopeless = (isHurried || this.#wasStale) && this.#cell.leadership.leader === 0
+    const isStale =
+      isHopeless ||
+      (await this.#cell.read().then(
+        () => false,
+        () => true,
+      ))
+    if (!isHurried) this.#wasStale = isStale
+    return isStale
+  }
+
   #isReadable(cid: string, asker: Member): boolean {
     const [{ tree }, prefix] = [this.#cell, claimantOf('')]
     const pin = pinOf(tree, cid)
     const claims = pin === undefined ? [] : storedClaims(tree, pin)
-    return claims.some(({ by }) => by.startsWith(prefix) && mayRead(asker, by.slice(prefix.length)))
+    return claims.some(
+      ({ by }) => by.startsWith(prefix) && mayReadRecord(this.#ports.node, asker, by.slice(prefix.length)),
+    )
   }
-}
-
-/** A site needs its own record in order to add to it. */
-function mayRead({ peerId, allow }: Member, key: string): boolean {
-  const [name, site] = key.split('/')
-  return site === peerId || holds(allow, ['readings.read'], name)
 }

@@ -85,7 +85,7 @@ async function selectSites({ node, store, signal }: Reader, params: SpanParams):
     const others = wanted === undefined ? [] : (await store.records(name, signal)).sites
     if (others.length > 0) throw noSuchSite(others, wanted!)
     throw new CodedError('E_NOT_KEPT', `no site keeps the readings of ${name}`, {
-      hint: 'a site keeps them if its signal was added with --keep, such as --keep 30d',
+      hint: `a site keeps them if its signal was added with --keep, such as --keep 30d; another operator must also run \`kairos signal set ${name} --share ${node.membership.self.cell}\``,
     })
   }
   for (const { name: site, root, open, isBehind } of sites) {

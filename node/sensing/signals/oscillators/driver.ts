@@ -4,7 +4,8 @@ import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject } from '../../../../protocols/shared/verdict.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../../mesh/network/index.ts'
-import { oscillatorsTopic } from '../feature.ts'
+import { ListSender } from '../audiences.ts'
+import { cellOscillatorsTopic, oscillatorsTopic } from '../feature.ts'
 import type { SignalSettings } from '../routes.ts'
 import { isSameRhythm, phaseAt } from './motion.ts'
 import { Oscillator, weighBy, type Heard } from './oscillator.ts'
@@ -13,8 +14,6 @@ import { PeerOscillators, type HeardOscillator, type Identity } from './peers.ts
 /** A slot is computed this long before it begins, which keeps the work away from beats on whole seconds. */
 const AHEAD_S = 0.5
 const LARGE_SLOT_S = 10
-/** An empty list is sent a few times, because gossip may lose the news that the last oscillator was removed. */
-const FAREWELLS = 3
 const STRANGER_BUDGET = { ratePerSecond: 20, burst: 100 }
 const MAX_CARRIERS = 1024
 
@@ -32,15 +31,21 @@ export class Oscillators {
   readonly #node: NodeContext
   readonly #init: OscillatorsInit
   readonly #peers = new PeerOscillators()
-  readonly #topic: string
+  /** The topics of the mesh and of this node's cell. */
+  readonly #topics: readonly [string, string]
+  readonly #sender: ListSender<OscillatorNews>
+  #authors: AuthorLookup | undefined
+  #isListening = false
   #timer: NodeJS.Timeout | undefined
   #lastS = 0
-  #farewells = 0
 
   constructor(node: NodeContext, init: OscillatorsInit) {
     this.#node = node
     this.#init = init
-    this.#topic = oscillatorsTopic(node.membership.meshId)
+    const { meshId, self } = node.membership
+    const topics = { mesh: oscillatorsTopic(meshId), ofCell: (cell: string) => cellOscillatorsTopic(meshId, cell) }
+    this.#topics = [topics.mesh, topics.ofCell(self.cell)]
+    this.#sender = new ListSender(node, topics, { ask: (peerId) => this.#authors?.ask(peerId) })
   }
 
   /** @param isNew - it was just added, and not read from the store */
@@ -66,11 +71,12 @@ export class Oscillators {
     return this.#peers.of(name, Math.floor(this.#nowS) + 2)
   }
 
-  gossip(authors: AuthorLookup): TopicSpec {
+  gossip(authors: AuthorLookup): TopicSpec[] {
+    this.#authors = authors
     const { identityOf, onChange } = this.#init
     const strangers = new TokenBuckets(MAX_CARRIERS)
-    return {
-      topic: this.#topic,
+    return this.#topics.map((topic, at) => ({
+      topic,
       budget: { ratePerSecond: 4, burst: 16 },
       isPatient: true,
       validate({ author, carrier, data }) {
@@ -88,10 +94,10 @@ export class Oscillators {
         const identity = identityOf(author.toString())
         if (identity === undefined) return void (this.#node.network.isLarge || authors.ask(author.toString()))
         const message = oscillatorsCodec.decode(data)
-        this.#peers.hear(author.toString(), identity, message, performance.now())
+        this.#peers.hear(author.toString(), identity, message, performance.now(), at === 1)
         for (const { name } of message.oscillators) if (!this.own.has(name)) onChange(name)
       },
-    }
+    }))
   }
 
   /** The caller calls this once a second. */
@@ -114,8 +120,7 @@ export class Oscillators {
 
   #tick(): void {
     this.#timer = undefined
-    this.#farewells = this.own.size > 0 ? FAREWELLS : this.#farewells - 1
-    if (this.#farewells < 0) return
+    if (this.own.size === 0 && this.#sender.isIdle && !this.#isListening) return
     this.#wait()
     const slotS = this.#slotS
     const timeS = Math.floor((this.#nowS + AHEAD_S) / slotS) * slotS
@@ -129,9 +134,10 @@ export class Oscillators {
   async #step(timeS: number, slotS: number): Promise<void> {
     const { membership, chain, network } = this.#node
     const isListener = network.isLarge && membership.self.role === 'light'
-    // Nodes in low power, and the light nodes of a large mesh, have left the topic.
-    if (this.own.size > 0) network.pubsub.subscribe(this.#topic)
-    else if (isListener) network.pubsub.unsubscribe(this.#topic)
+    // Nodes in low power, and the light nodes of a large mesh, have left the topics.
+    this.#isListening = this.own.size > 0
+    if (this.#isListening || isListener)
+      for (const topic of this.#topics) network.pubsub[this.#isListening ? 'subscribe' : 'unsubscribe'](topic)
     const [weigh, self] = [weighBy(chain.state.operators), isListener ? undefined : membership.self]
     const oscillators: OscillatorNews[] = []
     for (const [name, oscillator] of this.own) {
@@ -142,6 +148,9 @@ export class Oscillators {
       const { motion, isLocked: locked, followsSensors: follows } = oscillator
       if (motion) oscillators.push({ name, rhythmHz, turns: motion.turns, hertz: motion.hertz, locked, follows })
     }
-    if (!isListener) await network.publish(this.#topic, oscillatorsCodec.encode({ timeS, slotS, oscillators }))
+    await this.#sender.send({
+      entries: isListener ? [] : oscillators,
+      encode: (listed) => oscillatorsCodec.encode({ timeS, slotS, oscillators: listed }),
+    })
   }
 }

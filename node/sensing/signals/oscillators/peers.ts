@@ -8,6 +8,8 @@ const MAX_OSCILLATORS = 8192
 const STALLED_SLOTS = 8
 /** A stalled oscillator counts against the lock until it is forgotten. */
 const FORGET_SLOTS = 60
+/** An author's list for this cell holds for this many slots. */
+const CELL_LIST_SLOTS = 3
 
 export interface Identity {
   readonly name: string
@@ -23,6 +25,7 @@ interface Author extends Identity {
   before: OscillatorsMessage | undefined
   /** Monotonic milliseconds. */
   heardAt: number
+  isForCell: boolean
 }
 
 /** What the other nodes have said about their oscillators. */
@@ -30,14 +33,17 @@ export class PeerOscillators {
   readonly #authors = new Map<string, Author>()
   #count = 0
 
-  hear(peerId: string, identity: Identity, latest: OscillatorsMessage, nowMs: number): void {
-    const before = this.#authors.get(peerId)?.latest
+  /** @param isForCell - the list is for this node's cell, so it includes the author's list for the mesh */
+  hear(peerId: string, identity: Identity, latest: OscillatorsMessage, nowMs: number, isForCell = false): void {
+    const known = this.#authors.get(peerId)
+    const before = known?.latest
+    if (!isForCell && known?.isForCell && nowMs - known.heardAt < CELL_LIST_SLOTS * known.latest.slotS * 1000) return
     // Gossip may swap two messages. A larger step back means that mesh time has been corrected.
     if (before !== undefined && latest.timeS < before.timeS && latest.timeS >= before.timeS - 2 * before.slotS) return
     this.#remove(peerId)
     const { length } = latest.oscillators
     if (length === 0 || this.#count + length > MAX_OSCILLATORS) return
-    this.#authors.set(peerId, { ...identity, latest, before, heardAt: nowMs })
+    this.#authors.set(peerId, { ...identity, latest, before, heardAt: nowMs, isForCell })
     this.#count += length
   }
 

@@ -35,7 +35,7 @@ async function open(rows = new Map(), fuse = new Fuse()) {
   const space = await spaces.define(CREW, 'alpha')
   const write = (writer, values) => spaces.merge(space, [entryIn(space, writer, values)])
   const pull = async (from) => {
-    for await (const entries of missingEntries(space, askHandlers(serveReplicas(from.spaces))))
+    for await (const entries of missingEntries(space, askHandlers(serveReplicas(from.spaces, () => true))))
       await spaces.merge(space, entries)
   }
   return { rows, spaces, space, write, pull }
@@ -139,7 +139,7 @@ describe('registers over the years', () => {
     await sleeper.write(1, { a: 'old' })
     const pullRemovals = async ({ spaces }, from) => {
       const intake = new Intake(spaces, { member: () => undefined }, () => undefined)
-      for await (const entries of missingEntries(spaces.removals, askHandlers(serveReplicas(from.spaces))))
+      for await (const entries of missingEntries(spaces.removals, askHandlers(serveReplicas(from.spaces, () => true))))
         await intake.takeRemovals(entries, 'alpha', () => true)
     }
     for (let generation = 0; generation < 9; generation++) {

@@ -9,6 +9,7 @@ import { frameCodec, shardOf } from '../../../../protocols/topics/index.ts'
 
 const { signal } = new AbortController()
 const next = async (batches) => (await batches[Symbol.asyncIterator]().next()).value
+const SHARDS = shardTopics('mesh', 'home')
 const LARGE = 'x'.repeat(65_536)
 
 describe('topics', () => {
@@ -59,18 +60,21 @@ describe('topics', () => {
     expect(await slow.next().catch(({ code }) => code)).to.equal('E_TOPIC_SLOW')
   })
 
-  it('hold each author to one budget on all gossip topics, and reject misplaced subjects', () => {
-    const specs = new TopicMesh(undefined, shardTopics('mesh')).specs(() => undefined)
-    const verdict = (author, subject, shard = shardOf(subject)) =>
-      specs[shard].validate({ author, data: frameCodec.encode([[subject, LARGE]]) }).kind
+  it('hold each author to one budget on all gossip topics, and ignore misplaced subjects', () => {
+    const specs = new TopicMesh(undefined, SHARDS, (peer) => peer !== 'foreign').specs(() => undefined)
+    const verdict = (author, subject, shard = 16 + shardOf(subject)) =>
+      specs[shard].validate({ author, carrier: author, data: frameCodec.encode([[subject, LARGE]]) }).kind
     const flood = Array.from({ length: 200 }, (_, n) => verdict('loud', `word${n}`))
     expect(flood.filter((kind) => kind === 'accept').length).to.be.within(15, 100)
     expect(verdict('quiet', 'a')).to.equal('accept')
-    expect(verdict('quiet', 'a', (shardOf('a') + 1) % 16)).to.equal('reject')
+    for (const shard of [shardOf('a'), 16 + ((shardOf('a') + 1) % 16)])
+      expect(verdict('quiet', 'a', shard)).to.equal('ignore')
+    expect(verdict('foreign', 'a')).to.equal('ignore')
+    expect(verdict('foreign', 'shared/a', shardOf('shared/a'))).to.equal('accept')
   })
 
   it('refuse a publisher for whom too much would be waiting', () => {
-    const mesh = new TopicMesh({ pubsub: { getSubscribers: () => ['peer'] } }, shardTopics('mesh'))
+    const mesh = new TopicMesh({ pubsub: { getSubscribers: () => ['peer'] } }, SHARDS)
     expect(() => mesh.send(Array.from({ length: 40 }, () => ({ subject: 'a', data: LARGE }))))
       .to.throw()
       .with.property('code', 'E_TOPIC_BUDGET')
