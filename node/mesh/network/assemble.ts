@@ -99,11 +99,7 @@ export async function assembleLibp2p(
   const libp2p: MeshLibp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
   libp2p.use(streamGate(membership))
   gateGossip(libp2p.services.pubsub, membership)
-  gateAudiences(
-    libp2p.services.pubsub,
-    membership,
-    init.topics.map(({ topic }) => topic),
-  )
+  gateAudiences(libp2p.services.pubsub, membership, init.topics)
   gateDht(libp2p.services.dht, membership)
   parts.own.attach(libp2p)
   libp2p.services.traffic.attach(libp2p)

@@ -134,13 +134,9 @@ describe('registers, topics and schemas in a mesh', () => {
     source.offer(fetched)
     await did('beta', 'pin', 'add', `${fetched.cid}`, '--outside', '--wait')
     await mesh.stage.kairos('guest', ['add', '--no-pin', '--car', '-'], { input: carOf([imported]) })
-    for (const [{ cid }, node] of [
-      [fetched, 'beta'],
-      [imported, 'guest'],
-    ]) {
-      expect(await refused('alpha', 'pin', 'add', `${cid}`, '--public')).to.include(`according to ${node}, ${cid}`)
-      expect(await refused('alpha', 'pin', 'add', `${cid}`, '--public')).to.include(`according to alpha, ${cid}`)
-    }
+    expect(await refused('alpha', 'pin', 'add', `${fetched.cid}`, '--public')).to.include('no member of the cell that')
+    for (const node of ['guest', 'alpha'])
+      expect(await refused('alpha', 'pin', 'add', `${imported.cid}`, '--public')).to.include(`according to ${node},`)
   })
 
   it('check what a light node writes, also while it is offline', async () => {

@@ -17,10 +17,10 @@ export function inOwnCell(topic: string, { meshId, self }: Members): string {
 }
 
 /** @param topics - all that this node can hear */
-export function gateAudiences(pubsub: GossipSub, members: Members, topics: readonly string[]): void {
+export function gateAudiences(pubsub: GossipSub, members: Members, topics: readonly { topic: string }[]): void {
   const inner = pubsub as unknown as GossipInternals
   const handle = inner.handleReceivedRpc.bind(inner)
-  const heard = new Set(topics)
+  const heard = new Set(topics.map(({ topic }) => topic))
   // To publish for another cell, this node must know who has subscribed there.
   inner.allowedTopics = { has: (topic) => heard.has(topic) || heard.has(inOwnCell(topic, members)) }
   inner.handleReceivedRpc = (from, { subscriptions, messages, control }) => {

@@ -21,20 +21,26 @@ import { apply, changeOf, type CellPorts, type Edit } from './change.ts'
 const MAX_SKEW_MS = 120_000
 const MAX_SIGNALS_OF_SITE = 256
 
-/** Checks that a site's new root only adds to its record. Resolves when two members have the blocks, and the cell agrees. */
+/**
+ * Checks that a site's new root only adds to its record. Resolves when two members have the blocks, and the cell agrees.
+ *
+ * @returns the key of the record, and the blocks that it no longer has
+ */
 export async function commit(ports: CellPorts, request: RequestOf<'commit'>, site: Member, signal: AbortSignal) {
   const { node } = ports
   const cell = node.cellState!
   const root = checkedRoot(request.root, node.membership.meshId, node.membership.self.cell)
   checkAuthor(node, root, site)
   await cell.read()
-  const before = records.get(cell.tree, recordKey(root.signal, root.site))
-  if (before?.root === cidOfBlock('index', request.root)) return
+  const key = recordKey(root.signal, root.site)
+  const before = records.get(cell.tree, key)
+  if (before?.root === cidOfBlock('index', request.root)) return { key, released: [] }
   if ((before?.root ?? null) !== root.previous)
     throw new CodedError('E_READINGS_CHANGED', `the root does not follow the newest root of ${root.signal}`)
   const change = await changeOf(ports, await editOf(ports, request, { root, before }, signal), signal)
   checkRoom(ports, site, before, change.record)
   await apply(ports, change, signal)
+  return { key, released: change.released }
 }
 
 function checkAuthor({ clock, membership }: NodeContext, root: Root, site: Member): void {

@@ -15,6 +15,9 @@ import { claimantOf, type CellPorts } from './change.ts'
 import { commit } from './commit.ts'
 
 const BLOCK_MS = 15_000
+/** A reader that began before a hand-in may still fetch the blocks that it has replaced, for this long. */
+const REPLACED_MS = 600_000
+const MAX_REPLACED = 4096
 
 type CellState = NonNullable<CellPorts['node']['cellState']>
 
@@ -25,6 +28,8 @@ export class CellServer {
   readonly #cell: CellState
   /** A site commits one root at a time, so that its signals cannot pass its allowance together. */
   readonly #commits = new KeyedLock()
+  /** The record of each block that a commit on this node has replaced, oldest first. */
+  readonly #replaced = new Map<string, { key: string; at: number }>()
   /** The last listing found no quorum, so the next does not wait for an election. */
   #wasStale = false
 
@@ -83,7 +88,12 @@ export class CellServer {
   }
 
   async commit(request: RequestOf<'commit'>, site: Member, signal: AbortSignal): Promise<null> {
-    await this.#commits.run(site.peerId, signal, () => commit(this.#ports, request, site, signal))
+    const { key, released } = await this.#commits.run(site.peerId, signal, () =>
+      commit(this.#ports, request, site, signal),
+    )
+    for (const cid of released) this.#replaced.set(cid, { key, at: performance.now() })
+    for (const cid of this.#replaced.keys().take(Math.max(0, this.#replaced.size - MAX_REPLACED)))
+      this.#replaced.delete(cid)
     return null
   }
 
@@ -119,8 +129,9 @@ export class CellServer {
     const [{ tree }, prefix] = [this.#cell, claimantOf('')]
     const pin = pinOf(tree, cid)
     const claims = pin === undefined ? [] : storedClaims(tree, pin)
-    return claims.some(
-      ({ by }) => by.startsWith(prefix) && mayReadRecord(this.#ports.node, asker, by.slice(prefix.length)),
-    )
+    const keys = claims.flatMap(({ by }) => (by.startsWith(prefix) ? by.slice(prefix.length) : []))
+    const replaced = this.#replaced.get(cid)
+    if (replaced !== undefined && performance.now() - replaced.at < REPLACED_MS) keys.push(replaced.key)
+    return keys.some((key) => mayReadRecord(this.#ports.node, asker, key))
   }
 }

@@ -14,7 +14,11 @@ const ALL = [...PRIVATE, ...SHARED, CLOCKS]
 /** @returns what gossipsub sees of a peer that asks for these topics in every way */
 function askFor(topics: string[], member?: { cell: string; role: string }) {
   const pubsub = { mcache: { get: ([at]) => ({ topic: topics[at] }) }, handleReceivedRpc: (_, rpc) => rpc }
-  gateAudiences(pubsub, { meshId: 'MESH', self: { cell: 'home' }, member: () => member }, ALL)
+  gateAudiences(
+    pubsub,
+    { meshId: 'MESH', self: { cell: 'home' }, member: () => member },
+    ALL.map((topic) => ({ topic })),
+  )
   const { subscriptions, messages, control } = pubsub.handleReceivedRpc('peer', {
     subscriptions: topics.map((topic) => ({ topic, subscribe: true })),
     messages: topics.map((topic) => ({ topic })),
