@@ -136,3 +136,12 @@ export {
   type Tree,
   type TreeEntry,
 } from './tree.ts'
+export {
+  holdBack,
+  isNodeUnconfirmed,
+  isUnconfirmed,
+  keyOfOpening,
+  listNodeOpenings,
+  unconfirmed,
+  type Opening,
+} from './unconfirmed.ts'

@@ -32,6 +32,11 @@ export const REFUSALS = {
     'nothing to do: `kairos members` shows who belongs here',
   ),
   E_MEMBER_LEFT: refusal('the node has left its cell', NEW_TICKET, THEIR_TICKET),
+  E_MEMBER_UNCONFIRMED: refusal(
+    'the cell was restored from a backup, and its owner has not confirmed the node since',
+    'run `kairos share confirm` on the restored node',
+    'if the node still belongs here, run `kairos share confirm`; otherwise remove it with `kairos member rm`',
+  ),
   E_CERT_EXPIRED: refusal('a certificate in the chain has expired', NEW_TICKET, THEIR_TICKET),
   E_CERT_SIGNATURE: refusal('a certificate was altered or not signed by its issuer', NEW_TICKET, ATTACK),
   E_CERT_DEPTH: refusal(

@@ -227,6 +227,7 @@ describe('the application of a member', () => {
     rmSync(stage.path('ada'), { recursive: true })
     await stage.did('ada', ['restore', stage.path('backup')])
     inviter = await stage.run('ada')
+    await stage.did('ada', ['share', 'confirm'])
     // Files that differ after a rollback become conflicts, so the test adds a new one first.
     await write(here('restored.txt'), 'new')
     await arrives(there('restored.txt'), 'new')

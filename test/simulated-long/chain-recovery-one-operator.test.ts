@@ -52,6 +52,7 @@ describe('the chain of one operator, through three accidents in a row', function
     await did('three', 'restore', backup, '--yes')
     await rm(mesh.stage.path('three', 'mesh'), { recursive: true })
     await mesh.run('three')
+    await did('three', 'share', 'confirm')
     expect((await untilRecovered(mesh, 1, ['three', 'lamp'])).height).to.be.above(height)
   })
 })

@@ -44,6 +44,7 @@ describe('folders whose home cell is restored from a backup', function () {
     await meanwhile?.()
     await did('desk', `restore ${path('backup')} --yes`)
     await mesh.run('desk')
+    await did('desk', 'share confirm')
   }
   const loseNode = () => rm(path('desk'), { recursive: true })
 

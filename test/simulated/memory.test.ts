@@ -22,6 +22,7 @@ describe('memory', function () {
       await rm(mesh().stage.path('one'), { recursive: true })
       await did('one', 'restore ./backup')
       await mesh().run('one')
+      await did('one', 'share confirm')
       await says('notary', 'witness ls --json', new RegExp(`/${generation}"`))
       for (const one of taken) for (const node of ['one', 'notary']) await recalls(node, one, 'one')
     }

@@ -1,4 +1,5 @@
 // What a cell stores stays in that cell, unless its owner shares it (docs/features/sharing.md).
+import type { Opening, Origin, Tree } from '../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../protocols/admission/types.ts'
 
 /** The cells that may read something besides the one that has it: their sorted names, or the one word `mesh`. */
@@ -18,6 +19,9 @@ export interface Shared {
   /** The command that ends the sharing, unless `kairos share rm` does. Null means that the mesh needs it. */
   end?: string | null
 }
+
+/** Lists what a feature's agreed state opens to others, whether confirmed or not. A restore holds all of it back. */
+export type ListOpenings = (tree: Tree, origin: Origin) => Iterable<Shared & Opening>
 
 export function includesCell(audience: Audience, cell: string): boolean {
   return audience.includes(cell) || audience.includes(MESH[0]!)

@@ -10,7 +10,7 @@ import type { Handler } from '../http/serve.ts'
 import type { Config } from '../config/schema.ts'
 import type { Admit } from '../http/caller.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
-import type { Shared } from './audience.ts'
+import type { ListOpenings, Shared } from './audience.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
 import type { Finding } from './findings.ts'
@@ -83,8 +83,12 @@ export interface Feature<Provided = unknown> {
    * request for such a path loads `routes`, whose schemas are slow to build, and calls `serveRoutes`.
    */
   routePaths?: readonly string[]
-  /** The commands that a cell can agree on (docs/internals/agreed-commands.md), and the maps that need the cell's secret. */
-  commands?: Load<{ COMMANDS: readonly AnyDefinition[]; SEALED_MAPS?: readonly SealedMap[] }>
+  /** The commands that a cell can agree on (docs/internals/agreed-commands.md), the maps that need the cell's secret, and what a restore holds back. */
+  commands?: Load<{
+    COMMANDS: readonly AnyDefinition[]
+    SEALED_MAPS?: readonly SealedMap[]
+    listOpenings?: ListOpenings
+  }>
   /** The schema of the feature's section in the configuration. */
   config?: Load<{ section: z.ZodType }>
   /** The feature's error codes. */
@@ -119,10 +123,10 @@ export interface Feature<Provided = unknown> {
   beforeRemoval?(node: NodeContext, peerId: string, signal: AbortSignal): Promise<void>
   /** Lists what the feature lets other cells read, for `kairos share ls`. It is called on a full node, and should start nothing. */
   shared?(node: NodeContext): Promise<Iterable<Shared>>
-  /** Withdraws what a member has issued. It is called on the node that has removed the member as stolen. */
+  /** Protects what a thief could read. It is called on the node that has removed a member as stolen. */
   onStolen?(node: NodeContext, peerId: string): Promise<void>
-  /** Returns what a person must still do about a member that was removed as stolen. */
-  adviseOnStolen?(node: NodeContext, peerId: string): Promise<string[]>
+  /** Takes away what a removed member has or has issued. It says what it did, and what a person must still do. */
+  onRemoved?(node: NodeContext, peerId: string): Promise<string[]>
   /**
    * Serves `invite --folder`. `issue` makes a ticket with these rights, and returns its expiry in Unix milliseconds. For a
    * phone it also gets the public port that serves the page.

@@ -1,7 +1,14 @@
 // The agreed state of functions.
 import { z } from 'zod'
-import { defineCommand, defineFeatureMap, MAX_FEATURE_BYTES, type Tree } from '../../../consensus/cell-state/index.ts'
+import {
+  defineCommand,
+  defineFeatureMap,
+  MAX_FEATURE_BYTES,
+  type Opening,
+  type Tree,
+} from '../../../consensus/cell-state/index.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
+import type { ListOpenings } from '../../base/host/audience.ts'
 import { MAX_FUNCTIONS, MAX_KEPT_VERSIONS, MAX_PARTS, PART_BYTES, PARTS_AT_ONCE } from './limits.ts'
 
 const OK = { ok: true } as const
@@ -112,3 +119,10 @@ export const COMMANDS = [
   functionForget,
 ]
 export const SEALED_MAPS = [current, versions, parts]
+
+export const openingOf = (of: string, { time }: Version): Opening => ({ kind: 'function', name: of, stamp: time })
+
+export const listOpenings: ListOpenings = (tree) =>
+  current
+    .entries(tree)
+    .map(([of, one]) => ({ ...openingOf(of, one), audience: ['public'], end: `kairos function rm ${of}` }))

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { featureMapKeys, isUnconfirmed } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -14,7 +14,7 @@ import { Gate } from '../../sensing/gate/index.ts'
 import { tokens as tokensFeature, type Tokens } from '../../state/tokens/index.ts'
 import { createSkills, Fetcher, runsAgents, skillsOf, type Skills } from '../agents/index.ts'
 import { Assets } from './assets.ts'
-import { current, parts } from './commands.ts'
+import { current, openingOf, parts } from './commands.ts'
 import type { section } from './config.ts'
 import { programOf, type Bundle } from './messages.ts'
 import * as route from './routes.ts'
@@ -134,7 +134,7 @@ function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabl
   function find(name: string): Promise<Loaded> | undefined {
     if (!known.has(name)) {
       const version = isEnabled ? current.get(cell.tree, name) : undefined
-      if (version === undefined) return undefined
+      if (version === undefined || isUnconfirmed(cell.tree, openingOf(name, version))) return undefined
       const settings = settingsOf(version)
       const caller = callerOf(tokens, name, settings)
       const obstacle = (): string | undefined => {

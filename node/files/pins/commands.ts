@@ -3,11 +3,22 @@ import {
   defineCommand,
   MAX_GROWTH,
   pinChangeSchema,
+  pinOf,
   preparePinChanges,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
+import type { ListOpenings } from '../../base/host/audience.ts'
 import { followedSchema, follows, followSchema, MAX_FOLLOWS, type Follow } from './follow-commands.ts'
-import { marksSweep, outsideReport, outsideSet, publicSet, publicTermsSet } from './marks/mark-commands.ts'
+import {
+  current,
+  marksSweep,
+  openingOfMark,
+  outsideReport,
+  outsideSet,
+  publicMarks,
+  publicSet,
+  publicTermsSet,
+} from './marks/mark-commands.ts'
 
 /** `was` is what the proposer saw. Null means that the name is not followed. */
 const followChange = z.strictObject({ name: followedSchema, was: followSchema.nullable(), is: followSchema.nullable() })
@@ -66,3 +77,12 @@ export function isSameFollow(one: Follow | null, other: Follow | null): boolean 
 }
 
 export const COMMANDS = [claimsSet, claimsReduce, publicSet, publicTermsSet, outsideSet, outsideReport, marksSweep]
+
+export const listOpenings: ListOpenings = function* (tree) {
+  for (const [key, mark] of publicMarks.entries(tree)) {
+    if (current(tree, key, mark) === undefined) continue
+    const isName = key.startsWith('@')
+    const end = `kairos pin add ${key}${isName ? ' --follow' : ''} --no-public`
+    yield { ...openingOfMark(key), label: isName ? '' : pinOf(tree, key)!.name, audience: ['public'], end }
+  }
+}

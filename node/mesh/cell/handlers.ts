@@ -93,15 +93,18 @@ async function remove(
     for (const feature of lost || stolen ? [] : allFeatures()) await feature.beforeRemoval?.(node, peerId, signal)
   }
   const removal = await node.operations.cell.remove(peer, reason, stolen, check)
+  const advice: string[] = []
   try {
-    if (stolen === true) for (const feature of allFeatures()) await feature.onStolen?.(node, removal.peerId)
+    for (const feature of allFeatures()) {
+      if (stolen === true) await feature.onStolen?.(node, removal.peerId)
+      advice.push(...((await feature.onRemoved?.(node, removal.peerId)) ?? []))
+    }
   } catch (error) {
     const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
-    throw new CodedError(codeOf(error), message, { hint: `run \`kairos member rm ${removal.peerId} --stolen\`` })
+    throw new CodedError(codeOf(error), message, {
+      hint: `run \`kairos member rm ${removal.peerId}${stolen ? ' --stolen' : ''}\``,
+    })
   }
-  const advice: string[] = []
-  if (stolen === true)
-    for (const feature of allFeatures()) advice.push(...((await feature.adviseOnStolen?.(node, removal.peerId)) ?? []))
   return advice.length === 0 ? removal : { ...removal, advice }
 }
 

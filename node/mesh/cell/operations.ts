@@ -165,6 +165,7 @@ async function find(cell: CellService, { membership, cellState }: CellParts, tex
     cell.status.leftBehind,
     membership.members(),
     certifiedIn(cellState),
+    membership.verifier.listNewcomers().map(({ subject, name }) => ({ peerId: subject, name })),
   ]) {
     const found = peerIdNamed(members, text)
     if (found !== undefined) return found

@@ -6,6 +6,7 @@ import {
   brokenBy,
   founderOf,
   meshIdOf,
+  refuse,
   type Certificate,
   type Genesis,
   type Hello,
@@ -64,6 +65,8 @@ export class Verifier implements Facts {
   readonly carried: CarriedKeys
   /** The full nodes that this node has refused and not admitted since, oldest first. `at` is monotonic. */
   readonly refused = new Map<string, { claimed: Member; kind: Refused['kind']; code: string; at: number }>()
+  /** The nodes that have been refused because a restored backup does not know them, oldest first. */
+  readonly #newcomers = new Map<string, Certificate>()
   readonly #admitted = new Map<string, number>()
   /** The cells whose nodes have shown another cell's invitation. */
   readonly #invited = new Set<string>()
@@ -262,6 +265,7 @@ export class Verifier implements Facts {
     const { peerId, cell, role } = verdict.member
     this.refused.delete(peerId)
     if (verdict.ground === 'line') return verdict
+    if (this.hasState(cell)) this.#requireConfirmed(peerId, chain.at(-1))
     for (const { link } of listCrossings(this, chain))
       if (this.#invited.size < MAX_INVITED) this.#invited.add(link.cell)
     this.#noteFounding([...lineage, ...chain])
@@ -272,6 +276,21 @@ export class Verifier implements Facts {
     const isNew = isEntryFor(answers.get(`${cell}/${peerId}`), chain.at(-1)) && !isEntryFor(entry, chain.at(-1))
     if (role === 'full' && isNew) void this.#learned.confirm(this.#network!.peers, cell, peerId, { mayDial: false })
     return verdict
+  }
+
+  #requireConfirmed(peerId: string, certificate: Certificate | undefined): void {
+    if (!this.roster!.isUnconfirmed(peerId, certificate)) return
+    if (certificate !== undefined && this.roster!.entry(peerId) === undefined) this.#newcomers.set(peerId, certificate)
+    if (this.#newcomers.size > MAX_REFUSED) this.#newcomers.delete(this.#newcomers.keys().next().value!)
+    throw refuse('E_MEMBER_UNCONFIRMED')
+  }
+
+  /** Lists the nodes of this cell that the restored backup does not know, and that have tried to connect. */
+  listNewcomers(): Certificate[] {
+    const isGone = (peerId: string): boolean => this.isRevoked(peerId, undefined)
+    return [...this.#newcomers.values()].filter(
+      ({ subject, issuer }) => this.roster!.entry(subject) === undefined && !isGone(subject) && !isGone(issuer),
+    )
   }
 
   #refuse({ kind, claimed, error }: Refused): never {

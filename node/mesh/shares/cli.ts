@@ -2,11 +2,14 @@ import { narrowTable } from '../../base/cli/narrow.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
-import { endShare, listShares, shareAll, type ShareRow } from './routes.ts'
+import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 
 const HEADER = ['KIND', 'NAME', 'WITH', 'ENDS BY']
 
 const nameOf = ({ name, label }: ShareRow): string => printable(label ?? name)
+
+const readersOf = ({ audience, isUnconfirmed }: ShareRow): string =>
+  `${audience.join(',')}${isUnconfirmed ? ' (unconfirmed)' : ''}`
 
 export const register: Register = (program, io) => {
   const share = program.command('share').description('show and end what other cells may read')
@@ -18,7 +21,7 @@ export const register: Register = (program, io) => {
     description: 'list everything that leaves this cell, and who may read it',
     examples: ['kairos share ls --json'],
     text: ({ shares }, width) => {
-      const rows = shares.map((one) => [one.kind, nameOf(one), one.audience.join(','), printable(one.end ?? '-')])
+      const rows = shares.map((one) => [one.kind, nameOf(one), readersOf(one), printable(one.end ?? '-')])
       return narrowTable(HEADER, rows, width, { drop: ['ENDS BY'] })
     },
   })
@@ -31,6 +34,15 @@ export const register: Register = (program, io) => {
       ended
         .map((one) => `The share of ${one.kind} ${nameOf(one)} with ${one.audience.join(', ')} has ended.`)
         .join('\n'),
+  })
+  routeVerb(share, io, confirmShares, {
+    name: 'confirm',
+    arguments: ['kind', 'name'],
+    description: 'after a restore, admit the nodes and publish and share again what `share ls` shows as unconfirmed',
+    examples: ['kairos share confirm', 'kairos share confirm node laptop'],
+    warning: () => 'This also brings back any access that you took away after the backup. `kairos share ls` lists it.',
+    text: ({ confirmed }) =>
+      confirmed.map((one) => `Confirmed: ${one.kind} ${nameOf(one)}`).join('\n') || 'Nothing is unconfirmed.',
   })
   routeVerb(share, io, shareAll, {
     name: 'all',

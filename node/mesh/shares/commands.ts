@@ -1,7 +1,14 @@
 import { z } from 'zod'
-import { defineCommand, defineFeatureMap, type Tree } from '../../../consensus/cell-state/index.ts'
+import {
+  defineCommand,
+  defineFeatureMap,
+  isUnconfirmed,
+  listNodeOpenings,
+  unconfirmed,
+  type Tree,
+} from '../../../consensus/cell-state/index.ts'
 import { cellSchema } from '../../../protocols/admission/names.ts'
-import { joinAudiences, PRIVATE, type Audience } from '../../base/host/audience.ts'
+import { joinAudiences, PRIVATE, type Audience, type ListOpenings } from '../../base/host/audience.ts'
 
 export const MAX_CELLS = 64
 
@@ -28,19 +35,52 @@ export const shareSet = defineCommand({
   since: 11,
   schema: { key: z.string().regex(/^[a-z]{1,16}\/[\x21-\x7e]{1,239}$/), share: shareSchema },
   grows: ({ share }) => Math.min(1, share.audience.length),
-  apply: (draft, { key, share }) =>
-    share.audience.length === 0 ? shares.delete(draft, key) : shares.set(draft, key, share),
+  apply(draft, { key, share }) {
+    const result = share.audience.length === 0 ? shares.delete(draft, key) : shares.set(draft, key, share)
+    return result.ok ? unconfirmed.delete(draft, key) : result
+  },
 })
 
-export const COMMANDS = [shareSet]
+export const CONFIRMED_AT_ONCE = 128
 
+export const shareConfirm = defineCommand({
+  type: 'share-confirm',
+  since: 11,
+  schema: { keys: z.array(z.string().max(256)).max(CONFIRMED_AT_ONCE) },
+  grows: 0,
+  apply(draft, { keys }) {
+    for (const key of keys) {
+      unconfirmed.delete(draft, key)
+      // Those who follow the shares must see this change.
+      const share = shares.get(draft.tree, key)
+      if (share !== undefined) shares.set(draft, key, share)
+    }
+    return { ok: true }
+  },
+})
+
+export const COMMANDS = [shareSet, shareConfirm]
+
+export const listOpenings: ListOpenings = function* (tree, origin) {
+  for (const node of listNodeOpenings(tree, origin))
+    yield { ...node, audience: [origin.cell], end: `kairos member rm ${node.name}` }
+  for (const [key, { audience }] of shares.entries(tree)) {
+    const slash = key.indexOf('/')
+    yield { kind: key.slice(0, slash), name: key.slice(slash + 1), audience }
+  }
+}
+
+/** A share from a backup does not count until the owner has confirmed it. */
 export function shareOf(tree: Tree, kind: string, name: string): Share | undefined {
-  return shares.get(tree, `${kind}/${name}`)
+  const share = shares.get(tree, `${kind}/${name}`)
+  return share === undefined || isUnconfirmed(tree, { kind, name }) ? undefined : share
 }
 
 export function* sharesOfKind(tree: Tree, kind: string): Generator<Share & { kind: string; name: string }> {
-  for (const [key, share] of shares.entries(tree, undefined, `${kind}/`))
-    yield { kind, name: key.slice(kind.length + 1), ...share }
+  for (const [key, share] of shares.entries(tree, undefined, `${kind}/`)) {
+    const one = { kind, name: key.slice(kind.length + 1), ...share }
+    if (!isUnconfirmed(tree, one)) yield one
+  }
 }
 
 export function audienceOfAll(tree: Tree): Audience {

@@ -13,6 +13,6 @@ export const shares = defineFeature({
   peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/shares'] },
+  onDemand: { paths: ['/api/v1/shares'], maps: ['unconfirmed'] },
   limits: { actions: { 'share.read': {}, 'share.write': {} } },
 })

@@ -10,6 +10,7 @@ const shareRow = z
     label: z.string().nullable().describe('Another name, such as that of a pin'),
     audience: z.array(z.string()).describe('The names of cells, `mesh` or `public`'),
     end: z.string().nullable().describe('The command that ends the sharing; null if the mesh needs it'),
+    isUnconfirmed: z.literal(true).exactOptional().describe('It comes from a backup, and waits for `share confirm`'),
   })
   .meta({ id: 'ShareRow' })
 export type ShareRow = z.output<typeof shareRow>
@@ -38,6 +39,19 @@ export const endShare = defineRoute({
     name: z.string().min(1).max(256).exactOptional().describe('The name or the CID'),
   }),
   answers: { document: z.object({ ended: z.array(shareRow) }) },
+})
+
+export const confirmShares = defineRoute({
+  method: 'POST',
+  path: '/api/v1/shares/confirm',
+  policy: 'admin',
+  subject: [],
+  summary: 'Lets the nodes, shares and public content of a restored backup count again.',
+  params: z.strictObject({
+    kind: z.string().min(1).max(16).exactOptional().describe('Only this kind, as `share ls` shows it'),
+    name: z.string().min(1).max(512).exactOptional().describe('Only this name or CID'),
+  }),
+  answers: { document: z.object({ confirmed: z.array(shareRow) }) },
 })
 
 export const shareAll = defineRoute({

@@ -1,8 +1,11 @@
+import { isUnconfirmed, type Opening } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { shellWord } from '../../base/cli/text.ts'
+import { printable, shellWord, someOf } from '../../base/cli/text.ts'
 import { MESH, PRIVATE, type Shared } from '../../base/host/audience.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
@@ -10,7 +13,8 @@ import { serve } from '../../base/http/serve.ts'
 import { recordShare } from './any-role.ts'
 import { ALL, audienceOf, sharesOfKind } from './commands.ts'
 import { readAudiences, setAudience } from './peer-routes.ts'
-import { endShare, listShares, shareAll, type ShareRow } from './routes.ts'
+import { confirmOpenings, listAllOpenings } from './restored.ts'
+import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 import { parseAudience, setShare } from './set-share.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -18,6 +22,7 @@ export function create(node: NodeContext): RunningFeature {
     handlers: [
       serve(listShares, async () => ({ shares: (await listShared(node)).map(rowOf) })),
       serve(endShare, async ({ params }) => ({ ended: (await end(node, params)).map(rowOf) })),
+      serve(confirmShares, async ({ params }) => ({ confirmed: (await confirm(node, params)).map(rowOf) })),
       serve(shareAll, async ({ params: { share = MESH } }) => {
         const audience = parseAudience(node.membership, share)
         await node.cellState!.read()
@@ -29,18 +34,75 @@ export function create(node: NodeContext): RunningFeature {
       ),
       servePeer(setAudience, async ({ params, signal }) => (await recordShare(node, params, signal), null)),
     ],
+    checks: () => checkUnconfirmed(node),
   }
 }
 
-async function listShared(node: NodeContext): Promise<Shared[]> {
-  await node.cellState!.read()
-  const ofFeatures = await Promise.all(allFeatures().map(async ({ shared }) => [...((await shared?.(node)) ?? [])]))
-  return [...sharesOfKind(node.cellState!.tree, ALL.kind), ...ofFeatures.flat()]
+type Listed = Shared & Pick<ShareRow, 'isUnconfirmed'>
+
+async function listUnconfirmed({ cellState, membership }: NodeContext): Promise<(Shared & Opening)[]> {
+  const { verifier, self } = membership
+  const all = await listAllOpenings(() => cellState!.tree, verifier.roster!.origin)
+  const newcomers = verifier.listNewcomers().map(({ subject, name }) => ({
+    kind: 'node',
+    name: subject,
+    label: name,
+    audience: [self.cell],
+    end: `kairos member rm ${subject}`,
+  }))
+  return [...all.filter((one) => isUnconfirmed(cellState!.tree, one)), ...newcomers]
 }
 
-function rowOf({ kind, name, label, audience, end }: Shared): ShareRow {
+async function checkUnconfirmed(node: NodeContext): Promise<Finding[]> {
+  const waiting = (await listUnconfirmed(node)).map(({ kind, name, label }) => printable(`${kind} ${label || name}`))
+  if (waiting.length === 0) return []
+  return [
+    warning(
+      'restored access',
+      `the cell was restored from a backup, so these are held back until you confirm them: ${someOf(waiting)}`,
+      suggest`check ${command('share ls')}, end what you had withdrawn after the backup, and run ${command('share confirm')}`,
+    ),
+  ]
+}
+
+async function confirm(node: NodeContext, { kind, name }: ParamsOf<typeof confirmShares>): Promise<Shared[]> {
+  await node.cellState!.read()
+  const { verifier } = node.membership
+  const meant = (await listUnconfirmed(node)).filter(
+    (one) => one.kind === (kind ?? one.kind) && [one.name, one.label].includes(name ?? one.name),
+  )
+  if (meant.length === 0 && kind !== undefined)
+    throw new CodedError('E_SHARE_UNKNOWN', `no ${kind} ${name === undefined ? '' : `called ${name} `}is unconfirmed`, {
+      hint: 'give the kind and the name as `kairos share ls` shows them',
+    })
+  // A node that the backup does not know chooses its own name, and could take that of another.
+  if (meant.length > 1 && name !== undefined)
+    throw new CodedError('E_INVALID_INPUT', `${meant.length} of that kind are called ${name}`, {
+      hint: `give one of ${someOf(meant.map((one) => one.name))}`,
+    })
+  await confirmOpenings(node.cellState!, meant)
+  for (const certificate of verifier.listNewcomers())
+    if (meant.some((one) => one.name === certificate.subject)) await verifier.roster!.commit(certificate)
+  return meant
+}
+
+async function listShared(node: NodeContext): Promise<Listed[]> {
+  await node.cellState!.read()
+  const waiting = (await listUnconfirmed(node)).map((one) => ({ ...one, isUnconfirmed: true as const }))
+  const ofFeatures = await Promise.all(allFeatures().map(async ({ shared }) => [...((await shared?.(node)) ?? [])]))
+  return [...sharesOfKind(node.cellState!.tree, ALL.kind), ...ofFeatures.flat(), ...waiting]
+}
+
+function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Listed): ShareRow {
   const usual = `kairos share rm ${kind}${kind === ALL.kind ? '' : ` ${shellWord(name)}`}`
-  return { kind, name, label: label || null, audience: [...audience], end: end === undefined ? usual : end }
+  return {
+    kind,
+    name,
+    label: label || null,
+    audience: [...audience],
+    end: end === undefined ? usual : end,
+    ...(waits && { isUnconfirmed: waits }),
+  }
 }
 
 async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof endShare>): Promise<Shared[]> {

@@ -5,7 +5,7 @@ import { someOf } from '../../base/cli/text.ts'
 import { joinAudiences, MESH, PRIVATE, type Audience } from '../../base/host/audience.ts'
 import type { CellState } from '../cell/index.ts'
 import type { Membership } from '../membership/index.ts'
-import { shareOf, shareSet } from './commands.ts'
+import { shareOf, shares, shareSet } from './commands.ts'
 
 /**
  * Reads the words of `--share`. A misspelled cell is refused, because a later cell of that name would get access.
@@ -36,7 +36,10 @@ export async function setShare(
   { kind, name, audience, created }: { kind: string; name: string; audience: Audience; created?: number },
 ): Promise<void> {
   const share = { audience: [...audience], ...(created !== undefined && { created }) }
-  const before = shareOf(cell.tree, kind, name)
-  if (before === undefined ? audience.length === 0 : isDeepStrictEqual(before, share)) return
-  await cell.submit(requestOf(shareSet, { key: `${kind}/${name}`, share }))
+  const key = `${kind}/${name}`
+  const isDone =
+    audience.length === 0
+      ? shares.get(cell.tree, key) === undefined
+      : isDeepStrictEqual(shareOf(cell.tree, kind, name), share)
+  if (!isDone) await cell.submit(requestOf(shareSet, { key, share }))
 }

@@ -30,10 +30,15 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
     yield (
       'This node is the only voter of its cell, and open tickets are void. Members that still run form a second ' +
       'cell until `kairos recover` there joins this one. In a mesh with other operators, those must accept the new ' +
-      'generation by a motion. Revoke again any node that was revoked after the backup was made. All tokens are ' +
+      'generation by a motion. All tokens are ' +
       'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
       'The functions that they deployed are suspended until you deploy them again. Open tallies are lost.'
     )
+  yield (
+    'You may have taken access away after the backup was made, so nothing is public or shared, and the other nodes of ' +
+    'the cell are refused. When the node runs, check `kairos share ls`, end what you had withdrawn, and run ' +
+    '`kairos share confirm`.'
+  )
   yield* notesOnSealed(tree, identity)
   if ((identity.kind === 'new' || !hasStores({ header, files })) && !identity.isOwnDirectory)
     yield (

@@ -89,7 +89,7 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
   await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
   if (databases.has('journal')) await nameJournalOwner(databases.get('journal')!, backup.header)
-  let tree = await restoredState(backup.tree, identity, hasBlocks)
+  let tree = await restoredState(backup, identity, hasBlocks)
   for (tree of takeOverPins(tree, identity.peerId)) {
     init.signal.throwIfAborted()
     await init.scratch.relieve(tree)

@@ -199,10 +199,18 @@ export function requireSilent({ refusals }: RunningFacts, { lost, without, isFol
     )
 }
 
+function planConfirmation(restored: RunningFacts['refusals'][number]): Plan {
+  const confirm = command('share confirm', [], onNodes(restored.name))
+  const advice = [suggest`Run ${confirm} on ${restored.name}, and then this command again.`]
+  return planOf({ problems: [sentence(describeRefusal(restored))], advice, outlook: 'stuck' })
+}
+
 export function withRefusals(plan: Plan, facts: RunningFacts, request: Request): Plan {
   const { self, cell, chain, refusals } = facts
   if (plan.steps.length > 0) return plan
   const remote = refusals.filter(({ side }) => side === 'remote')
+  const restored = remote.find(({ code }) => code === 'E_MEMBER_UNCONFIRMED')
+  if (restored !== undefined) return planConfirmation(restored)
   const local = refusals.filter((one) => one.side === 'local' && !one.isRevoked && one.code !== 'E_MEMBER_LEFT')
   const advice: Advice[] = [
     ...plan.advice,

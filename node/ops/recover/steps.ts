@@ -213,7 +213,7 @@ async function rejoin(
   throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
     hint: isUnreadable
       ? suggest`the state of the cell is unreadable here. Start ${others}. If no member has the state, ${backup}`
-      : suggest`start ${others}. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
+      : suggest`start ${others}. A member that was restored from a backup refuses this node until you run \`kairos share confirm\` there. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
   })
 }
 

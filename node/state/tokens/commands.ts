@@ -22,7 +22,7 @@ const partSchema = z.instanceof(Uint8Array)
 const LIMITS = { maxKeys: MAX_TOKENS, maxBytes: 16_777_216 }
 export const records = defineFeatureMap('tokens', recordSchema, { ...LIMITS, restrictsAccess: true })
 export const keys = defineFeatureMap('token-keys', z.array(keySchema).max(MAX_KEYS), LIMITS)
-/** The members that were removed as stolen, by peer id. */
+/** The members that were removed, as stolen or otherwise, by peer id. */
 export const stolen = defineFeatureMap('token-stolen', whole, {
   maxKeys: 4096,
   maxBytes: 524_288,

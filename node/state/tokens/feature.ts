@@ -1,3 +1,5 @@
+import { featureMapHasEntries } from '../../../consensus/cell-state/feature-map.ts'
+import { someOf } from '../../base/cli/text.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
@@ -24,7 +26,12 @@ export const tokens = defineFeature<Tokens>({
     },
   },
   service: () => import('./service.ts'),
-  onStolen: async (node, peerId): Promise<void> => (await node.load(tokens)).endIssuedBy(peerId),
+  async onRemoved(node, peerId): Promise<string[]> {
+    if (!featureMapHasEntries(node.cellState!.tree, 'tokens')) return []
+    const subjects = await (await node.load(tokens)).endIssuedBy(peerId)
+    if (subjects.length === 0) return []
+    return [`The tokens that it issued for ${someOf(subjects)} have ended; make new ones with \`kairos token create\`.`]
+  },
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },
   authenticator: admitTokens,
 })

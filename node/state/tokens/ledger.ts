@@ -1,5 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { execute, requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
+import {
+  execute,
+  findDeparture,
+  requestOf,
+  type FeatureRequest,
+  type Tree,
+} from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
@@ -17,6 +23,7 @@ import {
   tokenRevoke,
   tokenStolen,
   tokenStolenMore,
+  type TokenRecord,
 } from './commands.ts'
 import { rightText, type Right } from '../../base/http/right-list.ts'
 import { requireTrustedTime } from '../../mesh/clock/index.ts'
@@ -106,13 +113,19 @@ export class Ledger {
     return { subject, revoked }
   }
 
-  async endIssuedBy(peerId: string): Promise<void> {
+  async endIssuedBy(peerId: string): Promise<string[]> {
     await this.#cell.read()
-    if (records.use(this.#cell.tree).keys === 0) return
+    const { tree } = this.#cell
+    const isLive = ([, expires, by]: [string, number, string]) => by === peerId && expires > this.#node.clock.earliest()
+    const ending = [...records.entries(tree)].filter(
+      ([name, record]) =>
+        endOf(tree, record) === undefined && (record.by === peerId || keys.get(tree, name)?.some(isLive)),
+    )
     await this.#cell.submit(requestOf(tokenStolen, { peerId })).catch((error: unknown) => {
       if (!isFull(error)) throw error
       return this.#cell.submit(requestOf(tokenStolenMore, { peerId }))
     })
+    return [...new Set(ending.map(([name]) => name.split('/')[0]!))]
   }
 
   /** As this node has applied them. */
@@ -127,7 +140,7 @@ export class Ledger {
       return {
         ...documentOf({ id, subject, rights: [], expires }, record.renewUntil),
         rights: record.rights,
-        state: endOf(tree, record) ?? (now < expires ? 'valid' : 'expired'),
+        state: shownEndOf(tree, record) ?? (now < expires ? 'valid' : 'expired'),
         created: new Date(record.time).toISOString(),
         issuer: issuer?.name ?? record.by,
       }
@@ -180,6 +193,12 @@ export class Ledger {
   #after(ms: number): number {
     return Math.ceil((this.#node.clock.latest() + ms) / 1000) * 1000
   }
+}
+
+/** The cell records every removal of an issuer as it records a theft. */
+function shownEndOf(tree: Tree, record: TokenRecord): ReturnType<typeof endOf> {
+  const [end, reason] = [endOf(tree, record), findDeparture(tree, record.by)?.reason ?? 'stolen']
+  return end === 'stolen' && reason !== 'stolen' ? 'revoked' : end
 }
 
 const isFull = (error: unknown): boolean => ['E_FEATURE_FULL', 'E_STATE_FULL'].includes(codeOf(error))

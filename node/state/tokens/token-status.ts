@@ -6,7 +6,7 @@ import { endOf, keys, MAX_KEYS, records, stolen } from './commands.ts'
 
 const REASONS = {
   revoked: 'the token was revoked',
-  stolen: 'the token was issued by a member that was removed as stolen',
+  stolen: 'the token was issued by a member that was removed',
   void: 'the token is void, because the cell was recovered or restored after it was issued',
   unknown: 'the token is not known to this cell',
   replaced: `the token is not known to this cell, which keeps only the last ${MAX_KEYS} renewals of a token`,

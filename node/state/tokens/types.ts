@@ -37,8 +37,8 @@ export interface Tokens {
   tokensAt(subject: string, index: number): string[]
   /** Keeps the records of these tokens after their expiry, so that they can still be revoked. */
   retain(tokenNames: () => Iterable<string>): void
-  /** Ends every token that a member issued or renewed. */
-  endIssuedBy(peerId: string): Promise<void>
+  /** Ends every token that a member issued or renewed. @returns the subjects of those that were valid */
+  endIssuedBy(peerId: string): Promise<string[]>
   /** Encrypts a secret so that every member of the cell, and nobody else, can open it. It grows by 48 bytes. */
   seal(purpose: string, secret: Uint8Array): Promise<Uint8Array<ArrayBuffer>>
   /** @throws if the box was sealed for another purpose or cell, or was changed */

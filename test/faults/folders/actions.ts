@@ -305,6 +305,7 @@ export const EXCLUSIVE: Record<string, Action> = {
       if (dice.chance(0.5)) rmSync(world.path('desk'), { recursive: true })
       await world.archive('desk', ['restore', backup, '--yes'])
       await world.start('desk')
+      await world.insist('desk', 'share confirm')
     }),
   async 'begin a new folder'(world, dice) {
     world.oracle.hasLostHistory = world.oracle.mayRepeatThePast = true

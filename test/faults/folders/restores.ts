@@ -59,6 +59,7 @@ async function fromBackup(world: World, dice: Dice, node: string, flags: string[
   world.hasLostBlocks ||= flags.includes('--no-content')
   await world.archive(node, ['restore', backup, ...(flags.includes('--no-secrets') ? ['--key', key] : [])])
   await world.start(node)
+  await world.insist(node, 'share confirm')
 }
 
 /** Puts back a copy of a stopped node's directory, and sometimes that of its files, with or without their times. */

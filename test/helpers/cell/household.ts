@@ -111,6 +111,14 @@ export class Household {
     await eventually(`${from} is connected to ${to}`, async () => (await this.dial(from, to)) === '')
   }
 
+  /** Has a restored node admit another one, also if its backup does not know that one. */
+  async confirm(name: string, restored: string): Promise<void> {
+    await eventually(`${restored} admits ${name}`, async () => {
+      await this.kairos(restored, 'share', 'confirm')
+      return (await this.dial(name, restored)) === ''
+    })
+  }
+
   /** Waits until the chain at a node lists exactly these running nodes. */
   async signers(at: string, names: readonly string[]): Promise<void> {
     const wanted = (await Promise.all(names.map((name) => this.peerId(name)))).sort()

@@ -96,7 +96,17 @@ const FILES: Record<string, Data> = {
   },
   gateway: {
     fill: (cell) => cell.did(`pin add ${cell.made.cid} --public`),
-    use: (cell) => cell.says('gateway ls', /\.ipfs\.localhost/),
+    async use(cell) {
+      assert.match(cell.made.confirmed, /Confirmed: public/)
+      await cell.says('gateway ls', /\.ipfs\.localhost/)
+    },
+  },
+  shares: {
+    fill: (cell) => cell.did('share all'),
+    async use(cell) {
+      assert.match(cell.made.confirmed, /Confirmed: all/)
+      await cell.says('share ls', /^all .* mesh /m)
+    },
   },
   search: {
     fill: (cell) => cell.says('search lighthouse --wait', /A lighthouse/),
@@ -282,7 +292,7 @@ const COMPUTE: Record<string, Data> = {
       if (!cell.has.key) {
         cell.wasTold(/functions.*function deploy/)
         await cell.did(`function deploy greet ${cell.path('greet.js')}`)
-      }
+      } else assert.match(cell.made.confirmed, /Confirmed: function greet/)
       await eventually('the function answers', async () => (await visit(cell)) === 'hello')
     },
   },

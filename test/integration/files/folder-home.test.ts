@@ -143,6 +143,7 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     await rm(path('a'), { recursive: true })
     assert.match((await run('a', 'restore', path('a.backup'))).stderr, /lacks content/)
     await cell.run('a')
+    await did('a', 'share', 'confirm')
     await eventually('the device has uploaded the later file again', async () => (await synced(1)) !== lost)
     await did('desk', 'repo', 'gc')
     assert.equal(await restored(first, 'from-backup'), 'first')

@@ -54,10 +54,10 @@ describe('a link to one file', function () {
   })
   after(() => cell.close())
 
-  it('gives the file and nothing else, also after the file is deleted and the folder pruned', async () => {
+  it('gives the file and nothing else, also after the file is changed and the folder pruned', async () => {
     const url = await link(path('2025', PLANTED))
     assert.match(url, RegExp(`^${site.origin}/s/bafkrei\\w{52}#[\\w-]{43}$`))
-    await rm(path('2025'), { recursive: true })
+    await writeFile(path('2025', PLANTED), 'cut')
     const { id } = JSON.parse(await did('status', 'photos', '--wait', '--json'))
     await cell.stage.did('b', ['folder', 'prune', id])
     for (const name of ['a', 'c', 'desk']) await cell.stage.did(name, ['repo', 'gc'])
@@ -76,6 +76,22 @@ describe('a link to one file', function () {
     await did('unlink', 'photos', url)
     assert.deepEqual([(await ask(url, 'manifest')).status, (await ask(url, 0)).status], [410, 410])
     assert.equal(String(await download(other)), 'first')
+  })
+
+  it('ends with its file, and leaves the links to other files', async () => {
+    const deep = ['gone', 'a'.repeat(200), 'b'.repeat(200)]
+    await mkdir(path(...deep.slice(0, -1)), { recursive: true })
+    for (const file of [path(...deep), path('stays')]) await writeFile(file, 'text')
+    await writeFile(path('gone', 'short'), 'text')
+    const [long, short, kept] = [await link(path(...deep)), await link('gone/short'), await link('stays')]
+    const ends = (url: string) => eventually('the link ends', async () => (await ask(url, 0)).status === 410)
+    await rm(path('gone', 'short'))
+    await ends(short)
+    assert.equal((await ask(long, 0)).status, 200)
+    await rm(path('gone'), { recursive: true })
+    await ends(long)
+    assert.equal((await ask(kept, 0)).status, 200)
+    await did('unlink', 'photos', kept)
   })
 
   it('shows the version that the person sees, or is refused', async () => {

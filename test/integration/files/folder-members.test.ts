@@ -70,16 +70,10 @@ describe('a folder that is shared beyond its owner', function () {
     await arrives('Beta', 'reply')
   })
 
-  it('is named when one of its nodes is removed as stolen', async () => {
+  it('gets a new key when one of its nodes is removed as stolen', async () => {
     const tablet = await peerIdOf('tablet')
-    assert.ok((await did('alpha', 'member', 'rm', tablet, '--stolen')).includes(`folder unshare photos ${tablet}`))
-    const advice = RegExp(`still has the folder's key; run .kairos folder unshare \\w+ ${tablet}`)
-    assert.match(await did('alpha', 'folder', 'status', 'photos'), advice)
-    const findings = async () => (await mesh.stage.kairos('alpha', ['doctor', '--all'])).stdout
-    assert.match(await findings(), RegExp(`still has the key of folder.*folder\\s+unshare\\s+\\w+\\s+${tablet}`, 's'))
-    await did('alpha', 'folder', 'unshare', 'photos', tablet)
-    assert.doesNotMatch(await findings(), /still has the key of folder/)
-    assert.doesNotMatch(await did('alpha', 'folder', 'status', 'photos'), advice)
+    assert.match(await did('alpha', 'member', 'rm', tablet, '--stolen'), /off the folder photos, which has a new key/)
+    assert.doesNotMatch(await did('alpha', 'folder', 'status', 'photos'), /still has the folder's key/)
     await writeFile(path('Photos', 'later'), 'under the new key')
     await arrives('Beta', 'later')
   })

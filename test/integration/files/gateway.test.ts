@@ -397,7 +397,7 @@ describe('the gateway of a cell', () => {
     await expectHidden(cid)
   })
 
-  it('keeps public pins after a restore without secrets, and counts no restored block as built', async () => {
+  it('serves public pins after a restore once they are confirmed, and counts no restored block as built', async () => {
     const secret = { cid: CID.parse(await add('behind a restored block', '--pin')) }
     const foreign = await directory({ secret })
     await add(foreign.bytes, '--pin')
@@ -405,6 +405,8 @@ describe('the gateway of a cell', () => {
     await stage.did('restored', ['restore', stage.path('one.backup')])
     const at = await freePort()
     const node = await stage.run('restored', { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_GATEWAY_PORT: String(at) })
+    await expectHidden(site, at)
+    await stage.did('restored', ['share', 'confirm'])
     await eventually('the site is served', async () => (await ask(at, `/ipfs/${site}/`)).status === 200)
     const { stderr } = await stage.kairos('restored', ['pin', 'add', `${foreign.cid}`, '--public'])
     expect(stderr).to.include('--confirm-public').and.include('add the files again')

@@ -68,9 +68,10 @@ describe('a member that returns to its cell', function () {
     for (const name of ['early', 'laptop']) {
       await mesh.did(name, 'cell', 'rejoin', '--yes')
       await mesh.run(name)
+      await mesh.confirm(name, 'desk')
       await mesh.succeeds(name, 'kv', 'set', name, '1')
     }
-    await mesh.connect('sensor', 'desk')
+    await mesh.confirm('sensor', 'desk')
     await mesh.succeeds('desk', 'kv', 'set', 'key', '2')
     await Promise.all(['laptop', 'sensor', 'desk'].map((name) => mesh.end(name)))
     await mesh.run('desk')

@@ -81,6 +81,8 @@ describe('a cell with the data of every feature', function () {
         cell.notes = stderr
         await Promise.all([mesh.run('desk', env), cell.has.key && mesh.run('friend')])
         await cell.says('members ls', /voter/)
+        cell.wasTold(/share\s+confirm/)
+        cell.made.confirmed = await cell.did('share confirm')
       })
       after(() => mesh.stage.stopAllBut([]))
 

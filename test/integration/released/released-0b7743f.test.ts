@@ -24,6 +24,7 @@ for (const source of ['store', 'backup'])
       const address = `/ip4/127.0.0.1/tcp/${await freePort()}`
       bootstrap = { KAIROS_NETWORK_BOOTSTRAP: `${address}/p2p/${contents.desk}` }
       await stage.run(node, { KAIROS_NETWORK_LISTEN: address })
+      if (source === 'backup') await did('share', 'confirm')
     })
     after(() => stage.close())
 

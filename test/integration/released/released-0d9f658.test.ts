@@ -34,6 +34,7 @@ for (const source of ['store', 'backup'])
       // The backup's configuration names the files of a certificate that are not here.
       const { env } = await selfMadeHttps(stage.path('tls'))
       await stage.run(node, { KAIROS_GATEWAY_PORT: String(port), KAIROS_NETWORK_LISTEN: address, ...env })
+      if (source === 'backup') await did('share', 'confirm')
     })
     after(() => stage.close())
 

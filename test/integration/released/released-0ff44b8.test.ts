@@ -30,6 +30,7 @@ for (const source of ['store', 'backup'])
       port = await freePort()
       address = `/ip4/127.0.0.1/tcp/${await freePort()}`
       await stage.run(node, { KAIROS_GATEWAY_PORT: String(port), KAIROS_NETWORK_LISTEN: address })
+      if (source === 'backup') await did('share', 'confirm')
     })
     after(() => stage.close())
 

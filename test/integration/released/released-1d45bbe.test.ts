@@ -30,6 +30,7 @@ for (const source of ['store', 'backup'])
       await stage.runApart(node, [], {
         env: { ...env, KAIROS_GATEWAY_PORT: String(port), KAIROS_NETWORK_LISTEN: address },
       })
+      if (source === 'backup') await did('share', 'confirm')
     })
     after(() => stage.close())
 

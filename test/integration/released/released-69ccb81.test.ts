@@ -24,6 +24,7 @@ for (const source of ['store', 'backup'])
       if (source === 'backup') await did('restore', stage.path('one.backup'))
       address = `/ip4/127.0.0.1/tcp/${await freePort()}`
       await stage.run(node, { KAIROS_NETWORK_LISTEN: address })
+      if (source === 'backup') await did('share', 'confirm')
     })
     after(() => stage.close())
 

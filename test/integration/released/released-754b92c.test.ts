@@ -32,6 +32,7 @@ for (const source of ['store', 'backup'])
       if (source === 'backup') await stage.did(node, ['restore', stage.path('one.backup')], { bin: BIN, env })
       port = await freePort()
       await stage.runApart(node, [], { env: { ...env, KAIROS_GATEWAY_PORT: String(port) } })
+      if (source === 'backup') await did('share', 'confirm')
     })
     after(() => stage.close())
 

@@ -177,6 +177,7 @@ describe('keys in a mesh of two cells and a light node', () => {
       await mesh.end('alpha')
       await did(node, ...args)
       await mesh.run(node, SILENT)
+      await did(node, 'share', 'confirm')
       expect(await did(node, 'kv', 'get', 'seen/a')).to.equal('1')
       expect(await refused(node, 'kv', 'watch', '--from', `${revision + 1}`)).to.include('E_KV_COMPACTED')
       const next = Number(await did(node, 'kv', 'set', 'late', '2', '-q'))

@@ -190,7 +190,7 @@ describe('capability tokens in a cell', () => {
     const [ofA, ofC] = await Promise.all(['a', 'c'].map((node) => create(node, `of-${node}`, ...allow('name.read'))))
     await did('a', '--token', ofC, 'name', 'ls')
     await did('a', 'members', 'rm', 'c', '--stolen')
-    await refused(8, 'removed as stolen', 'a', '--token', ofC, 'name', 'ls')
+    await refused(8, 'was removed', 'a', '--token', ofC, 'name', 'ls')
     await cell.stage.stopAllBut([])
     await cell.stage.run('a')
     await did('a', '--token', ofA, 'name', 'ls', '--stale')

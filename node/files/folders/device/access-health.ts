@@ -24,7 +24,7 @@ function checkKeys({ opened, address }: Vault): Finding[] {
 }
 
 const removedOf = ({ membership }: NodeContext, members: FolderStatus['members']): FolderStatus['members'] =>
-  members.filter(({ peerId }) => membership.isRevoked(peerId, undefined))
+  members.filter(({ peerId }) => membership.isRevoked(peerId, membership.self.cell))
 
 /** Only an owner is told, because nobody else can make a new key. */
 function checkRemoved(node: NodeContext, vault: Vault): Finding[] {

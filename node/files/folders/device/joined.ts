@@ -16,6 +16,7 @@ import { unmarkFolder } from '../sync/marker.ts'
 import type { DirectStatus, FolderSync, SyncStatus } from '../sync/ports.ts'
 import { catchUpWithHosts } from './catch-up.ts'
 import { FolderContents } from './contents.ts'
+import { endLinksWithoutFiles } from './links.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
 import { Reporter } from './other-devices.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
@@ -240,17 +241,26 @@ export class Joined {
     this.#catchingUp = undefined
   }
 
+  async #endLinks(signal: AbortSignal): Promise<void> {
+    await endLinksWithoutFiles(this.#device, this.vault, signal).catch((error: unknown) => {
+      const log = this.#device.node.log.forComponent('kairos:folders')
+      if (!signal.aborted)
+        log.warn('the links to deleted files were not ended', { id: this.record.id, code: codeOf(error) })
+    })
+  }
+
   async #watch(sync: FolderSync): Promise<void> {
     const { signal } = this.#stop
     const { home } = this.#device
     const { address } = this.vault
     for (let failures = 0; !signal.aborted;) {
       try {
-        const { version = null, isBehindHost, damaged = [] } = (await home.head(address, signal)) ?? {}
+        const { version = null, isBehindHost, hasLinks, damaged = [] } = (await home.head(address, signal)) ?? {}
         if (isBehindHost === true && !signal.aborted) this.#catchingUp ??= this.#catchUp(signal)
         // Other verbs open the head too, so only the loop knows which version it has merged.
         if (failures > 0 || damaged.length > 0 || version !== sync.status().version) sync.wake()
         failures = 0
+        if (hasLinks === true) await this.#endLinks(signal)
         await home.watch(address, version, signal)
       } catch {
         // The loop meets the same failure and reports it.

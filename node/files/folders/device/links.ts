@@ -7,9 +7,10 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { namesOf } from '../../../mesh/cell/index.ts'
-import { linkIdOf, openLabel, sealLabel, Tree, writeLink, type Entry, type FileEntry } from '../format/index.ts'
+import { linkIdOf, openLabel, roleOf, sealLabel, Tree, writeLink, type Entry, type FileEntry } from '../format/index.ts'
 import type { FolderAnswers } from '../home/schemas.ts'
 import { realDisk } from '../sync/disk.ts'
+import { MAX_ENTRIES } from '../sync/names.ts'
 import { noPut, putUnder } from './blocks.ts'
 import type { Folders, FoundFolder } from './folders.ts'
 import { addFolderLink, listFolderLinks, revokeFolderLink, type LinkRow } from './link-routes.ts'
@@ -43,15 +44,56 @@ function spelledAs(wanted: string, names: readonly string[]): string {
   return names.includes(wanted) ? wanted : (names.find((name) => name.normalize() === wanted.normalize()) ?? wanted)
 }
 
-async function storedAt(vault: Vault, names: readonly string[], signal: AbortSignal): Promise<Entry | undefined> {
+interface Head {
+  top: Entry
+  list(entry: Entry | undefined): Promise<Map<string, Entry>>
+}
+
+async function openHead(vault: Vault, signal: AbortSignal): Promise<Head> {
   const { version, keyring } = await vault.open(signal)
   const tree = new Tree({ get: vault.get(signal), put: noPut }, keyring)
-  let entry: Entry | undefined = { kind: 'directory', cid: version.tree, files: 0 }
+  const listings = new Map<string, Map<string, Entry>>()
+  async function list(entry: Entry | undefined): Promise<Map<string, Entry>> {
+    if (entry?.kind !== 'directory') return new Map()
+    if (!listings.has(entry.cid)) listings.set(entry.cid, new Map(await tree.list(entry.cid)))
+    return listings.get(entry.cid)!
+  }
+  return { top: { kind: 'directory', cid: version.tree, files: 0 }, list }
+}
+
+async function storedAt({ top, list }: Head, names: readonly string[]): Promise<Entry | undefined> {
+  let entry: Entry | undefined = top
   for (const name of names) {
-    const listing: Map<string, Entry> = new Map(entry?.kind === 'directory' ? await tree.list(entry.cid) : [])
+    const listing = await list(entry)
     entry = listing.get(spelledAs(name, [...listing.keys()]))
   }
   return entry
+}
+
+/** A label has only the end of a very long path. */
+async function hasPathEnding({ top, list }: Head, end: string): Promise<boolean> {
+  const found: [path: string, entry: Entry][] = [['', top]]
+  for (const [path, entry] of found) {
+    if (entry.kind === 'file' && path.normalize().endsWith(end.normalize())) return true
+    // A writer can link one directory many times.
+    if (found.length > MAX_ENTRIES) break
+    for (const [name, child] of await list(entry)) found.push([`${path}/${name}`, child])
+  }
+  return false
+}
+
+/** Ends the links whose files are gone. The home cell cannot read names, so the devices that may write do this. */
+export async function endLinksWithoutFiles(device: Device, vault: Vault, signal: AbortSignal): Promise<void> {
+  // The head is read last, so that it is not older than any of these links.
+  const links = await device.home.listLinks(vault.address, signal)
+  const head = await openHead(vault, signal)
+  if (roleOf(vault.opened!.version.access, device.node.membership.self.peerId) === 'reader') return
+  for (const { cid, label } of links) {
+    const { path } = openLabel(vault.opened!.keyring, label)
+    if (path === null || (await storedAt(head, path.split('/')))?.kind === 'file') continue
+    if (!path.startsWith('…') || !(await hasPathEnding(head, path.slice(1))))
+      await device.home.unlink(vault.address, cid, signal)
+  }
 }
 
 async function spelledOnDisk(directory: string, typed: readonly string[]): Promise<string[]> {
@@ -80,10 +122,10 @@ async function fileMeant(folders: Folders, { name, id, vault }: FoundFolder, giv
   const names = isOnDisk ? await spelledOnDisk(directory, typed) : typed
   const path = names.join('/')
   const isUnsynced = async (stored: Entry | undefined) => isOnDisk && differs(join(directory, path), stored)
-  let entry = await storedAt(vault, names, signal)
+  let entry = await storedAt(await openHead(vault, signal), names)
   if (await isUnsynced(entry)) {
     await joined!.scanned(anySignal([signal, AbortSignal.timeout(SYNC_MS)]))
-    entry = await storedAt(vault, names, signal)
+    entry = await storedAt(await openHead(vault, signal), names)
     if (await isUnsynced(entry))
       throw new CodedError('E_FOLDER_UNSYNCED', `"${path}" is not stored as it is on this device`, {
         hint: `"kairos folder status ${name} --wait" waits for the sync, and names skipped files; .kairosignore may also exclude it`,
@@ -138,6 +180,7 @@ export function linkHandlers(folders: Folders): Handler[] {
         throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no such link, or it has ended already`, {
           hint: `"kairos folder links ${name}" lists those that work`,
         })
+      requireOwner(node, vault.opened!.version.access, 'revoke a link')
       await home.unlink(vault.address, row.cid, signal)
       return { name, id, ...row }
     }),

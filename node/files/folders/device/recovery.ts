@@ -5,6 +5,7 @@ import { parseDuration } from '../../../base/config/units.ts'
 import type { Identity } from '../format/age-keys.ts'
 import {
   continuesAccess,
+  countListsBefore,
   findKeys,
   newestFirst,
   openWithKey,
@@ -100,13 +101,21 @@ export function restore(folders: Folders, given: Restoring, signal: AbortSignal)
     const { version: head } = await vault.open(signal)
     const history = (until = Number.MAX_SAFE_INTEGER) =>
       folders.device.home.history(vault.address, signal, { until, limit: 1 })
-    return write({ name, id, head, get: vault.get(signal), reader: vault, history })
+    return write({
+      name,
+      id,
+      head,
+      get: vault.get(signal),
+      reader: vault,
+      history,
+      isGuest: vault.answered!.isGuest === true,
+    })
   }
   return orFromStore(folders, given.name, fromHome, write)
 }
 
 async function restoreFrom(
-  { name, id, head, get, reader, history }: StoredFolder,
+  { name, id, head, get, reader, history, isGuest }: StoredFolder,
   folders: Folders,
   given: Restoring,
   signal: AbortSignal,
@@ -125,7 +134,20 @@ async function restoreFrom(
       })
     chosen = before.version
   }
-  const version = await readVersion(get, chosen, id)
+  const earlier = (cause?: unknown): CodedError =>
+    new CodedError(
+      'E_FOLDER_DENIED',
+      `this node is a guest of ${name}, and sees only the versions since its invitation`,
+      {
+        hint: `"kairos folder history ${name}" lists them; an owner of the folder can restore earlier ones`,
+        cause,
+      },
+    )
+  const version = await readVersion(get, chosen, id).catch((error: unknown) => {
+    throw isGuest && chosen === given.at && codeOf(error) === 'E_CONTENT_NOT_FOUND' ? earlier(error) : error
+  })
+  if (isGuest && version.access.lists.length <= countListsBefore(head.access, node.membership.self.peerId))
+    throw earlier()
   const record = folders.local(id)?.record
   const only = directory === record?.directory ? record.only : undefined
   const place = { subpath: await pathInFolder(record?.directory, given.subpath ?? ''), directory, only }

@@ -131,7 +131,8 @@ export async function setRole(
 ): Promise<string[]> {
   const plan = (access: Access, isRepeat: boolean): Plan | undefined => {
     if (roleOf(access, peerId) === role) {
-      if (role !== undefined || isRepeat) return undefined
+      // The removal of a node from its cell may have taken it off already.
+      if (role !== undefined || isRepeat || device.node.membership.isRevoked(peerId, undefined)) return undefined
       throw new CodedError('E_INVALID_INPUT', `the folder is not shared with ${peerId}`, {
         hint: '"kairos folder status" lists its nodes',
       })

@@ -1,7 +1,7 @@
 /** Lists and restores versions from this node's own store, while the home cell cannot answer. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { openAsNode, readVersion, type Get, type Keyring, type Version } from '../format/index.ts'
+import { openAsNode, readVersion, roleOf, type Get, type Keyring, type Version } from '../format/index.ts'
 import { versionsOf } from '../home/deltas.ts'
 import { foldersOf, rootsOf } from '../home/records.ts'
 import { MAX_HISTORY_ROWS } from '../home/schemas.ts'
@@ -19,6 +19,8 @@ export interface StoredFolder {
   name: string
   /** The newest version. */
   head: Version
+  /** It matters only to a restore, which can name any version. */
+  isGuest?: boolean
   get: Get
   reader: VersionReader
   /** Returns the versions up to a time in Unix milliseconds, newest first. */
@@ -92,6 +94,7 @@ async function openStored(
     id,
     name: keyring.name,
     head,
+    isGuest: roleOf(head.access, privateKey.publicKey.toString()) === 'reader',
     get,
     reader: readerOf(
       () => get,

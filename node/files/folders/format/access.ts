@@ -78,6 +78,10 @@ export function decodeAs<T>(codec: Codec<T>, encoded: Uint8Array): T {
 export const roleOf = ({ members }: { members: readonly Member[] }, peerId: string): Member['role'] | undefined =>
   members.find((member) => member.peerId === peerId)?.role
 
+/** Counts the lists up to the last one that lacked this node. */
+export const countListsBefore = ({ lists }: Access, peerId: string): number =>
+  lists.findLastIndex(({ body }) => roleOf(listCodec.decode(body), peerId) === undefined) + 1
+
 export const signingKeyOf = (recovery: Identity): Promise<Ed25519PrivateKey> =>
   generateKeyPairFromSeed('Ed25519', derive(recovery.secret, Buffer.alloc(0), 'kairos/folder-recovery/1'))
 

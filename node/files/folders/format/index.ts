@@ -1,6 +1,7 @@
 // The stored form of a folder.
 export {
   MAX_LISTS,
+  countListsBefore,
   openAsNode,
   openWithKey,
   roleOf,

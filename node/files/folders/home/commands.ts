@@ -9,9 +9,12 @@ import {
   pinCidSchema,
   preparePinChanges,
   requireVersion,
+  rosterEntry,
+  type Opening,
   type Result,
 } from '../../../../consensus/cell-state/index.ts'
 import { bytes } from '../../../../protocols/shared/fields.ts'
+import type { ListOpenings } from '../../../base/host/audience.ts'
 
 const whole = z.int().min(0)
 const peers = z.array(peerIdSchema).max(64)
@@ -167,3 +170,16 @@ export const folderLink = defineCommand({
 })
 
 export const COMMANDS = [folderChange, folderKeep, folderLink]
+
+export const openingOf = (id: string): Opening => ({ kind: 'folder', name: id })
+
+/** The nodes of the cell are confirmed one by one, so a folder is listed only for its other devices and keys. */
+export const listOpenings: ListOpenings = function* (tree, origin) {
+  for (const [id, roles] of folderRoles.entries(tree)) {
+    const others = Object.values(roles)
+      .flat()
+      .filter((peerId) => rosterEntry(tree, origin, peerId) === undefined)
+    if (others.length > 0 && folders.get(tree, id)?.isRemoved === false)
+      yield { ...openingOf(id), audience: ['its devices'], end: `kairos folder unshare ${id.slice(0, 12)} NODE` }
+  }
+}

@@ -10,6 +10,7 @@ import { isOutOfRoom, type Lease } from '../../content/index.ts'
 import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
 import { folders, type Roles } from './commands.ts'
 import { buildDeltas, fetchNewBlocks, type Get } from './deltas.ts'
+import { isOfHome } from './guests.ts'
 import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
 import type { FolderAnswers, FolderRequest } from './schemas.ts'
 
@@ -123,9 +124,9 @@ async function commit(
   const lease = node.content.local.hold()
   try {
     const fetch = getterOf(node, id, signal, peerId)
-    // A limited member could otherwise read any block by linking to it.
+    // A limited member or a node of another cell could otherwise read any block by linking to it.
     const mayLink = async (cid: CID): Promise<boolean> =>
-      holds(node.membership.limitOf(peerId), ['content.read']) ||
+      (isOfHome(node, peerId) && holds(node.membership.limitOf(peerId), ['content.read'])) ||
       (await isShared(peerId, cid)) ||
       hasSent(node, received, peerId, cid, signal)
     const admit = async (cid: CID): Promise<void> => {

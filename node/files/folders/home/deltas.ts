@@ -130,10 +130,16 @@ export async function* versionsOf(
       if (index === firstConsecutive) return
     }
     if (chain === null || (tips[index - 1]?.at ?? 0) > until) continue
-    for (let next: CID | null = CID.parse(cid); next !== null;) {
-      const delta: Delta = dagCbor.decode(await get(next))
+    for await (const delta of deltasOf(cid, get))
       if (delta.version !== null && delta.at <= until) yield { version: delta.version, at: delta.at }
-      next = delta.previous
-    }
+  }
+}
+
+/** Yields the deltas of a chain, newest first. */
+export async function* deltasOf(tip: string, get: Get): AsyncGenerator<Delta & { cid: CID }> {
+  for (let cid: CID | null = CID.parse(tip); cid !== null;) {
+    const delta: Delta = dagCbor.decode(await get(cid))
+    yield { ...delta, cid }
+    cid = delta.previous
   }
 }

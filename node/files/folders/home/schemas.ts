@@ -71,6 +71,8 @@ export const answers = {
       damaged,
       restoredAt: time.optional(),
       isBehindHost: z.boolean().optional(),
+      isGuest: z.boolean().optional(),
+      hasLinks: z.boolean().optional(),
     })
     .nullable(),
   watch: z.boolean(),

@@ -3,7 +3,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
-import { hasDefaultRights, holds, requireRight, type Limit } from '../../../base/host/member-limit.ts'
+import { hasDefaultRights, requireRight, type Limit } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { hosting } from '../../hosting/index.ts'
@@ -12,13 +12,13 @@ import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { Damage } from './damage.ts'
 import { versionsOf } from './deltas.ts'
 import type { DeviceReports } from './device-reports.ts'
+import { awaitsConfirmation, foldersOpenTo, isGuest, rootsFrom } from './guests.ts'
 import { HistorySizes } from './history-size.ts'
 import type { Links } from './links.ts'
 import { adviceWhenBehind, isBehindHost, orphansOf } from './restored.ts'
 import { roomOf } from './room.ts'
 import {
   changeFolder,
-  foldersOf,
   noteHostVersion,
   retentionOf,
   roleOf,
@@ -28,11 +28,14 @@ import {
   type Proposer,
 } from './records.ts'
 import type { FolderAnswers, FolderRequest, Operation } from './schemas.ts'
+import type { SharedBlocks } from './shared-blocks.ts'
 import { holdersOf } from './upkeep.ts'
 
 type RequestOf<Op> = Extract<FolderRequest, { op: Op }>
 
-const FOR_OWNERS: readonly Operation[] = ['hosts', 'merged', 'remove', 'link', 'unlink']
+const FOR_OWNERS: readonly Operation[] = ['hosts', 'merged', 'remove', 'link']
+/** A writer that deletes a file ends the links to it. */
+const FOR_WRITERS: readonly Operation[] = ['commit', 'unlink']
 
 /** Answers the requests of devices on a full node of the home cell. */
 export class HomeServer {
@@ -42,15 +45,17 @@ export class HomeServer {
   readonly #commits: Commits
   readonly #sizes: HistorySizes
   readonly #links: Links
+  readonly #shared: SharedBlocks
   readonly #damage: Damage
   readonly #reports: DeviceReports
 
-  constructor(home: Home, stopped: AbortSignal, links: Links, reports: DeviceReports) {
+  constructor(home: Home, stopped: AbortSignal, links: Links, reports: DeviceReports, shared: SharedBlocks) {
     const { node } = home
     this.#node = node
     this.#cell = node.cellState!
     this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
     this.#links = links
+    this.#shared = shared
     this.#damage = new Damage(node, stopped)
     this.#reports = reports
     this.#commits = new Commits(home, stopped)
@@ -64,14 +69,14 @@ export class HomeServer {
     if (request.op === 'list') return this.#list(peerId, limit, signal)
     const folder = this.#authorize(request, peerId)
     if (request.op === 'watch') return this.#watch(request, signal)
-    if (request.op === 'head') return folder === undefined ? null : await this.#head(request.id, folder)
+    if (request.op === 'head') return folder === undefined ? null : await this.#head(request.id, folder, peerId)
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {
       if (folder === undefined) await this.#checkNew(request, peerId, signal)
       return this.#commits.answer(request, peerId, signal)
     }
     if (folder === undefined || request.op === 'commit') throw this.#unknown(request.id)
     if (request.op === 'devices') return this.#reports.answer(request.id, peerId, request.report)
-    if (request.op === 'history') return this.#history(request, signal)
+    if (request.op === 'history') return this.#history(request, peerId, signal)
     if (request.op === 'copies') return this.#copies(request.id, folder, signal)
     if (request.op === 'hosts') return this.#setHosts(request, folder, signal)
     if (request.op === 'merged')
@@ -88,7 +93,15 @@ export class HomeServer {
     const folder = folders.get(this.#cell.tree, id)
     if (folder === undefined || folder.isRemoved) return undefined
     const role = roleOf(this.#cell.tree, id, peerId)
-    const needed = FOR_OWNERS.includes(op) ? 'owner' : op === 'commit' ? 'writer' : 'reader'
+    if (role !== undefined && awaitsConfirmation(this.#node, id, peerId))
+      throw new CodedError(
+        'E_FOLDER_DENIED',
+        'the home cell was restored from a backup, and has not confirmed its shares',
+        {
+          hint: 'its owner can run `kairos share confirm` there',
+        },
+      )
+    const needed = FOR_OWNERS.includes(op) ? 'owner' : FOR_WRITERS.includes(op) ? 'writer' : 'reader'
     if (role === 'owner' || role === needed || (role === 'writer' && needed === 'reader')) return folder
     const isSelf = peerId === this.#proposer.self
     if (op === 'remove' && isSelf && orphansOf(this.#node).some((orphan) => orphan.id === id)) return folder
@@ -101,7 +114,7 @@ export class HomeServer {
     })
   }
 
-  async #head(id: string, { version, hosts }: Folder): Promise<FolderAnswers['head']> {
+  async #head(id: string, { version, hosts }: Folder, peerId: string): Promise<FolderAnswers['head']> {
     const restoredAt = generationOf(this.#cell.tree)?.time
     return {
       version,
@@ -110,6 +123,8 @@ export class HomeServer {
       damaged: await this.#damage.of(id, version),
       ...(restoredAt !== undefined && { restoredAt }),
       ...(isBehindHost(this.#cell.tree, id) && { isBehindHost: true }),
+      ...(isGuest(this.#node, id, peerId) && { isGuest: true }),
+      ...(this.#links.list(id).length > 0 && { hasLinks: true }),
     }
   }
 
@@ -141,8 +156,7 @@ export class HomeServer {
 
   /** A node that was invited to a folder may ask a moment before an owner has sealed the key to it. */
   async #list(peerId: string, limit: Limit, signal: AbortSignal): Promise<FolderAnswers['list']> {
-    const allowed = (id: string): boolean => holds(limit, ['folder.sync'], id)
-    const listed = () => foldersOf(this.#cell.tree, peerId).filter(({ id }) => allowed(id))
+    const listed = () => foldersOpenTo(this.#node, peerId)
     const invited = limit && folders.entries(this.#cell.tree).find(([id]) => limit.includes(`folder.sync:${id}`))
     if (invited !== undefined && listed().length === 0) await this.#until(invited[0], () => listed().length > 0, signal)
     return listed()
@@ -178,10 +192,15 @@ export class HomeServer {
     }
   }
 
-  async #history({ id, until, limit }: RequestOf<'history'>, signal: AbortSignal): Promise<FolderAnswers['history']> {
-    const rows = []
-    for await (const row of versionsOf(rootsOf(this.#cell.tree, id), until, getterOf(this.#node, id, signal)))
-      if (rows.push(row) === limit) break
+  async #history(
+    { id, until, limit }: RequestOf<'history'>,
+    peerId: string,
+    signal: AbortSignal,
+  ): Promise<FolderAnswers['history']> {
+    const start = await this.#shared.startOf(id, peerId)
+    const [rows, roots] = [[] as FolderAnswers['history'], rootsFrom(rootsOf(this.#cell.tree, id), start)]
+    for await (const row of versionsOf(roots, until, getterOf(this.#node, id, signal)))
+      if (row.at < (start?.at ?? 0) || rows.push(row) === limit || row.version === start?.version) break
     return rows
   }
 

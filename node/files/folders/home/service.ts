@@ -8,11 +8,11 @@ import type { CellState } from '../../../mesh/cell/index.ts'
 import { createClient } from './client.ts'
 import { folders } from './commands.ts'
 import { DeviceReports } from './device-reports.ts'
+import { foldersOpenTo } from './guests.ts'
 import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
 import * as routes from './peer-routes.ts'
 import { Pruning } from './pruning.ts'
-import { foldersOf } from './records.ts'
 import { checkOrphans, requireOtherOwners } from './restored.ts'
 import type { FolderRequest } from './schemas.ts'
 import { HomeServer } from './server.ts'
@@ -43,7 +43,7 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
   const isSharedWith = shared.isSharedWith.bind(shared)
   const links = new Links(node, shared)
   const reports = new DeviceReports(node)
-  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links, reports)
+  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links, reports, shared)
   const [upkeep, pruning] = [new Upkeep(node, (id) => links.sweep(id)), new Pruning(node)]
   let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
   const scheduleUpkeep = (): void => {
@@ -80,7 +80,7 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
         if (key !== undefined) yield* await versions.find([key, further].map(String), peer?.toString(), signal)
       },
       async *folders(_params, { peer }) {
-        yield* foldersOf(cell.tree, peer?.toString() ?? membership.self.peerId)
+        yield* foldersOpenTo(node, peer?.toString() ?? membership.self.peerId)
       },
     },
     checks: () => [...upkeep.checks(), ...checkOrphans(node)],

@@ -1,13 +1,15 @@
 import { CID } from 'multiformats/cid'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
-import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isLeaf } from '../../content/index.ts'
+import { countListsBefore, readVersion } from '../format/index.ts'
 import { folders } from './commands.ts'
 import { getterOf } from './commits.ts'
-import { linksBelow } from './deltas.ts'
-import { foldersOf, rootsOf, standsAlone, tipsOf } from './records.ts'
+import { deltasOf, linksBelow, type Get } from './deltas.ts'
+import { findStart, foldersOpenTo, isGuest, rootsFrom, type Start } from './guests.ts'
+import { rootsOf, standsAlone, tipsOf } from './records.ts'
 
 const UNUSED_MS = 600_000
 
@@ -16,14 +18,20 @@ interface Index {
   last: number
   multihashes: Set<string>
   walked: Set<string>
-  timer: NodeJS.Timeout
 }
 
-/** Knows the blocks of the folders that limited members are fetching, because these members may fetch nothing else. */
+/** `lists` is the number of access lists before the guest's invitation, as of the version `head`. */
+interface Invitation {
+  head?: string
+  lists?: number
+  start?: Start | undefined
+}
+
+/** Knows which blocks of its folders a device may fetch, if it may fetch nothing else. */
 export class SharedBlocks {
   readonly #node: NodeContext
   readonly #stopped: AbortSignal
-  readonly #indexes = new Map<string, Index>()
+  readonly #cached = new Map<string, { value: object; timer: NodeJS.Timeout }>()
   readonly #lock = new KeyedLock()
 
   constructor(node: NodeContext, stopped: AbortSignal) {
@@ -32,45 +40,99 @@ export class SharedBlocks {
   }
 
   async isSharedWith(peerId: string, cid: CID): Promise<boolean> {
-    const limit = this.#node.membership.limitOf(peerId)
-    const listed = foldersOf(this.#node.cellState!.tree, peerId).filter(({ id }) => holds(limit, ['folder.sync'], id))
     // A folder whose blocks are lost must not hold up the others.
-    const answers = listed.map(async ({ id }) => (await this.blocksOf(id))(cid) || Promise.reject())
+    const answers = foldersOpenTo(this.#node, peerId).map(
+      async ({ id }) => (await this.blocksOf(id, await this.startOf(id, peerId)))(cid) || Promise.reject(),
+    )
     return Promise.any(answers).catch(() => false)
   }
 
-  /** Returns a test for whether a block belongs to a version of a folder. */
-  async blocksOf(id: string): Promise<(cid: CID) => boolean> {
-    const { multihashes } = await this.#lock.run(id, this.#stopped, (signal) => this.#update(id, signal))
-    return ({ multihash }) => multihashes.has(keyOf(multihash.bytes))
+  /** @returns undefined for a node that sees the whole history */
+  async startOf(id: string, peerId: string): Promise<Start | undefined> {
+    if (!isGuest(this.#node, id, peerId)) return undefined
+    return this.#update(`${id}/${peerId}`, {} as Invitation, async (known, signal) => {
+      const { tree } = this.#node.cellState!
+      const head = folders.get(tree, id)!.version
+      if (known.head === head) return known.start
+      const get = getterOf(this.#node, id, signal)
+      const lists = countListsBefore((await readVersion(get, head, id)).access, peerId)
+      if (known.lists !== lists) known.start = await findStart(rootsOf(tree, id), lists, get)
+      return Object.assign(known, { head, lists }).start
+    })
   }
 
-  async #update(id: string, signal: AbortSignal): Promise<Index> {
+  /** Returns a test for whether a block belongs to a version of a folder, from `start` on. */
+  blocksOf(id: string, start?: Start): Promise<(cid: CID) => boolean> {
+    const empty: Index = { last: 0, multihashes: new Set(), walked: new Set() }
+    return this.#update(`${id}/${start?.version ?? ''}`, empty, async (index, signal) => {
+      await this.#extend(index, id, start, signal)
+      return ({ multihash }) => index.multihashes.has(keyOf(multihash.bytes))
+    })
+  }
+
+  #update<T extends object, R>(
+    key: string,
+    empty: T,
+    change: (value: T, signal: AbortSignal) => Promise<R>,
+  ): Promise<R> {
+    return this.#lock.run(key, this.#stopped, (signal) => {
+      const entry = this.#cached.get(key) ?? {
+        value: empty,
+        timer: setTimeout(() => this.#cached.delete(key), UNUSED_MS).unref(),
+      }
+      this.#cached.set(key, entry)
+      entry.timer.refresh()
+      return change(entry.value as T, signal)
+    })
+  }
+
+  async #extend(index: Index, id: string, start: Start | undefined, signal: AbortSignal): Promise<void> {
     const { tree } = this.#node.cellState!
-    const index = this.#indexes.get(id) ?? {
-      last: 0,
-      multihashes: new Set(),
-      walked: new Set(),
-      timer: setTimeout(() => this.#indexes.delete(id), UNUSED_MS).unref(),
-    }
-    this.#indexes.set(id, index)
-    index.timer.refresh()
-    const last = folders.get(tree, id)?.last ?? 0
-    if (last === index.last) return index
-    const [get, tips] = [getterOf(this.#node, id, signal), tipsOf(rootsOf(tree, id))]
+    const folder = folders.get(tree, id)
+    if (folder === undefined || folder.last === index.last) return
+    const [get, tips] = [getterOf(this.#node, id, signal), tipsOf(rootsFrom(rootsOf(tree, id), start))]
     // Every other checkpoint consists of blocks that the roots before it list.
-    let level = tips.filter(({ chain }, at) => chain !== null || standsAlone(tips, at)).map(({ cid }) => CID.parse(cid))
-    const walked = new Set<string>()
-    while (level.length > 0) {
-      for (const { multihash } of level) index.multihashes.add(keyOf(multihash.bytes))
-      const inner = level.filter(
-        (cid) => !isLeaf(cid) && !index.walked.has(keyOf(cid.bytes)) && !walked.has(keyOf(cid.bytes)),
-      )
-      for (const cid of inner) walked.add(keyOf(cid.bytes))
-      level = [...(await linksBelow(inner, get)).values()]
+    const roots = tips.filter(({ chain }, at) => chain !== null || standsAlone(tips, at))
+    const shared = start !== undefined && roots[0]?.chain === start.root ? roots.shift() : undefined
+    await addBelow(
+      index,
+      roots.map(({ cid }) => cid),
+      get,
+    )
+    if (shared !== undefined) await addAfter(index, shared.cid, start!.version, get)
+    // A delta lists only what is new, so the first version is read whole. The head serves if that has lost a block.
+    if (shared !== undefined && index.last === 0)
+      await addBelow(index, [start!.version], get).catch((error: unknown) => {
+        if (codeOf(error) !== 'E_CONTENT_NOT_FOUND') throw error
+        return addBelow(index, [folder.version], get)
+      })
+    index.last = folder.last
+  }
+}
+
+async function addBelow(index: Index, roots: readonly string[], get: Get): Promise<void> {
+  const walked = new Set<string>()
+  for (let level: CID[] = roots.map((cid) => CID.parse(cid)); level.length > 0;) {
+    for (const { multihash } of level) index.multihashes.add(keyOf(multihash.bytes))
+    const inner = level.filter(
+      (cid) => !isLeaf(cid) && !index.walked.has(keyOf(cid.bytes)) && !walked.has(keyOf(cid.bytes)),
+    )
+    for (const cid of inner) walked.add(keyOf(cid.bytes))
+    level = [...(await linksBelow(inner, get)).values()]
+  }
+  for (const key of walked) index.walked.add(key)
+}
+
+/** Adds what a chain lists after one of its versions. */
+async function addAfter(index: Index, tip: string, version: string, get: Get): Promise<void> {
+  const [walked, listed] = [[] as string[], [] as CID[][]]
+  for await (const delta of deltasOf(tip, get)) {
+    const key = keyOf(delta.cid.bytes)
+    if (delta.version === version || index.walked.has(key)) {
+      for (const { multihash } of listed.flat()) index.multihashes.add(keyOf(multihash.bytes))
+      return walked.forEach((one) => index.walked.add(one))
     }
-    for (const key of walked) index.walked.add(key)
-    index.last = last
-    return index
+    walked.push(key)
+    listed.push(delta.blocks)
   }
 }

@@ -17,6 +17,9 @@ export interface HomeHead {
   freeBytes: number
   /** When the cell was last restored or recovered, in Unix milliseconds. It must then be told when a host's version is merged. */
   restoredAt?: number | undefined
+  /** This node sees only the versions since its invitation. */
+  isGuest?: boolean | undefined
+  hasLinks?: boolean | undefined
   /** Whether a host refuses the head, because it has a later one. */
   isBehindHost?: boolean | undefined
   /** The pieces and other blocks of this version that the node lacks. */

@@ -4,7 +4,7 @@ import type { Invitations } from './service.ts'
 
 export const STORE = 'folder-invitations'
 
-/** Connects folders with membership: `invite --folder`, and the folders that a stolen member can still open. */
+/** Connects folders with membership: `invite --folder`, and the folders of a member that is removed. */
 export const folderMembers: Feature<Invitations> = defineFeature<Invitations>({
   name: 'folder-members',
   needs: ['folders'],
@@ -12,5 +12,5 @@ export const folderMembers: Feature<Invitations> = defineFeature<Invitations>({
   service: () => import('./service.ts'),
   onDemand: { paths: [], isNeeded: (node) => hasStoredState(node, STORE) },
   inviteToFolder: async (node, ...given) => (await node.load(folderMembers)).invite(...given),
-  adviseOnStolen: async (node, peerId) => (await import('./stolen.ts')).adviceAbout(node, peerId),
+  onRemoved: async (node, peerId) => (await import('./removed.ts')).takeOffFolders(node, peerId),
 })

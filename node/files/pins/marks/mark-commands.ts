@@ -5,6 +5,7 @@ import {
   peerIdSchema,
   pinCidSchema,
   pinOf,
+  type Opening,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { follows } from '../follow-commands.ts'
@@ -21,6 +22,8 @@ export const publicMarks = defineFeatureMap('pin-public', z.strictObject({ creat
   maxKeys: 16_384,
   maxBytes: 4_194_304,
 })
+
+export const openingOfMark = (name: string): Opening => ({ kind: 'public', name })
 
 /** `withheld` lists the links that no outside source has supplied. It is null until a fetch has found all of them. */
 const reportSchema = z.strictObject({

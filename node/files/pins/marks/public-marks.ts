@@ -1,15 +1,31 @@
-import { featureMapKeys, pinOf, requestOf, type Claim, type Tree } from '../../../../consensus/cell-state/index.ts'
+import {
+  featureMapKeys,
+  isUnconfirmed,
+  pinOf,
+  requestOf,
+  type Claim,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
+import { confirmOpenings } from '../../../mesh/shares/index.ts'
 import { claimsOn } from '../claims/claim-edit.ts'
 import { OWNER } from '../claims/claims.ts'
 import { follows } from '../follow-commands.ts'
-import { current, outsideMarks, outsideSet, publicMarks, publicSet, type OutsideMark } from './mark-commands.ts'
+import {
+  current,
+  openingOfMark,
+  outsideMarks,
+  outsideSet,
+  publicMarks,
+  publicSet,
+  type OutsideMark,
+} from './mark-commands.ts'
 import { markKeyOf, withinTerms } from '../claims/public-claims.ts'
 import type { MarkOptions, PinMode } from '../schemas.ts'
 
 const DEFAULT_MAX_BYTES = 1_073_741_824
-const MARK_KEYS = ['pin-public', 'pin-public-terms', 'pin-outside', 'name-pins'].map(featureMapKeys)
+const MARK_KEYS = ['pin-public', 'pin-public-terms', 'pin-outside', 'name-pins', 'unconfirmed'].map(featureMapKeys)
 const PIN_KEY = /^pin(?:-claim)?\/([^/]+)/
 
 /** What the public claims on one pin let anybody read. */
@@ -42,7 +58,7 @@ function publicClaimsOn(tree: Tree, cid: string): PublicClaim[] {
   return (pin === undefined ? [] : claimsOn(tree, pin)).flatMap((claim) => {
     const key = markKeyOf(cid, claim)
     const mark = key === undefined ? undefined : current(tree, key, publicMarks.get(tree, key))
-    if (key === undefined || mark === undefined) return []
+    if (key === undefined || mark === undefined || isUnconfirmed(tree, openingOfMark(key))) return []
     const isLimited = mark.isForeign || [key, cid].some((one) => outsideMarkOf(tree, one) !== undefined)
     return { ...withinTerms(tree, key, claim), isLimited }
   })
@@ -122,6 +138,7 @@ export async function setMarks(
 ): Promise<void> {
   if (outside === true) await cell.submit(requestOf(outsideSet, { key, mark: { by: self, maxBytes } }))
   if (isPublic !== undefined) await cell.submit(requestOf(publicSet, { key, mark: isPublic ? { isForeign } : null }))
+  if (isPublic === true) await confirmOpenings(cell, [openingOfMark(key)])
 }
 
 /** Makes the owner's claim public, for content that may be published whole. That lifts the limit of an outside pin. */

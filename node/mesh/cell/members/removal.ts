@@ -111,6 +111,7 @@ export class Removals {
     const cell =
       operators.find(({ members }) => members.some((key) => peerIdOf(key) === peerId))?.cell ??
       membership.member(peerId)?.cell ??
+      membership.verifier.listNewcomers().find(({ subject }) => subject === peerId)?.cell ??
       (committed && certificateCodec.decode(committed).cell)
     if (roster.entry(peerId)?.status === 'active' && memberOf(this.#tree, peerId) !== undefined) return
     if (cell !== undefined && cell !== membership.self.cell && membership.verifier.isOperator(cell))

@@ -5,6 +5,7 @@ import {
   configurationOf,
   generationOf,
   hasRoster,
+  isNodeUnconfirmed,
   isRosterWhole,
   LEFT,
   memberByRaftId,
@@ -106,6 +107,10 @@ export class CellRoster implements OwnRoster {
     return issued > generation.previous.time - CLOCK_MARGIN_MS && issued < generation.time
   }
 
+  isUnconfirmed(peerId: string, certificate: Certificate | undefined): boolean {
+    return isNodeUnconfirmed(this.#tree, this.origin, peerId, certificate)
+  }
+
   adopt(certificate: Certificate): void {
     if (this.#adopting.size < MAX_ADOPTING) this.#adopting.set(certificate.subject, certificate)
     void this.tend()
@@ -154,9 +159,9 @@ export class CellRoster implements OwnRoster {
     const { certificate: own, self } = membership
     // The first node of a cell has its certificate from another cell, and a restore may have lost that of any node.
     if (own !== undefined && this.#isCurrentMember(self.peerId) && certificateOf(this.#tree, self.peerId) === undefined)
-      await this.#commit(own)
+      await this.commit(own)
     for (const [peerId, certificate] of this.#adopting) {
-      await this.#commit(certificate)
+      await this.commit(certificate)
       this.#adopting.delete(peerId)
     }
     await this.#claimRights()
@@ -196,7 +201,7 @@ export class CellRoster implements OwnRoster {
   }
 
   /** Commits a certificate as the only use of a ticket that never existed. */
-  async #commit(certificate: Certificate): Promise<void> {
+  async commit(certificate: Certificate): Promise<void> {
     const { state, now = machineTime } = this.#init
     const { subject, issuer, name } = certificate
     if (this.isRevoked(issuer) || this.isRevoked(subject)) return

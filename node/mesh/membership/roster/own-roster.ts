@@ -22,4 +22,8 @@ export interface OwnRoster {
   mayHaveLost(certificate: Certificate): boolean
   /** Has the cell commit the certificate of a node that it does not know. */
   adopt(certificate: Certificate): void
+  /** Does the same at once. @throws {CodedError} E_NO_QUORUM */
+  commit(certificate: Certificate): Promise<void>
+  /** Whether the cell was restored from a backup, and its owner has yet to confirm this node of it. */
+  isUnconfirmed(peerId: string, certificate: Certificate | undefined): boolean
 }

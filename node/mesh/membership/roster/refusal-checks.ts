@@ -1,5 +1,5 @@
 // What `status` and `doctor` say about refusals, at both ends. A node that refuses is running, so it is never just absent.
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, onNodes, suggest } from '../../../../protocols/shared/advice.ts'
 import { REFUSALS } from '../../../../protocols/admission/index.ts'
 import { diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -35,7 +35,7 @@ export function listRefusals({ membership, refusals }: Parts): MemberRefusal[] {
   }
   const remote = refusals.ofThisNode(RECENT_MS).flatMap(({ peerId = '', code }): MemberRefusal[] => {
     const known = findKnown(peerId)
-    if (known === undefined || !/^E_(CERT_|MEMBER_LEFT)/.test(code) || !(code in REFUSALS)) return []
+    if (known === undefined || !/^E_(CERT_|MEMBER_)/.test(code) || !(code in REFUSALS)) return []
     const isRevoked = code === 'E_CERT_REVOKED' && (inviter ?? self.peerId) === self.peerId
     return [{ peerId, ...known, side: 'remote', code, isRevoked, isKnown: true }]
   })
@@ -72,6 +72,10 @@ export function checkRefusals(parts: Parts): Finding[] {
     .map((one) => {
       const isMeant = one.side === 'local' && (one.isRevoked || one.code === 'E_MEMBER_LEFT')
       if (isMeant) return good('refusals', describeRefusal(one))
+      if (one.code === 'E_MEMBER_UNCONFIRMED') {
+        const confirm = command('share confirm', [], onNodes(one.name))
+        return warning('refusals', describeRefusal(one), suggest`run ${confirm} on ${one.name}`)
+      }
       return diagnosed(
         warning(
           'refusals',

@@ -192,7 +192,7 @@ export function createFeature(world: World): Feature {
     let answer = await restore(spare, backup, command, (process) => killedAtCall && process.killAtCall(killedAtCall))
     if (answer.code === null) answer = await restore(spare, backup, 'restore')
     if (answer.ok) Object.assign(spare, { state: 'member', peerId: backup.of.peerId, names: [...backup.of.names] })
-    if (answer.ok) await world.start(spare)
+    if (answer.ok && (await world.start(spare))) await world.type(spare, 'share confirm')
     return answer
   }
 
@@ -262,7 +262,7 @@ export function createFeature(world: World): Feature {
           world.occupy([node], async () => {
             await world.stop(node)
             await restore(node, node.cell.backups.at(-1)!, 'restore')
-            await world.start(node)
+            if (await world.start(node)) await world.type(node, 'share confirm')
           }),
       },
       'the voters around {node} are lost, and a restore on {new} is killed at call {1..600} and repeated': {

@@ -23,6 +23,7 @@ import { putBlock, putDirectory, putFile } from '../../../../node/files/folders/
 import { createClient } from '../../../../node/files/folders/home/client.ts'
 import { COMMANDS, folderLinks, folderRetention, folders } from '../../../../node/files/folders/home/commands.ts'
 import { buildDeltas } from '../../../../node/files/folders/home/deltas.ts'
+import { DeviceReports } from '../../../../node/files/folders/home/device-reports.ts'
 import { Links } from '../../../../node/files/folders/home/links.ts'
 import { Pruning } from '../../../../node/files/folders/home/pruning.ts'
 import { DAY_MS } from '../../../../node/files/folders/home/records.ts'
@@ -116,6 +117,8 @@ class Home {
     { node: this.node, isShared: this.shared.isSharedWith.bind(this.shared) },
     NEVER,
     this.links,
+    new DeviceReports(this.node),
+    this.shared,
   )
   readonly client = createClient(this.node, this.server)
   readonly upkeep = new Upkeep(this.node, (id) => this.links.sweep(id))
@@ -448,6 +451,34 @@ describe('the home cell of a folder', () => {
     expect(home.isWhole(home.head.cid)).to.equal(true)
   })
 
+  it('gives a guest no version and no block from before its invitation, also after thinning', async () => {
+    const guest = STRANGER.peerId
+    const mayFetch = (cid) => home.shared.isSharedWith(guest, CID.parse(cid))
+    const seen = async (until = Number.MAX_SAFE_INTEGER) => {
+      const rows = await home.server.answer({ op: 'history', id: home.folder.id, until, limit: 99 }, guest, NEVER)
+      return (rows as any[]).map(({ version }) => version)
+    }
+    const [letter, beach] = [await home.file('letter'), await home.file('beach')]
+    await home.pruning.keep(home.folder.id, { keepMs: 10 * DAY_MS, thinAfterMs: DAY_MS })
+    const checkpoint = await home.save('letter', 'beach')
+    await home.pass(1)
+    const hidden = [letter, checkpoint, await home.save('letter', 'beach', 'more'), await home.save('beach')]
+    const access = await home.list(OWNER.key, home.head.access, [...MEMBERS, { peerId: guest, role: 'writer' }])
+    await home.send(OWNER, await home.version(OWNER, ['beach'], access))
+    const [start, later] = [home.head.cid, await home.save('beach', 'news')]
+    expect([await seen(), await seen(home.now - 1)]).to.deep.equal([[later, start], []])
+    for (const cid of [start, later, beach, await home.file('news')]) expect(await mayFetch(cid)).to.equal(true)
+    for (const cid of hidden) expect(await mayFetch(cid)).to.equal(false)
+    expect(await home.shared.isSharedWith(OWNER.peerId, CID.parse(letter))).to.equal(true)
+    home.unsent.add(letter)
+    expect(await failureOf(home.send(STRANGER, await home.version(STRANGER, ['letter'])))).to.equal('E_FOLDER_INVALID')
+    for (const _ of [1, 2]) await home.pass(1)
+    expect([await seen(), await seen(home.now - 2.5 * DAY_MS)]).to.deep.equal([[later], []])
+    const restarted = new SharedBlocks(home.node, NEVER)
+    for (const cid of [beach, letter])
+      expect(await restarted.isSharedWith(guest, CID.parse(cid))).to.equal(cid === beach)
+  })
+
   it('lets a limited member reach the blocks of its folder and no others', async () => {
     const mayFetch = (cid) => home.shared.isSharedWith(WRITER.peerId, CID.parse(cid))
     const other = await home.file('not of the folder')
@@ -499,19 +530,19 @@ describe('the links of a home cell', () => {
     expect([folderLinks.use(home.tree).keys, home.isWhole(piece)]).to.deep.equal([0, false])
   })
 
-  it('are made and revoked only by owners, and a repeated request changes nothing', async () => {
+  it('are made only by owners and revoked also by writers, and a repeated request changes nothing', async () => {
     const { cid, request } = await draft()
     for (const node of [WRITER, READER, STRANGER])
       expect(await failureOf(ask(request, node))).to.equal('E_FOLDER_DENIED')
     const first = await ask(request)
     home.now += 1000
     expect(await ask(request)).to.deep.equal(first)
-    expect(await failureOf(ask({ op: 'merged', host: 'beta', version: cid }, WRITER))).to.equal('E_FOLDER_DENIED')
-    expect(await failureOf(ask({ op: 'unlink', cid }, WRITER))).to.equal('E_FOLDER_DENIED')
+    expect(await failureOf(ask({ op: 'merged', host: 'beta', version: cid }, READER))).to.equal('E_FOLDER_DENIED')
+    expect(await failureOf(ask({ op: 'unlink', cid }, READER))).to.equal('E_FOLDER_DENIED')
     expect(await failureOf(ask({ op: 'links' }, STRANGER))).to.equal('E_FOLDER_DENIED')
     await home.links.revoke('f'.repeat(64), cid)
     expect(await listed()).to.deep.equal([cid])
-    for (const _ of [1, 2]) await ask({ op: 'unlink', cid })
+    for (const node of [WRITER, OWNER]) await ask({ op: 'unlink', cid }, node)
     expect([await read(cid, 0), pins(home.tree).some((pin) => pin.cid === request.root)]).to.deep.equal([
       undefined,
       false,

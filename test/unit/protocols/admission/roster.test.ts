@@ -239,7 +239,14 @@ describe('admission: the roster of a restored cell', () => {
     const { beta, verdict } = await start()
     const adopted = []
     const adopt = ({ subject }) => adopted.push(subject)
-    beta.verifier.roster = { hasState: true, isRevoked: () => false, entry() {}, mayHaveLost: () => true, adopt }
+    beta.verifier.roster = {
+      hasState: true,
+      isRevoked: () => false,
+      isUnconfirmed: () => false,
+      entry() {},
+      mayHaveLost: () => true,
+      adopt,
+    }
     await verdict(m.alpha, [await certify(m, m.alpha, guest, { cell: 'beta', rights: ['issue'] })])
     expect(adopted).to.deep.equal([])
     await verdict(guest, [await certify(m, m.beta, guest, { cell: 'beta' })])

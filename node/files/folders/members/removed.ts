@@ -1,13 +1,13 @@
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hasStoredState } from '../../../base/host/stored-state.ts'
 import { OWNER } from '../../../base/http/caller.ts'
-import { listFolders, shareFolder } from '../device/routes.ts'
+import { listFolders, shareFolder, unshareFolder } from '../device/routes.ts'
 import { foldersOf } from '../home/records.ts'
 
 const TIMEOUT_MS = 10_000
 
-/** Returns the commands that take a node off the folders of this cell, and off those that this device syncs. */
-export async function adviceAbout(node: NodeContext, peerId: string): Promise<string[]> {
+/** Takes a node off the folders that this node owns, and names the command for the others that it knows. */
+export async function takeOffFolders(node: NodeContext, peerId: string): Promise<string[]> {
   const options = { caller: OWNER, signal: AbortSignal.timeout(TIMEOUT_MS) }
   const listing = new Set(node.cellState && foldersOf(node.cellState.tree, peerId).map(({ id }) => id))
   const synced = (await hasStoredState(node, 'folder-devices'))
@@ -20,7 +20,11 @@ export async function adviceAbout(node: NodeContext, peerId: string): Promise<st
       .catch(() => undefined)
     if (!listing.has(id) && known?.document.members.some((member) => member.peerId === peerId) !== true) return []
     const name = known?.document.name ?? synced.find((folder) => folder.id === id)?.name ?? id
-    return `The stolen key still opens the folder ${name}; run \`kairos folder unshare ${name} ${peerId}\` on a device that owns it.`
+    const done =
+      known && (await node.api.call(unshareFolder, { name: id, node: peerId }, options).catch(() => undefined))
+    if (done !== undefined)
+      return [`It was taken off the folder ${name}, which has a new key.`, ...(done.document.warnings ?? [])]
+    return `Its key still opens the folder ${name}; run \`kairos folder unshare ${name} ${peerId}\` on a device that owns it.`
   })
   return (await Promise.all(advice)).flat()
 }
