@@ -10,11 +10,12 @@ interface Token {
   subject: string
   /** The token, and then its narrowed copy. */
   texts: string[]
+  issuer: Node
   period: Period
   receipt: Receipt
   /** The generation of the cell that has recorded it, if that is known. */
   generation?: number
-  /** A revocation was typed, or a theft or a recovery may have ended it. */
+  /** A revocation was typed, or its issuer's removal or a recovery may have ended it. */
   mayHaveEnded?: boolean
   revocation?: Receipt
 }
@@ -37,7 +38,7 @@ export function createFeature(world: World): Feature {
     period.confirm()
     const generation = before === (await readGeneration(node)) ? before : undefined
     const texts = [json.token]
-    tokens.push({ subject, texts, period, generation, receipt: await world.acknowledge(node) })
+    tokens.push({ subject, texts, issuer: node, period, generation, receipt: await world.acknowledge(node) })
     const narrowed = await world.type(node, `token narrow ${json.token} --only kv.write:${subject}/inner`)
     if (narrowed.ok) texts.push(narrowed.json.token)
   }
@@ -108,7 +109,8 @@ export function createFeature(world: World): Feature {
     },
     checkDuringFaults: () => Promise.all(world.members().filter(canWrite).map(tryEndedTokens)),
     async check() {
-      for (const token of tokens) token.mayHaveEnded ||= token.receipt.cell.isRecovered
+      for (const token of tokens)
+        token.mayHaveEnded ||= token.receipt.cell.isRecovered || token.issuer.state !== 'member' || token.issuer.mayBeOut
       for (const node of world.members().filter((one) => canWrite(one) && tokensAt(one).length > 0)) {
         const { generation } = (await world.insist(world.fullNodes(node.cell)[0], 'cell status')).json
         for (const token of tokensAt(node)) await checkToken(node, token, generation)
