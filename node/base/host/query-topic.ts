@@ -36,7 +36,6 @@ export type FieldKind = readonly string[] | 'number' | 'time' | 'words'
 
 export const YES_OR_NO = ['yes', 'no']
 export const MEMBERS: readonly Role[] = ['full', 'light', 'witness', 'relay']
-export const ROLE_WORDS = MEMBERS
 /** The roles that may read what is shared with their cell. */
 export const READERS: readonly Role[] = ['full', 'light']
 

@@ -1,4 +1,4 @@
-import { MEMBERS, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import { EVERYBODY, NOBODY } from '../../base/host/member-limit.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
@@ -34,7 +34,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     need: NOBODY,
     columns: [
       ['TICKET', 10, 'id'],
-      ['ADMITS', 7, (ticket) => ticket.at('role').text(), ROLE_WORDS],
+      ['ADMITS', 7, (ticket) => ticket.at('role').text(), MEMBERS],
       ['EXPIRES', 0, 'expires', 'time'],
     ],
   },

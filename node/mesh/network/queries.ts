@@ -1,5 +1,5 @@
 import { EVERYBODY } from '../../base/host/member-limit.ts'
-import { MEMBERS, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   peers: {
@@ -8,7 +8,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     columns: [
       ['PEER', 53, 'peerId'],
       ['ITS NAME', 12, 'name'],
-      ['ROLE', 8, (peer) => peer.at('role').text(), ROLE_WORDS],
+      ['ROLE', 8, (peer) => peer.at('role').text(), MEMBERS],
       ['CELL', 10, (peer) => peer.at('cell').text()],
       ['CONNECTED', 10, (peer) => peer.at('connected').flag('yes', 'no')],
     ],

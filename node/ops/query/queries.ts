@@ -1,4 +1,4 @@
-import { READERS, MEMBERS, YES_OR_NO, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { READERS, MEMBERS, YES_OR_NO, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   host: {
@@ -25,7 +25,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['CPUS', 5, 'system.cpus', 'number'],
       ['KERNEL', 24, 'system.release'],
       ['SYSTEM UPTIME', 14, 'system.uptimeSeconds'],
-      ['ROLE', 8, 'role', ROLE_WORDS],
+      ['ROLE', 8, 'role', MEMBERS],
       ['CELL', 10, 'cell'],
       ['VERSION', 9, 'version'],
     ],

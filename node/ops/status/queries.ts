@@ -1,11 +1,11 @@
-import { MEMBERS, ROLE_WORDS, type QueryDeclaration } from '../../base/host/query-topic.ts'
+import { MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   status: {
     openTo: MEMBERS,
     need: ['status.read'],
     columns: [
-      ['ROLE', 8, (status) => status.at('role').text(), ROLE_WORDS],
+      ['ROLE', 8, (status) => status.at('role').text(), MEMBERS],
       ['CELL', 10, (status) => status.at('cell').text()],
       ['VERSION', 9, (status) => status.at('version').text()],
       ['READY', 6, (status) => status.at('ready').flag('yes', 'no')],

@@ -56,23 +56,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   )
   const outside = new OutsideRecords(node, resolver)
   const lookup = createLookup(cell, resolver, outside)
-  if (cell === undefined || own === undefined) {
-    const refuse = (): never => {
-      throw notInCell(node)
-    }
-    const serveRoutes: Ipns['serveRoutes'] = (route) =>
-      [route.publishName, route.unpublishName, route.readNameKey, route.importName, route.readNameRecord].map((one) =>
-        serve(one, refuse),
-      )
-    return {
-      resolver,
-      lookup,
-      handlers: [],
-      serveRoutes,
-      about: () => ({ ipns: null, follows: null }),
-      onSet: async () => undefined,
-    }
-  }
+  if (cell === undefined || own === undefined) return withoutCell(node, resolver, lookup)
   const { peerId: self } = node.membership.self
   const log = node.log.forComponent('kairos:names')
   const publisher = new IpnsPublisher(cell, secretsOf(node), resolver, log)
@@ -106,6 +90,24 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     onSet: async (name) => {
       if (imports.get(cell.tree, name) !== undefined) await importer.end(name)
     },
+  }
+}
+
+function withoutCell(node: NodeContext, resolver: IpnsResolver, lookup: IpnsNames): Ipns {
+  const refuse = (): never => {
+    throw notInCell(node)
+  }
+  const serveRoutes: Ipns['serveRoutes'] = (route) =>
+    [route.publishName, route.unpublishName, route.readNameKey, route.importName, route.readNameRecord].map((one) =>
+      serve(one, refuse),
+    )
+  return {
+    resolver,
+    lookup,
+    handlers: [],
+    serveRoutes,
+    about: () => ({ ipns: null, follows: null }),
+    onSet: async () => undefined,
   }
 }
 

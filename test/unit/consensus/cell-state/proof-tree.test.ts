@@ -48,8 +48,8 @@ describe('the tree of proofs', () => {
   it('takes no opening of another entry, and none with another value', () => {
     const path = proofOf(provable, NAME)
     expect(() => entryIn(top, 'feature/names/n8', path)).to.throw('another entry')
-    const forged = Uint8Array.from(path.at(-1)!).with(-1, 0)
-    expect(() => entryIn(top, NAME, path.with(-1, forged))).to.throw()
+    const forged = Uint8Array.of(...path.at(-1)!.slice(0, -1), 0)
+    expect(() => entryIn(top, NAME, [...path.slice(0, -1), forged])).to.throw()
   })
 
   it('is the same whichever state it is derived from, and costs only what has changed', () => {
