@@ -110,7 +110,8 @@ export function createFeature(world: World): Feature {
     checkDuringFaults: () => Promise.all(world.members().filter(canWrite).map(tryEndedTokens)),
     async check() {
       for (const token of tokens)
-        token.mayHaveEnded ||= token.receipt.cell.isRecovered || token.issuer.state !== 'member' || token.issuer.mayBeOut
+        token.mayHaveEnded ||=
+          token.receipt.cell.isRecovered || token.issuer.state !== 'member' || token.issuer.mayBeOut
       for (const node of world.members().filter((one) => canWrite(one) && tokensAt(one).length > 0)) {
         const { generation } = (await world.insist(world.fullNodes(node.cell)[0], 'cell status')).json
         for (const token of tokensAt(node)) await checkToken(node, token, generation)

@@ -10,7 +10,6 @@ import {
   pinOf,
   pins,
 } from '../../../../consensus/cell-state/index.ts'
-import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { linksOf } from '../../../../node/files/content/pins/links.ts'
 import {
   identityOf,
@@ -21,8 +20,16 @@ import {
 } from '../../../../node/files/folders/format/index.ts'
 import { putBlock, putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
 import { createClient } from '../../../../node/files/folders/home/client.ts'
-import { COMMANDS, folderLinks, folderRetention, folders } from '../../../../node/files/folders/home/commands.ts'
+import {
+  COMMANDS,
+  folderLinks,
+  folderRetention,
+  folders,
+  listOpenings,
+} from '../../../../node/files/folders/home/commands.ts'
 import { buildDeltas } from '../../../../node/files/folders/home/deltas.ts'
+import { Draft } from '../../../../consensus/cell-state/draft.ts'
+import { holdBack } from '../../../../consensus/cell-state/unconfirmed.ts'
 import { DeviceReports } from '../../../../node/files/folders/home/device-reports.ts'
 import { Links } from '../../../../node/files/folders/home/links.ts'
 import { Pruning } from '../../../../node/files/folders/home/pruning.ts'
@@ -477,6 +484,21 @@ describe('the home cell of a folder', () => {
     const restarted = new SharedBlocks(home.node, NEVER)
     for (const cid of [beach, letter])
       expect(await restarted.isSharedWith(guest, CID.parse(cid))).to.equal(cid === beach)
+  })
+
+  it('gives a device of another cell nothing after a restore, until the folder is confirmed', async () => {
+    const draft = new Draft(home.tree, 0, 0)
+    holdBack(draft, [...listOpenings(home.tree, { cell: 'alpha', founders: [] })], home.now)
+    const [confirmed, request] = [home.state, { op: 'head', id: home.folder.id }]
+    const tried = async ({ peerId }) => [
+      await failureOf(home.server.answer(request, peerId, NEVER)),
+      await home.shared.isSharedWith(peerId, CID.parse(home.head.cid)),
+    ]
+    home.state = { ...confirmed, tree: draft.tree }
+    expect(await tried(READER)).to.deep.equal(['E_FOLDER_DENIED', false])
+    expect(await tried(OWNER)).to.deep.equal(['it was allowed', true])
+    home.state = confirmed
+    expect(await tried(READER)).to.deep.equal(['it was allowed', true])
   })
 
   it('lets a limited member reach the blocks of its folder and no others', async () => {
