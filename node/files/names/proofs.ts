@@ -13,6 +13,7 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { READERS } from '../../base/host/query-topic.ts'
 import { acceptsStale } from '../../base/http/call-signals.ts'
 import { CURRENT_MS, startStopwatch } from '../../mesh/cell/index.ts'
 import type { AttestedStates } from './attested-states.ts'
@@ -161,6 +162,11 @@ export class NameProofs {
   /** Returns the blocks that prove an entry, or that there is none. @throws {CodedError} as `find` */
   async path(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]> {
     const { cell, key, root, what } = question
+    const { role } = this.#node.membership.self
+    if (!READERS.includes(role))
+      throw new CodedError('E_NOT_IN_ROLE', `a ${role} node may not read the ${what} of a cell`, {
+        hint: 'ask a full or light node: with --path DIR, or with --api URL and --token',
+      })
     let why = 'none of its members is known'
     for (const peer of this.#inOrder(this.#operator(cell).members)) {
       try {
