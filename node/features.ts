@@ -27,6 +27,7 @@ import { registerMigrations } from './base/storage/migrate.ts'
 import { registerFeatures } from './base/host/catalog.ts'
 import type { Feature } from './base/host/feature.ts'
 import { hosting } from './files/hosting/feature.ts'
+import { sharedContent } from './files/shared-content/feature.ts'
 import { https } from './mesh/https/feature.ts'
 import { ipfs } from './files/external-ipfs/feature.ts'
 import { jobs } from './compute/jobs/feature.ts'
@@ -87,6 +88,7 @@ export const CORE: readonly Feature[] = [
   pins,
   names,
   shares,
+  sharedContent,
   chain,
   clocks,
   coherence,

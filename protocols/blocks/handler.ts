@@ -26,8 +26,8 @@ export interface BlocksHandlerInit {
   sink: PushSink
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
   mayPush(peer: PeerId): boolean
-  /** Throws if the peer's own limits forbid it to fetch or to store blocks. */
-  authorize?(peer: PeerId, wish: 'fetch' | 'store'): void
+  /** Throws if the peer's own limits forbid it to store blocks. */
+  authorizePush?(peer: PeerId): void
   /** Returns a check of each block for a peer that may fetch only some. The others are reported as absent. */
   filterFor?(peer: PeerId): ((cid: CID) => Promise<boolean>) | undefined
   /** A new lease for the blocks of one push. */
@@ -134,7 +134,6 @@ class Handler implements BlocksHandler {
   }
 
   async #serve(first: Request, peer: PeerId, served: Served): Promise<void> {
-    this.#init.authorize?.(peer, first.type === 'want' ? 'fetch' : 'store')
     if (first.type === 'want') {
       const sent = (blocks: number, bytes: number): void => this.#init.served?.(blocks, bytes)
       const source = filtered(this.#init.source, this.#init.filterFor?.(peer))
@@ -143,6 +142,7 @@ class Handler implements BlocksHandler {
       if (admitted === undefined) throw busy()
       return
     }
+    this.#init.authorizePush?.(peer)
     if (!this.#init.mayPush(peer))
       throw new CodedError('E_BLOCKS_STRANGER', 'only members of the cell store blocks here')
     const admitted = await this.#pushes.run(served.peer, () =>

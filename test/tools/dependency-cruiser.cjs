@@ -17,7 +17,7 @@ const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 const CORE = [
   'base/[^/]+',
   'mesh/(calls|cell|chain|clock|membership|network|shares)',
-  'files/(content|names|pins)',
+  'files/(content|names|pins|shared-content)',
   'sensing/(clocks|coherence|journal|signals|witness)',
   'ops/(admin|query|status|tasks)',
   'app/start',

@@ -1,25 +1,28 @@
-import type { CID } from 'multiformats/cid'
-import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { CID } from 'multiformats/cid'
+import { pinOf, pins as listPins } from '../../../consensus/cell-state/index.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { NO_CONTENT } from '../../files/content/disabled.ts'
 import type { Content } from '../../files/content/index.ts'
-import { holds, requireRight } from '../../base/host/member-limit.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import { ROLES } from '../../base/host/roles.ts'
-import { isOfCell } from '../../mesh/membership/of-cell.ts'
+import { circleOf, isOfCell, readsAllContent } from '../../mesh/membership/of-cell.ts'
 import { names } from '../../files/names/feature.ts'
 import type { PinService } from '../../files/pins/open.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
-import { optionalService } from '../../base/host/feature.ts'
+import { sharedContent } from '../../files/shared-content/feature.ts'
+import { isForMesh, rootsChangedBy } from '../../files/pins/marks/grants.ts'
 import type { Agreeing } from './consensus.ts'
 import type { Runtime } from './runtime.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 
-const folderHome = optionalService<{ isSharedWith(peerId: string, cid: CID): Promise<boolean> }>('folder-home')
+/** A search dials at most this many nodes that might hold the content. */
+const MAX_DIALLED = 16
 
 /** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
 export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {
   const { config, log, pinCounts } = runtime
-  const { database, membership, network } = services
+  const { cell, database, membership, network } = services
   runtime.late.content = await runtime.life.start('content', async () => {
     if (ROLES[membership.self.role].content === 'forward') return NO_CONTENT
     const { createContent } = await import('../../files/content/content.ts')
@@ -34,19 +37,19 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       limits: { quotaBytes: config.content.quota_bytes, maxBlockBytes: config.content.max_block_bytes },
       log,
       now: services.clock.system,
-      provide: (root) => network.provide(root),
+      provide: (root) => cell && isForMesh(cell.state.tree, `${root.toV1()}`) && network.provide(root),
+      search: { circleOf: (peer) => circleOf(membership, `${peer}`), dialHolders: (all) => dialHolders(services, all) },
       describeAbsence: (root) => describeAbsence(services, root),
       resolveName: (path, signal) => runtime.features.use(names).resolvePath(path, signal),
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
-        authorize: (peer, wish) =>
-          requireRight(membership.limitOf(peer), wish === 'fetch' ? ['content.read', 'folder.sync'] : ['content.add']),
+        authorizePush: (peer) => requireRight(membership.limitOf(peer), ['content.add']),
         filterFor: (peer) =>
-          holds(membership.limitOf(peer), ['content.read'])
+          readsAllContent(membership, `${peer}`)
             ? undefined
             : async (cid) =>
-                membership.self.role === 'full' &&
-                (await runtime.features.load(folderHome)).isSharedWith(peer.toString(), cid),
+                membership.self.role !== 'witness' &&
+                (await runtime.features.load(sharedContent)).mayServe(`${peer}`, cid),
         judge: services.judge,
         refused: (_peer, code) => pinCounts.refused('blocks', code),
         transferred: (what, blocks, bytes) => pinCounts.transferred(what, blocks, bytes),
@@ -57,6 +60,17 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
   return runtime.late.content
 }
 
+/** Dials the full nodes of the cell. A thorough search also dials its light nodes, and the full nodes of other cells. */
+function dialHolders({ membership, network: { libp2p } }: Agreeing, isThorough: boolean): void {
+  const absent = membership.members().filter(({ peerId, role, cell }) => {
+    const [isFull, isOwn] = [role === 'full', cell === membership.self.cell]
+    const mayHold = isThorough ? isFull || (isOwn && role === 'light') : isFull && isOwn
+    return mayHold && peerId !== membership.self.peerId && libp2p.getConnections(memberId(peerId)).length === 0
+  })
+  const some = absent.sort(() => Math.random() - 0.5).slice(0, MAX_DIALLED)
+  for (const { peerId } of some) libp2p.dial(memberId(peerId)).catch(() => undefined)
+}
+
 /** Tells content that nobody has from content whose holder is away. */
 function describeAbsence({ cell, membership, network }: Agreeing, root: CID): string {
   const present = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
@@ -64,9 +78,12 @@ function describeAbsence({ cell, membership, network }: Agreeing, root: CID): st
   const holders = (cell && pinOf(cell.state.tree, root.toV1().toString())?.allocations) ?? []
   const absent = holders.filter((one) => !present.has(one))
   if (absent.length > 0) return `it is pinned on ${name(absent)}, which ${absent.length > 1 ? 'are' : 'is'} away`
-  const others = membership.members().filter(({ peerId, role }) => !present.has(peerId) && /full|light/.test(role))
-  if (others.length === 0) return 'no node of the mesh has it'
-  return `no connected node has it, and ${name(others.map(({ peerId }) => peerId))} cannot be asked`
+  const readers = membership.members().filter(({ role }) => /full|light/.test(role))
+  const away = readers.map(({ peerId }) => peerId).filter((peerId) => !present.has(peerId))
+  const unasked = away.length === 0 ? '' : `, and ${name(away)} cannot be asked`
+  if (readers.every((one) => one.cell === membership.self.cell))
+    return away.length === 0 ? 'no node of the mesh has it' : `no connected node has it${unasked}`
+  return `no node offers it to this cell${unasked}; the content of another operator must be shared with --share`
 }
 
 /** Starts keeping pinned content. A member of a cell also keeps the content of the chain's epochs. */
@@ -83,6 +100,14 @@ export async function startPins(
     return openPins(node, { content, database, pinsetIndex, counts: pinCounts })
   })
   if (cell === undefined) return pins
+  const announce = (keys: readonly string[]): void => {
+    const { tree } = cell.state
+    const ofSharing = keys.filter((key) => /^feature\/(shares|pin-public)\//.test(key))
+    for (const cid of rootsChangedBy(tree, ofSharing) ?? listPins(tree).map((pin) => pin.cid))
+      if (pinOf(tree, cid)?.allocations.includes(node.membership.self.peerId) && isForMesh(tree, cid))
+        node.network.provide(CID.parse(cid))
+  }
+  cell.state.subscribe(announce, () => undefined)
   chain.useArchive(async function* (height) {
     const { pinnedEpochs } = await import('../../files/pins/epochs/pinned-epochs.ts')
     yield* pinnedEpochs({ index: pinsetIndex!, cell: cell.state, content }, height)

@@ -14,6 +14,7 @@ import type { Network } from '../../mesh/network/types.ts'
 import { gossipCounter } from '../../ops/status/metrics.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
 import { sequenceOf } from '../../mesh/clock/sequence.ts'
+import { isPrivateRoot } from '../../files/pins/marks/grants.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stored } from './storage.ts'
 
@@ -51,7 +52,9 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
         ...(stored.clock.isUnconfirmed && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
       }),
       // Until the block store is open, no provider record is dropped.
-      holds: async (root) => (await late.content?.has(root).catch(() => true)) ?? true,
+      holds: async (root) =>
+        !(late.cell && isPrivateRoot(late.cell.state.tree, root)) &&
+        ((await late.content?.has(root).catch(() => true)) ?? true),
       started: runtime.started.promise,
       onVerdict: gossipCounter(metrics),
       logger: log,

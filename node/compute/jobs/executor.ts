@@ -189,7 +189,12 @@ export class Executor {
       onStart: () => (run.phase = 'running'),
       onLog: (bytes) => run.log.push(bytes),
     }
-    const outcome = await runSpec({ content, sandbox }, spec, options, hadZeros ? new Uint8Array(16) : undefined)
+    const outcome = await runSpec(
+      { get: content.fetching(), sandbox },
+      spec,
+      options,
+      hadZeros ? new Uint8Array(16) : undefined,
+    )
     if ('cause' in outcome) return { state: 'failed', ...outcome }
     const { exitCode } = outcome
     if (exitCode === 0 && terms.operators > 1) {

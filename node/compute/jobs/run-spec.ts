@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { CID } from 'multiformats/cid'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { decodeNode, readFile, type Content } from '../../files/content/index.ts'
+import { decodeNode, listEntries, readFile, type GetBlock } from '../../files/content/index.ts'
 import type { InputEntry, Outcome, RunOptions, Sandbox, Source } from '../sandbox/index.ts'
 import { MAX_PROGRAM_BYTES, seedOf, type Spec } from './spec.ts'
 
@@ -14,8 +14,7 @@ interface ContentSource extends Source {
   entry(name: string, cid: string): Promise<InputEntry>
 }
 
-function sourceOf(content: Content, program: string, signal: AbortSignal): ContentSource {
-  const get = content.fetching()
+function sourceOf(get: GetBlock, program: string, signal: AbortSignal): ContentSource {
   async function entry(name: string, ref: string): Promise<InputEntry> {
     const cid = CID.parse(ref)
     const node = decodeNode(cid, await get(cid, signal))
@@ -31,7 +30,7 @@ function sourceOf(content: Content, program: string, signal: AbortSignal): Conte
     async list(ref) {
       const entries: InputEntry[] = []
       let characters = 0
-      for await (const { name, cid, type, size } of content.ls(ref, signal)) {
+      for await (const { name, cid, type, size } of listEntries(CID.parse(ref), { get, signal })) {
         if (entries.length === MAX_DIRECTORY_ENTRIES)
           throw new RangeError(`an input directory has more than ${MAX_DIRECTORY_ENTRIES} entries`)
         const found: InputEntry = type === 'symlink' ? await entry(name, cid) : { name, type, size, ref: cid }
@@ -45,15 +44,15 @@ function sourceOf(content: Content, program: string, signal: AbortSignal): Conte
   }
 }
 
-/** Runs a job on the node's content. Only the blocks that the program reads are fetched. */
+/** Runs a job. Only the blocks that the program reads are fetched. */
 export async function runSpec(
-  { content, sandbox }: { content: Content; sandbox: Sandbox },
+  { get, sandbox }: { get: GetBlock; sandbox: Sandbox },
   spec: Spec,
   options: Omit<RunOptions, 'source'>,
   seed = seedOf(spec),
 ): Promise<Outcome> {
   const over = new AbortController()
-  const source = sourceOf(content, spec.program, anySignal([options.signal, over.signal]))
+  const source = sourceOf(get, spec.program, anySignal([options.signal, over.signal]))
   try {
     const [program, stdin, ...inputs] = await Promise.all([
       source.entry('', spec.program),

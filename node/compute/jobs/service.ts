@@ -24,10 +24,10 @@ const LONG_WAIT_MS = 600_000
 function peerHandlers({ executor }: Parts, tenantJobs: TenantJobs): Handler[] {
   return [
     servePeer(jobProgress, ({ params }) => executor.progress(params.job)),
-    servePeer(commitToResult, async ({ params }, { peerId }) => ({
-      hash: await tenantJobs.commit(peerId, params.spec, params.timeLimitSeconds),
+    servePeer(commitToResult, async ({ params }, peer) => ({
+      hash: await tenantJobs.commit(peer, params.spec, params.timeLimitSeconds),
     })),
-    servePeer(revealResult, ({ params }, { peerId }) => tenantJobs.reveal(peerId, params.job)),
+    servePeer(revealResult, ({ params }, peer) => tenantJobs.reveal(peer, params.job)),
   ]
 }
 

@@ -20,8 +20,8 @@ import { hasOwnBuffer } from './fetch/fetcher.ts'
 export interface MemberPorts {
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
   mayPush(peer: PeerId): boolean
-  /** Throws if the peer's own limits forbid it to fetch or to store blocks. */
-  authorize?(peer: PeerId, wish: 'fetch' | 'store'): void
+  /** Throws if the peer's own limits forbid it to store blocks. */
+  authorizePush?(peer: PeerId): void
   /** Returns a check of each block for a peer that may fetch only some. */
   filterFor?(peer: PeerId): ((cid: CID) => Promise<boolean>) | undefined
   /** Keeps pushed blocks from gc. */
@@ -109,7 +109,7 @@ export function createBlockService(init: {
       },
     },
     mayPush: (peer) => members.mayPush(peer),
-    authorize: (peer, wish) => members.authorize?.(peer, wish),
+    authorizePush: (peer) => members.authorizePush?.(peer),
     filterFor: (peer) => members.filterFor?.(peer),
     lease: () => members.lease(),
     isPinned: init.isPinned,

@@ -28,16 +28,16 @@ import { isRecorded, markAsRecorded } from './blocks/records-mark.ts'
 import { BUILT_BATCH, BuiltRoots } from './built.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 import type { GetBlock } from './dag.ts'
+import type { SearchPorts } from './fetch/cell-first.ts'
 import { Fetcher, type FetchOptions } from './fetch/fetcher.ts'
 import { StoreHealth } from './health/store-health.ts'
-import { createBlockExchange, type BlockExchange } from './helia.ts'
+import { startBlockExchange, type BlockExchange } from './helia.ts'
 import { coded, inOurCodes } from './error-mapping.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { createLocalPins, type Lease, type LocalPins } from './pins/index.ts'
 import { limitDamageReports } from './limit-reports.ts'
 import { readFile } from './read.ts'
 import { createRepo } from './repo.ts'
-import { createRouter, routedProviders } from './fetch/routing.ts'
 import { originPeers } from './fetch/origins.ts'
 import { list, resolvePath, walkTree, type TreeOptions } from './tree.ts'
 import { exportCar, statDag } from './whole-dag.ts'
@@ -45,6 +45,9 @@ import { exportCar, statDag } from './whole-dag.ts'
 export function createContent(init: ContentInit): Content {
   return new ContentService(init)
 }
+
+/** The default for a node without a mesh. */
+const ONE_CELL: SearchPorts = { circleOf: () => 'cell', dialHolders: () => undefined }
 
 type ByteRange = Parameters<ContentOperations['cat']>[1]
 type Read<T> = (cid: CID, tree: TreeOptions) => AsyncIterable<T>
@@ -58,6 +61,8 @@ class ContentService implements Content {
   readonly health: StoreHealth
   servedBytes = 0
   readonly #store: BlockStore
+  readonly #storeListeners = new Set<(cid: CID) => void>()
+  readonly #openToMesh = new Set<(cid: CID) => boolean>()
   #blocks: BlockService | undefined
   #exchange: BlockExchange | undefined
   #fetcher: Fetcher | undefined
@@ -83,6 +88,7 @@ class ContentService implements Content {
       onStored: (cid) => {
         this.local.stored(cid)
         this.health.damage.noteStored(cid, (one) => this.local.isPinned(one))
+        for (const listener of this.#storeListeners) listener(cid)
         this.#exchange?.announce(cid)
       },
       onDamaged: (cid, { message }) => {
@@ -139,30 +145,32 @@ class ContentService implements Content {
       this.health.damage.noteIndexLost(`the start missed pinned blocks, because ${cause}`)
       log.forComponent('kairos:content').error('%d pins have lost blocks, which are fetched again', broken)
     }
-    const findProviders = this.#init.findProviders ?? routedProviders.bind(undefined, libp2p.contentRouting)
-    const exchange = await createBlockExchange({
+    const { members, findProviders, search = ONE_CELL } = this.#init
+    const filterFor = (peer: PeerId) => this.#filterFor(peer)
+    const exchange = await startBlockExchange({
       libp2p,
       // Helia would start and stop a datastore that has such methods; this one is shared.
       datastore: new NamespaceDatastore(datastore, new Key('/helia')),
       blockstore: this.#store,
-      router: createRouter(findProviders, libp2p.peerStore),
+      findProviders,
+      search,
+      filterFor,
       log,
     })
-    await exchange.helia.start()
     const { blockTimeoutMs } = this.#init.limits
-    const { members } = this.#init
     const blocks = createBlockService({
       libp2p,
       store: this.#store,
       isPinned: (cid) => this.local.isPinned(cid),
       onServed: (bytes) => (this.servedBytes += bytes),
-      members: members && { ...members, lease: () => this.local.hold() },
+      members: members && { ...members, filterFor, lease: () => this.local.hold() },
       log,
     })
     await blocks.start()
     this.#blocks = blocks
     this.#fetcher = new Fetcher({
       helia: exchange.helia,
+      cellFirst: exchange.cellFirst,
       store: this.#store,
       libp2p,
       client: blocks.client,
@@ -228,12 +236,10 @@ class ContentService implements Content {
     }
     const held = { has: (cid: CID) => lease.add(cid).then(() => this.has(cid)), get: (cid: CID) => this.stored(cid) }
     const target = { store, held, signal, isCopying: hooks.onBlock === undefined }
-    let last: CID | undefined
     const built: CID[] = []
     const made = options.car === true ? importCar : addEntries
     try {
       for await (const { root, ...row } of coded(signal, made(entries, options, target))) {
-        last = root
         // An archive brings its own links, so its watch decides whether it is complete.
         if (options.car !== true && built.push(root) === BUILT_BATCH) await this.built.add(built.splice(0))
         yield row
@@ -242,7 +248,6 @@ class ContentService implements Content {
     } finally {
       if (hooks.lease === undefined) lease.release()
     }
-    if (last !== undefined) this.#init.provide?.(last)
   }
 
   async put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void> {
@@ -250,6 +255,24 @@ class ContentService implements Content {
     await lease.add(cid)
     await this.#store.put(cid, bytes, options)
     this.#fetcher?.stored(cid)
+  }
+
+  onStored(listener: (cid: CID) => void): () => void {
+    this.#storeListeners.add(listener)
+    return () => void this.#storeListeners.delete(listener)
+  }
+
+  openToMesh(isOpen: (cid: CID) => boolean): void {
+    this.#openToMesh.add(isOpen)
+  }
+
+  async mayServe(peerId: string, cid: CID): Promise<boolean> {
+    return (await this.#filterFor(memberId(peerId))?.(cid)) !== false
+  }
+
+  #filterFor(peer: PeerId): ((cid: CID) => Promise<boolean>) | undefined {
+    const mayFetch = this.#init.members?.filterFor?.(peer)
+    return mayFetch && (async (cid) => this.#openToMesh.values().some((isOpen) => isOpen(cid)) || mayFetch(cid))
   }
 
   yieldRoom(content: YieldingContent): void {

@@ -1,6 +1,9 @@
 import { defineFeature } from '../../base/host/feature.ts'
-import { both } from '../../base/host/member-limit.ts'
+import { both, EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
+
+/** Every member may fetch a release, and the server decides for each block. */
+const BLOCKS = { ...both(['content.read', 'content.add', 'folder.sync']), from: EVERYBODY } as const
 
 /** Content-addressed files, and the store of their blocks. */
 export const content = defineFeature({
@@ -43,8 +46,8 @@ export const content = defineFeature({
   limits: {
     actions: { 'content.add': {}, 'content.read': {} },
     streams: {
-      '/kairos/blocks/1.0.0': both(['content.read', 'content.add', 'folder.sync']),
-      '/kairos/lane/1.0.0': both(['content.read', 'content.add', 'folder.sync']),
+      '/kairos/blocks/1.0.0': BLOCKS,
+      '/kairos/lane/1.0.0': BLOCKS,
       '/ipfs/bitswap/1.2.0': both(['content.read']),
     },
   },

@@ -3,7 +3,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { mediaTypeOf } from '../../base/http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
-import { addPublic, type addContent, outsideIpfs, type PinningAddOptions, type PinOptions } from '../pins/index.ts'
+import { addOpenly, type addContent, outsideIpfs, type PinningAddOptions, type PinOptions } from '../pins/index.ts'
 import { readHandedFile } from './by-path.ts'
 import { HealthService } from './health/service.ts'
 import { kuboLayout } from './layout.ts'
@@ -60,7 +60,7 @@ async function serveAdding(node: NodeContext): Promise<Handler> {
   const { addContent: route } = await import('../pins/index.ts')
   return serve(route, (call) => {
     const add = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
-    const rows = call.params.public ? addPublic(node, call.params.pin !== false, add) : add()
+    const rows = call.params.public || call.params.share ? addOpenly(node, call, add) : add()
     return call.params.pin === undefined ? withoutPins(rows) : rows
   })
 }
@@ -89,10 +89,10 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 
 function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
   const { name, wrap, pin = true, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
-  const { cidVersion, rawLeaves, chunker, preserveMode, preserveMtime, ...given } = rest
+  const { cidVersion, rawLeaves, chunker, preserveMode, preserveMtime, share, ...given } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime })
   const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()
-  const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
+  const archive = { car: true as const, watchArchive, ...((isPublic || share) && { isSelfContained: true as const }) }
   // The one file of a request has one of these names if it has none.
   const notesNames = pin && (isOf(call, TAR_TYPE) || isOf(call, MULTIPART_TYPE) || !['file', 'stdin'].includes(name))
   const added = {

@@ -10,6 +10,7 @@ import type { MemberPorts } from './block-service.ts'
 import type { PutOptions } from './blocks/index.ts'
 import type { BuiltRoots } from './built.ts'
 import type { GetBlock } from './dag.ts'
+import type { SearchPorts } from './fetch/cell-first.ts'
 import type { FetchOptions } from './fetch/fetcher.ts'
 import type { StoreHealth } from './health/store-health.ts'
 import type { Layout } from './layout.ts'
@@ -33,9 +34,10 @@ export interface ContentInit {
   onFatal?: (error: CodedError) => void
   /** What other members may do with the blocks here; nobody pushes when absent. */
   members?: Omit<MemberPorts, 'lease'>
+  search?: SearchPorts
   /** Completes the error for content that nobody has sent. */
   describeAbsence?: (root: CID) => string
-  /** Tells the DHT that this node holds a root. */
+  /** Called for each root that this node has come to hold, so that the DHT can be told. */
   provide?: (root: CID) => void
   /** Turns `@NAME[/path]` into `CID[/path]`. */
   resolveName?: NameResolver
@@ -98,6 +100,12 @@ export interface Content extends Service, ContentOperations {
   ): AsyncGenerator<AddRow>
   /** A block that was made here; durable, and held by the lease, when it resolves. @throws {CodedError} E_QUOTA */
   put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void>
+  /** Calls the listener for each new block. @returns a function that ends this */
+  onStored(listener: (cid: CID) => void): () => void
+  /** Registers blocks that every member may fetch, although no claim covers them yet. */
+  openToMesh(isOpen: (cid: CID) => boolean): void
+  /** Whether a peer may fetch a block, or learn anything about it. */
+  mayServe(peerId: string, cid: CID): Promise<boolean>
   /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
   yieldRoom(content: YieldingContent): void
   /** CID of `CID[/path]`; what is on the way is fetched. */

@@ -34,7 +34,7 @@ export function peerHandlers({ state, tenants, host, pinCopies }: Parts): Handle
     servePeer(routes.holdRoots, ({ params, signal }, peer) =>
       requireTenant(peer.cell).then(() => host.hold(peer, params, signal)),
     ),
-    servePeer(routes.proveBlocks, ({ params }, { cell }) => requireTenant(cell).then(() => host.prove(cell, params))),
+    servePeer(routes.proveBlocks, ({ params }, peer) => requireTenant(peer.cell).then(() => host.prove(peer, params))),
     servePeer(routes.releaseRoots, async ({ params }, { cell }) => {
       await state.read()
       await host.release(cell, params.subject)

@@ -1,6 +1,6 @@
 import { createClient } from '../../base/cli/client.ts'
 import { advise } from '../../base/cli/io.ts'
-import { durationArgument, examples, sizeArgument, type Register } from '../../base/cli/program.ts'
+import { durationArgument, examples, listArgument, sizeArgument, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
@@ -14,8 +14,13 @@ export const register: Register = (program, io) => {
     .description('let another cell keep pins and folders here, or change its allowance')
     .requiredOption('--space <size>', 'how much it may keep', sizeArgument)
     .option('--retain <time>', 'how long content stays after the tenant releases it; 30d by default', durationArgument)
-    .action(async (cell: string, { space, retain }: { space: number; retain?: number }) => {
-      const tenant = await createClient(io).ask(allowTenant, { cell, spaceBytes: space, retainSeconds: retain })
+    .option(
+      '--share <cells>',
+      'let its successor read its pins, after it has lost all machines; `none` ends that',
+      listArgument,
+    )
+    .action(async (cell: string, { space, retain, share }: { space: number; retain?: number; share?: string[] }) => {
+      const tenant = await createClient(io).ask(allowTenant, { cell, spaceBytes: space, retainSeconds: retain, share })
       await io.document(tenant, () => allowedText(tenant))
       if (io.flags.json !== undefined) return
       for (const line of tenant.warnings ?? []) io.note(line)

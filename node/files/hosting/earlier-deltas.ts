@@ -2,6 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { staysPut } from '../pins/index.ts'
+import { sharedContent } from '../shared-content/index.ts'
 import { isHeld } from './tenant-edit.ts'
 import type { Tenants } from './tenants.ts'
 
@@ -15,12 +16,12 @@ const MAX_READ_BYTES = 67_108_864
  * @throws {CodedError} E_HOST_FULL at the first version that does not fit
  */
 export async function admitEarlierDeltas(
-  { content, cellState }: NodeContext,
+  node: NodeContext,
   tenants: Tenants,
   { cell, subject, root, from }: { cell: string; subject: string; root: string; from: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const get = content.fetch([], { members: [from] })
+  const [{ cellState }, get] = [node, (await node.load(sharedContent)).suppliedBy(from, cell)]
   const earlier: string[] = []
   let next: CID | null = CID.parse(root)
   for (let read = 0, readBytes = 0; next !== null && !isHeld(cellState!.tree, cell, subject, String(next)); read++) {

@@ -1,11 +1,13 @@
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { PRIVATE } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, copiesOf, copyDocument, wantedCopies } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
+import { parseAudience, requireSharing, setShare } from '../../mesh/shares/index.ts'
 import { peerHandlers, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
 import { checkCopies, checkTenants, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
@@ -96,9 +98,16 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
       const rows = tenantMap.entries(state.tree).map(([cell, tenant]) => tenantDocumentOf(cell, tenant))
       return { guests: rows.toArray(), hosts: await hostsOf(node, state, signal) }
     }),
-    serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds } }) => {
-      if (tenantMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
+    serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds, share } }) => {
+      const audience = share && parseAudience(node.membership, share)
+      await requireSharing(state, audience ?? PRIVATE)
+      if (tenantMap.get(state.tree, cell) === undefined) {
+        requireOtherCell(node, cell)
+        // An earlier tenant of this name may have had a successor.
+        await setShare(state, { kind: 'tenant', name: cell, audience: PRIVATE })
+      }
       const tenant = await tenants.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
+      if (audience !== undefined) await setShare(state, { kind: 'tenant', name: cell, audience })
       const shortage = shortageOf(state.tree, (await node.content.space()).freeBytes)
       return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM.text}`] }
     }),

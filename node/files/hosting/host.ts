@@ -123,7 +123,7 @@ export class Host {
   }
 
   async prove(
-    cell: string,
+    { cell, peerId }: TenantNode,
     { subject, root, salt, blocks }: ParamsOf<typeof proveBlocks>,
   ): Promise<DocumentOf<typeof proveBlocks>> {
     const { content, membership } = this.#node
@@ -133,11 +133,13 @@ export class Host {
     for (const block of blocks) {
       if (this.#proofs.left(cell, PROOF_BYTES, performance.now()) <= 0)
         throw new CodedError('E_HOST_BUSY', 'the read limit for audits has been reached for this minute')
+      const cid = CID.createV1(raw.code, Digest.decode(block))
+      if (!(await content.mayServe(peerId, cid))) return { digest: null }
       const bytes = await read(block)
       this.#proofs.charge(cell, PROOF_BYTES, performance.now(), Math.max(bytes?.length ?? 0, MIN_PROOF_COST_BYTES))
       if (bytes === undefined) {
         // The pins that need the block now fetch it again.
-        content.local.damaged(CID.createV1(raw.code, Digest.decode(block)))
+        content.local.damaged(cid)
         return { digest: null }
       }
       hash.add(bytes)

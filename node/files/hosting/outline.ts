@@ -10,6 +10,7 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { z } from 'zod'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { sharedContent } from '../shared-content/index.ts'
 import { searchRoots } from './lost-roots.ts'
 import type { HostedHead } from './peer-routes.ts'
 import { holdsOf, isHeld, newMark } from './tenant-edit.ts'
@@ -97,11 +98,13 @@ export class Outlines {
     const [cell, subject] = [this.#cell, this.#subject]
     const earlier = await this.among(others, signal)
     if ([...earlier.values()].includes(head.version) || holdsOf(cellState!.tree, cell, subject).next().done) return
-    const [lease, fetch] = [content.local.hold(), content.fetch([], { members: [from] })]
+    const shared = await this.#node.load(sharedContent)
+    const [lease, fetch] = [content.local.hold(), shared.suppliedBy(from, cell)]
     const put = async (blocks: CID[]): Promise<string> => {
       const bytes = dagCbor.encode({ lacks: head.version, sequence: head.sequence, blocks })
       const cid = CID.createV1(dagCbor.code, await sha256.digest(bytes))
       await content.put(cid, bytes, lease)
+      await shared.give(cell, cid)
       return String(cid)
     }
     const admit = async (withTree: boolean): Promise<void> => {

@@ -1,6 +1,8 @@
 import { z } from 'zod'
+import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
+import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 import { cellName } from '../pins/index.ts'
 import { tenantDocument, hostingDocument } from './schemas.ts'
 
@@ -20,6 +22,8 @@ export const allowTenant = defineRoute({
   path: '/api/v1/hosting/allow',
   policy: 'admin',
   action: 'host.write',
+  resources: (params) => [ALL_RESOURCES, ...shareRights(params)],
+  takesNoPrefix: true,
   summary: 'Lets another cell keep content here, or changes its allowance.',
   params: z.strictObject({
     cell: cellName,
@@ -30,6 +34,7 @@ export const allowTenant = defineRoute({
       .max(315_576_000, 'is over 10 years')
       .exactOptional()
       .describe('How long released content is kept; 30 days for a new tenant'),
+    share: shareParam.describe('The cells that may read its pins besides itself, such as its successor; or `none`'),
   }),
   answers: { document: tenantDocument.extend({ warnings: z.array(z.string()).optional() }) },
 })

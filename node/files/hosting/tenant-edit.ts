@@ -16,7 +16,7 @@ const EARLIER_HEADS = 30
 export const newMark = (): string => randomBytes(9).toString('base64url')
 
 /** A pin and a folder of one tenant may share a root, so each has a claim of its own. */
-function claimantOf(cell: string, subject: string): string {
+export function claimantOf(cell: string, subject: string): string {
   return isFolder(subject) ? `host:${cell}/${subject.slice('folder:'.length).slice(-64)}` : `host:${cell}`
 }
 
@@ -38,6 +38,14 @@ export function hostedFolders(tree: Tree): { cell: string; subject: string; root
         .filter(([subject]) => isFolder(subject))
         .map(([subject, roots]) => ({ cell, subject, roots: roots.map(({ cid }) => cid) })),
     )
+}
+
+/** Lists the folders that have a head under one of these public recovery keys. */
+export function foldersWithKey(tree: Tree, keys: readonly string[]): { cell: string; subject: string }[] {
+  return Array.from(
+    heads.entries(tree).filter(([, { key }]) => keys.includes(key)),
+    keptHeadOf,
+  )
 }
 
 /** Whether a root is accepted, not released, and still claimed. The operator can end a claim with `pin rm --all-claims`. */

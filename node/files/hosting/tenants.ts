@@ -7,6 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { GetBlock } from '../content/index.ts'
 import { isoOf } from '../pins/index.ts'
+import { sharedContent } from '../shared-content/index.ts'
 import { tenants, holds, type Tenant } from './commands.ts'
 import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
@@ -98,8 +99,8 @@ export class Tenants {
   async admit(cell: string, subject: string, cid: string, from: string, signal: AbortSignal): Promise<void> {
     const { content } = this.#node
     const ledger = this.#ledgerOf(cell)
+    const fetch = (await this.#node.load(sharedContent)).suppliedBy(from, cell)
     const lease = content.local.hold()
-    const fetch = content.fetch([], { members: [from] })
     const get: GetBlock = (block, ended) => lease.add(block).then(() => fetch(block, ended))
     try {
       await this.#locks.run(cell, signal, () => this.#catchUp(cell, signal))

@@ -13,6 +13,7 @@ import {
   pinCidOf,
   publishesAll,
   requirePublishable,
+  sharingRisk,
   timeOf,
 } from '../pins/index.ts'
 import type { Version } from './commands.ts'
@@ -96,6 +97,8 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       await requireSharing(cellState!, wanted ?? [])
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
+      if ((wanted ?? ownAudience(name)).length > 0)
+        await requireShareable(node, isNamed(path) ? await resolver.path(path, signal) : path, signal)
       let heldBack: string | undefined
       if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
         // The follower sees only the CID, and not the directory of a stranger that may have led to it.
@@ -139,6 +142,15 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       return document
     }),
   ]
+}
+
+/** @throws {CodedError} E_INVALID_INPUT */
+async function requireShareable(node: NodeContext, path: string, signal: AbortSignal): Promise<void> {
+  const risk = await sharingRisk(node, path, signal)
+  if (risk === undefined) return
+  throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${risk}`, {
+    hint: `check the content, and as the owner first run \`kairos pin add ${path} --share CELLS --confirm-share\``,
+  })
 }
 
 /** A pin that follows a name gives up the old value, and publishes the new one if it is public. @throws {CodedError} E_FORBIDDEN */

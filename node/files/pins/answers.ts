@@ -4,7 +4,8 @@ import { mayRead } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { READERS, type QueryAnswer } from '../../base/host/query-topic.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
-import { audienceOf } from '../../mesh/shares/index.ts'
+import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { grantsOn } from './marks/grants.ts'
 import { localStatuses } from './holders.ts'
 import { pinsOf } from './unavailable.ts'
 
@@ -15,7 +16,8 @@ export function answerPins(node: Pick<NodeContext, 'pins' | 'membership' | 'cell
     if (peer === undefined || isOfCell(membership, peer, READERS))
       return yield* localStatuses(pinsOf(node), params, signal)
     const cid = params['cid'] === undefined ? undefined : `${parseCid(String(params['cid'])).toV1()}`
-    const audience = cid !== undefined && cellState !== undefined ? audienceOf(cellState.tree, 'pin', cid) : []
+    const grants = cid && cellState ? grantsOn(cellState.tree, pinOf(cellState.tree, cid)) : []
+    const audience = grants.flatMap((grant) => grant.audience)
     if (!mayRead(membership.self, membership.member(peer), audience))
       throw new CodedError('E_PINS_STRANGER', 'the node tells another cell only about a pin that is shared with it', {
         hint: 'give the CID, and ask the operator of that cell to share it',

@@ -7,7 +7,7 @@ import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { claimedPinOf, pinCidOfText } from './documents.ts'
-import { marksAskedBy } from './marks/mark-rights.ts'
+import { marksAskedBy, requireMayShare } from './marks/mark-rights.ts'
 import { markedPin, markedStatus } from './marks/marked-documents.ts'
 import { observePins } from './metrics.ts'
 import { requirePinnableHere } from './pinnable.ts'
@@ -19,7 +19,7 @@ import { pinsOf } from './unavailable.ts'
 import { copiesOf } from './copies/hosted.ts'
 import { movePin } from './copies/until-held.ts'
 import { isCellAway } from './errands.ts'
-import { pinHosting } from './optional.ts'
+import { pinHosting, pinSharing } from './optional.ts'
 
 /** Serves the routes of the pins, which `start.ts` has opened. */
 export function create(node: NodeContext): RunningFeature {
@@ -88,18 +88,23 @@ async function remove(
 type AddCall = Call<ParamsOf<typeof routes.addPin>>
 
 async function add(node: NodeContext, call: AddCall) {
-  const { with: hosts = [], without = [], ...params } = call.params
+  const { with: hosts = [], without = [], share, confirmShare: confirm = false, ...params } = call.params
   const { caller, signal } = call
-  if (hosts.length + without.length === 0) return addHere(node, { caller, signal, params })
+  if (confirm && share === undefined) throw new CodedError('E_PARAMETER', '--confirm-share goes with --share')
+  if (hosts.length + without.length === 0 && share === undefined) return addHere(node, { caller, signal, params })
   if (params.local === true)
-    throw new CodedError('E_PARAMETER', 'only the pins of a cell can have hosts: leave out --local')
+    throw new CodedError('E_PARAMETER', 'only the pins of a cell can be shared or have hosts: leave out --local')
+  if (share !== undefined) await requireMayShare(node, caller, { share, confirmShare: confirm })
   if (hosts.some((host) => without.includes(host)))
     throw new CodedError('E_PARAMETER', 'a cell is named in both --with and --without')
   if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
   const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
-  await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, signal)
-  if (wait === undefined) return pin
+  const audience = share && (await (await node.load(pinSharing)).share({ cid: pin.cid, share, confirm }, signal))
+  if (hosts.length + without.length > 0)
+    await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, signal)
+  if (audience?.length === 0) delete pin.share
+  if (wait === undefined) return audience?.length ? { ...pin, share: [...audience] } : pin
   const [{ waitForMarked }, { untilHosted }] = [
     await import('./add/add-marked.ts'),
     await import('./add/add-hosted.ts'),

@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { addPublic } from './add/add-public.ts'
+export { addOpenly } from './add/add-openly.ts'
 export { addContent } from './add/add-route.ts'
 export { expectationOf, randomBlocks, readerOf } from './audit/sample.ts'
 export { ClaimEdit, claimsOn } from './claims/claim-edit.ts'
@@ -28,6 +28,7 @@ export {
   type OutsideMark,
   type OutsideReport,
 } from './marks/mark-commands.ts'
+export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, KEPT_FOR, withoutKey } from './marks/marks.ts'
@@ -78,7 +79,7 @@ export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'
-export { publishingRisk, requirePublishable } from './marks/publishable.ts'
+export { publishingRisk, requirePublishable, sharingRisk } from './marks/publishable.ts'
 export {
   type CopyRow,
   isFolder,
@@ -90,5 +91,5 @@ export {
   reportSchema,
   type Report,
 } from './copies/hosted.ts'
-export { outsideIpfs, type Outside, type PinHosting, type SourceRecord } from './optional.ts'
+export { outsideIpfs, type Outside, type PinHosting, type PinSharing, type SourceRecord } from './optional.ts'
 export { countCopies, holdsAll } from './copies/count.ts'

@@ -24,5 +24,11 @@ export interface PinHosting {
   place(cid: string, hosts: { add: readonly string[]; end: readonly string[] }, signal: AbortSignal): Promise<void>
 }
 
+export interface PinSharing {
+  /** Sets the audience of the owner's claim on a pin. @param wanted.share - the words of `--share` */
+  share(wanted: { cid: string; share: string[]; confirm: boolean }, signal: AbortSignal): Promise<readonly string[]>
+}
+
+export const pinSharing = optionalService<PinSharing>('shared-content')
 export const outsideIpfs = optionalService<Outside>('ipfs')
 export const pinHosting = optionalService<PinHosting>('hosting')

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
+import { shareParam } from '../../mesh/shares/index.ts'
 import { cellName, hostedCopy } from './hosted-copies.ts'
 import { PIN_STATUSES } from './queries.ts'
 
@@ -75,6 +76,13 @@ export const markOptions = {
     .describe('Fetch it from the configured outside sources; needs the right pin.outside'),
   maxBytes: z.number().int().min(1).exactOptional().describe('The most that is fetched from outside; 1 GiB by default'),
 }
+export const shareOptions = {
+  share: shareParam,
+  confirmShare: z
+    .boolean()
+    .exactOptional()
+    .describe('Share it with all that it links to, although no member has built it; for the owner only'),
+}
 const cells = z.array(cellName).max(16)
 /** The other operators that keep a copy (docs/features/hosting.md). */
 export const hostOptions = {
@@ -90,6 +98,7 @@ export interface MarkOptions {
   maxBytes?: number | undefined
 }
 const publicMark = z.literal(true).exactOptional().describe('Present if anybody may read it from a gateway')
+const shareMark = z.array(z.string()).exactOptional().describe('The other cells that may read it, or `mesh`')
 const fileName = z.string().exactOptional().describe('The name of the file or directory that was added')
 
 const pinOptionsSchema = z.strictObject(ownPinOptions)
@@ -152,6 +161,7 @@ export const addPinParams = {
   pin: z.boolean().exactOptional().describe('False adds without a pin, and true also reports each pin in a row'),
   pinName: pinName.exactOptional(),
   public: z.boolean().exactOptional().describe('Let anybody read it from a gateway; needs the right pin.public'),
+  share: shareParam,
   ...replication,
   allocations: allocations.exactOptional(),
   expiresInSeconds: expiresInSeconds.exactOptional(),
@@ -185,6 +195,7 @@ export const pinDocument = z
     names,
     stale: staleMark,
     public: publicMark,
+    share: shareMark,
     claims: z.array(pinClaim).exactOptional().describe('Absent if only the owner claims it'),
   })
   .meta({ id: 'PinDocument' })
@@ -290,6 +301,7 @@ export const pinStatusDocument = z
     copies: z.array(pinCopy),
     hosts: z.array(hostedCopy).exactOptional().describe('The copies at other operators; absent if there are none'),
     public: publicMark,
+    share: shareMark,
     outside: z
       .object({
         state: z.enum(['fetching', 'retrying', 'done', 'failed']),

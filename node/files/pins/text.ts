@@ -54,6 +54,7 @@ export function pinText(pin: PinDocument, width?: number): string {
       ['name', pin.name === '' ? '-' : pin.name],
       ...(pin.fileName === undefined ? [] : [['file', pin.fileName] satisfies [string, string]]),
       ['mode', pin.mode],
+      ...(pin.share ? [['shared with', pin.share.join(', ')] satisfies [string, string]] : []),
       ...(pin.public ? [['public', 'yes'] satisfies [string, string]] : []),
       ['copies', wantedText(pin)],
       ...pin.allocations.map((peer): [string, string] => ['allocated to', pin.names[peer] ?? peer]),
@@ -123,7 +124,8 @@ const COPY_HEADER = ['NODE', 'STATUS', 'SINCE', 'TRIES', 'PROGRESS', 'PROVEN']
 export function statusText(status: PinStatusDocument, now: number, width?: number): string {
   const name = ` ${shownNameOf(status)}`.trimEnd()
   const where = status.isOwn ? ', on this node only and not in its cell' : ''
-  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}${status.public ? ', public' : ''}${where}`
+  const open = `${status.share ? `, shared with ${status.share.join(', ')}` : ''}${status.public ? ', public' : ''}`
+  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}${open}${where}`
   const isNarrow = width !== undefined && status.cid.length + how.length > width
   const title = printable(`${isNarrow ? status.cid.slice(0, LEAST_OF_ID) : status.cid}${how}`)
   const copies = status.copies.map((copy) => copyColumns(copy, now))

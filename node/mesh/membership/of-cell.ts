@@ -1,5 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Member, Role } from '../../../protocols/admission/index.ts'
+import { mayRead, PRIVATE } from '../../base/host/audience.ts'
+import { holds } from '../../base/host/member-limit.ts'
 import type { Membership } from './membership.ts'
 
 /** Whether a peer is admitted to this node's cell in one of these roles. */
@@ -20,3 +22,16 @@ export function isFellow(self: Pick<Member, 'cell'>, member: Pick<Member, 'cell'
 /** Whether a peer may use what this node's cell offers, such as its keys and models. Witnesses and relays may not. */
 export const usesCell = (node: { membership: Membership }, peer: PeerId): boolean =>
   isOfCell(node.membership, peer, ['full', 'light'])
+
+/** Whether a peer may read every block of this node's cell. All others get only what is shared with them. */
+export function readsAllContent(membership: Pick<Membership, 'self' | 'member' | 'limitOf'>, peerId: string): boolean {
+  return (
+    mayRead(membership.self, membership.member(peerId), PRIVATE) && holds(membership.limitOf(peerId), ['content.read'])
+  )
+}
+
+/** Tells in which round a search for a block asks a peer, if in any. Only full nodes serve what a cell shares. */
+export function circleOf(membership: Membership, peerId: string): 'cell' | 'mesh' | undefined {
+  if (readsAllContent(membership, peerId)) return 'cell'
+  return membership.member(peerId)?.role === 'full' ? 'mesh' : undefined
+}

@@ -11,6 +11,7 @@ import { cellSchema } from '../../../protocols/admission/names.ts'
 import { joinAudiences, PRIVATE, type Audience, type ListOpenings } from '../../base/host/audience.ts'
 
 export const MAX_CELLS = 64
+export const MAX_SHARES = 65_536
 
 /** The share of `kairos share all`, which adds to the audience of everything else. */
 export const ALL = { kind: 'all', name: '*' } as const
@@ -19,12 +20,15 @@ export const ALL = { kind: 'all', name: '*' } as const
 const shareSchema = z.strictObject({
   audience: z.array(cellSchema).max(MAX_CELLS),
   created: z.int().min(0).exactOptional(),
+  /** These are the terms of a pin when it was shared. */
+  isDirect: z.literal(true).exactOptional(),
+  expires: z.int().min(0).exactOptional(),
 })
 export type Share = z.output<typeof shareSchema>
 
 /** The keys are `KIND/NAME`. */
 export const shares = defineFeatureMap('shares', shareSchema, {
-  maxKeys: 65_536,
+  maxKeys: MAX_SHARES,
   maxBytes: 16_777_216,
   restrictsAccess: true,
 })

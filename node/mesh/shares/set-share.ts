@@ -5,7 +5,7 @@ import { someOf } from '../../base/cli/text.ts'
 import { joinAudiences, MESH, PRIVATE, type Audience } from '../../base/host/audience.ts'
 import type { CellState } from '../cell/index.ts'
 import type { Membership } from '../membership/index.ts'
-import { shareOf, shares, shareSet } from './commands.ts'
+import { shareOf, shares, shareSet, type Share } from './commands.ts'
 
 /**
  * Reads the words of `--share`. A misspelled cell is refused, because a later cell of that name would get access.
@@ -33,9 +33,9 @@ export async function requireSharing(cell: Pick<CellState, 'requireKnown'>, audi
 /** Records an audience, or ends the share if it is empty. The caller has read the cell's state. */
 export async function setShare(
   cell: Pick<CellState, 'tree' | 'submit'>,
-  { kind, name, audience, created }: { kind: string; name: string; audience: Audience; created?: number },
+  { kind, name, audience, ...terms }: { kind: string; name: string; audience: Audience } & Omit<Share, 'audience'>,
 ): Promise<void> {
-  const share = { audience: [...audience], ...(created !== undefined && { created }) }
+  const share = { audience: [...audience], ...terms }
   const key = `${kind}/${name}`
   const isDone =
     audience.length === 0

@@ -4,11 +4,9 @@ import os from 'node:os'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
-import { mayRead } from '../../base/host/audience.ts'
 import { good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
-import { audienceOf } from '../../mesh/shares/index.ts'
 
 /** The checks read the disk, so questions that follow each other closely share one run. */
 const CHECKS_SHARED_MS = 1000
@@ -16,7 +14,7 @@ const WITHHELD = 'only the owners of the nodes of its own cell are told the deta
 /** With this parameter, a node asks for no more than another operator is told. */
 export const BRIEF = 'brief'
 
-type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content' | 'cellState'>
+type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content'>
 
 export function createAnswers(node: Node): Record<string, QueryAnswer> {
   const startedMs = performance.now()
@@ -103,9 +101,8 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
 
 /** The block is read, but not fetched. A node that lacks it has no row, and neither has one that does not share it. */
 async function blockRows(node: Node, text: string, isOwn: boolean, { peer }: Asker): Promise<object[]> {
-  const [{ content, membership, cellState }, cid] = [node, parseCid(text)]
-  const audience = cellState === undefined ? [] : audienceOf(cellState.tree, 'pin', `${cid.toV1()}`)
-  if (peer !== undefined && !mayRead(membership.self, membership.member(peer), audience)) return []
+  const [{ content }, cid] = [node, parseCid(text)]
+  if (peer !== undefined && !(await content.mayServe(`${peer}`, cid))) return []
   const sizeBytes = (await content.has(cid)) ? (await content.stored(cid, 'checksum'))?.byteLength : undefined
   if (sizeBytes === undefined) return []
   return [{ cid: cid.toString(), sizeBytes, ...(isOwn && { isPinned: await content.local.isPinned(cid) }) }]

@@ -112,13 +112,19 @@ async function pinDocument(io: Io, given: string, pinName: string): Promise<stri
     const path = await contentMeant(client, given).catch((error: unknown) => {
       throw codeOf(error) === 'E_CID_INVALID' ? noDocument(`${given} is neither a file nor a CID`) : error
     })
-    return (await client.ask(addPin, { path })).cid
+    const { cid } = await client.ask(addPin, { path })
+    await client.ask(addPin, { path: cid, share: ['mesh'] }).catch((error: unknown) => {
+      if (codeOf(error) !== 'E_INVALID_INPUT') throw error
+      io.note(`This cell has not built ${cid}, so the other operators must get it from the cell that has.`)
+    })
+    return cid
   }
   if (given !== '-' && statSync(given).isDirectory())
     throw noDocument(`${given} is a directory`, `run \`kairos add -r ${shellWord(given)}\`, and give the CID`)
   let cid = ''
   const body = { type: BYTES_TYPE, chunks: readSource(io, given) }
-  for await (const row of client.upload(addContent, { pin: true, pinName }, body)) if ('cid' in row) cid = row.cid
+  for await (const row of client.upload(addContent, { pin: true, pinName, share: ['mesh'] }, body))
+    if ('cid' in row) cid = row.cid
   return cid
 }
 

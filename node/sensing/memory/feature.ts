@@ -1,7 +1,5 @@
 import { invalid, refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
-import { READERS } from '../../base/host/query-topic.ts'
-import { NOBODY } from '../../base/host/member-limit.ts'
 
 /** Memory as content: snapshots and stretches of the journals, which the cell pins. */
 export const memory = defineFeature({
@@ -16,9 +14,7 @@ export const memory = defineFeature({
     E_MEMORY_KEY: refused('The recovery key is missing, or opens no memory.'),
     E_MEMORY_OFF: refused('The cell does not seal its journals; `kairos memory keep` turns that on.'),
   },
-  queries: {
-    'hosted-memory': { openTo: READERS, need: NOBODY, columns: [['ROOT', 0, (row) => row.at('root').text()]] },
-  },
+  peerRoutes: () => import('./peer-routes.ts'),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/memory$', '/api/v1/memory/'], maps: ['memory'] },
 })

@@ -69,6 +69,10 @@ const restCodec = defineCodec(
 /** Hosts find roots by this. It hides the recipient, because only the cell must be able to encrypt to that. */
 export const locate = (recipient: Uint8Array): string => hash('sha256', recipient)
 
+/** Shows a host that a node knows a locator, without telling the locator to cells that do not have it. */
+export const proveLocator = (locator: string, peerId: string): Buffer =>
+  hash('sha256', `kairos/memory-locator/1 ${locator} ${peerId}`, 'buffer')
+
 export async function writeStretch(source: Stretch, recipients: Uint8Array[], put: Put): Promise<Listed> {
   const [{ checkpoint, hashes, ...data }, label] = [source.data, summarize(source)]
   const phases: z.output<typeof phase>[] = []

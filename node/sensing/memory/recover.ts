@@ -1,19 +1,22 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import { z } from 'zod'
 import { cidOf } from '../../../consensus/chain/index.ts'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
-import { query } from '../../../protocols/query/index.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
+import type { Handler } from '../../base/http/serve.ts'
 import { parseIdentities } from '../../files/folders/index.ts'
 import { holds } from '../../files/hosting/index.ts'
 import { claimsOn } from '../../files/pins/index.ts'
+import { sharedContent } from '../../files/shared-content/index.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
 import { findWriter, journal } from '../journal/index.ts'
-import { blockCodec, locate, openRoot, type Get, type Listed, type SnapshotBlock } from './format.ts'
+import { blockCodec, locate, openRoot, proveLocator, type Get, type Listed, type SnapshotBlock } from './format.ts'
+import { findMemory, MAX_KEYS, MAX_OFFERS } from './peer-routes.ts'
 import { findFloor, listDistinct } from './plan.ts'
 import { isSigned } from './read.ts'
 import {
@@ -32,7 +35,6 @@ import type { recoverMemory } from './routes.ts'
 
 /** Any full node can offer roots that nobody has, and each costs a search. */
 const MAX_MISSES = 4
-const hostedRow = z.object({ root: z.string().regex(/^bafyrei[a-z2-7]{52}$/) })
 
 /** What a hosted block is to the search. Other content has neither field. */
 interface Hosted {
@@ -45,7 +47,10 @@ interface Hosted {
  * locator, and their other roots, which show a recovery what it lacks.
  * It reads each block once, and needs no quorum.
  */
-export function createHostedSearch({ cellState, content }: NodeContext): (locator: unknown) => Promise<string[]> {
+function createHostedSearch({
+  cellState,
+  content,
+}: NodeContext): (isSought: (locator: string) => boolean) => Promise<string[]> {
   let known = new Map<string, Hosted>()
   const inspect = async (cid: CID): Promise<Hosted | undefined> => {
     const bytes = cid.code === dagCbor.code ? await content.stored(cid).catch(() => undefined) : undefined
@@ -54,7 +59,7 @@ export function createHostedSearch({ cellState, content }: NodeContext): (locato
     if (block?.kind === 'snapshot') return { isSnapshot: true }
     return block?.kind === 'root' ? { locators: [block.locator, ...(block.further ?? [])] } : {}
   }
-  return async (locator) => {
+  return async (isSought) => {
     const found: { tenant: string; root: string; hosted: Hosted }[] = []
     for (const key of cellState ? holds.keys(cellState.tree).toArray() : []) {
       const [tenant, subject, root] = key.split('/') as [string, string, string]
@@ -62,11 +67,21 @@ export function createHostedSearch({ cellState, content }: NodeContext): (locato
       if (hosted) found.push({ tenant, root, hosted })
     }
     known = new Map(found.map(({ root, hosted }) => [root, hosted]))
-    const roots = found.filter(({ hosted }) => hosted.locators?.some((one) => one !== '' && one === locator))
+    const roots = found.filter(({ hosted }) => hosted.locators?.some((one) => one !== '' && isSought(one)))
     const tenants = new Set(roots.map(({ tenant }) => tenant))
     const others = found.filter(({ tenant, hosted }) => (hosted.isSnapshot || hosted.locators) && tenants.has(tenant))
     return [...new Set([...roots, ...others].map(({ root }) => root))]
   }
+}
+
+export function serveRecovery(node: NodeContext): Handler {
+  const search = createHostedSearch(node)
+  return servePeer(findMemory, async ({ params: { proofs } }, { peerId }) => {
+    const isProven = (locator: string): boolean => proofs.some((proof) => proveLocator(locator, peerId).equals(proof))
+    const roots = (await search(isProven)).slice(0, MAX_OFFERS)
+    if (roots.length > 0) await (await node.load(sharedContent)).lend(peerId, roots)
+    return roots
+  })
 }
 
 /** @returns the nodes that offer each root, and the cells that did not answer */
@@ -74,21 +89,14 @@ async function askHosts(node: NodeContext, locators: string[], signal: AbortSign
   const [offers, silent] = [new Map<string, string[]>(), new Set(knownCells(node))]
   silent.delete(node.membership.self.cell)
   const peers = knownCells(node).flatMap((cell) => fullNodesOf(node, cell).map((peer) => ({ cell, peer })))
+  const proofs = locators.slice(0, MAX_KEYS).map((locator) => proveLocator(locator, node.membership.self.peerId))
   const asked = peers.map(async ({ cell, peer }) => {
-    for (const locator of locators)
-      for await (const row of query(
-        node.network.libp2p,
-        peer,
-        { what: 'hosted-memory', params: { locator } },
-        { signal },
-      )) {
-        const { root } = hostedRow.parse(row)
-        offers.set(root, [...(offers.get(root) ?? []), `${peer}`])
-      }
+    for (const root of await callNode(node, peer, findMemory, { proofs }, { signal }))
+      offers.set(root, [...(offers.get(root) ?? []), `${peer}`])
     silent.delete(cell)
   })
   await Promise.allSettled(asked)
-  for (const locator of locators) for (const root of await createHostedSearch(node)(locator)) offers.set(root, [])
+  for (const root of await createHostedSearch(node)((locator) => locators.includes(locator))) offers.set(root, [])
   return { offers, silent: [...silent] }
 }
 
@@ -142,7 +150,7 @@ export async function recover(
     })
   if (found.size + lost.size === 0)
     throw new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
-      hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away: ${silent.join(', ')}`}`,
+      hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away or run an older release: ${silent.join(', ')}`}`,
     })
   const all = [...found.values()]
   const { snapshots, refusals } = await pinSnapshots(node, reason === null ? offered : [], all, signal)

@@ -15,7 +15,7 @@ import { journal, type PinnedMemory } from '../journal/index.ts'
 import type { Listed } from './format.ts'
 import { listDistinct } from './plan.ts'
 import { readContent } from './read.ts'
-import { createHostedSearch, recover } from './recover.ts'
+import { recover, serveRecovery } from './recover.ts'
 import { isOpen, listParts, listPins, listRoots, readFurtherKeys, readSettings } from './roots.ts'
 import * as route from './routes.ts'
 import { Sealer } from './sealer.ts'
@@ -26,7 +26,7 @@ const PACE = { everyMs: 600_000, delayMs: 60_000 }
 const SEAL_FIRST_MS = 30_000
 
 export function create(node: NodeContext): RunningFeature<PinnedMemory> {
-  const [sealer, searchHosted, stopping] = [new Sealer(node), createHostedSearch(node), new AbortController()]
+  const [sealer, stopping] = [new Sealer(node), new AbortController()]
   /** `doctor` and the metrics show this, so that they read no blocks. */
   let last: route.KeptMemory | undefined
   const survey = async (signal: AbortSignal) => (last = await describe(requireFull(node), signal))
@@ -59,12 +59,8 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
     },
     tasks: node.cellState ? [{ name: 'seal memory', ...PACE, run: tick }] : [],
     checks: async () => (readSettings(node) ? [check(last ?? (await survey(stopping.signal)), sealer.problem)] : []),
-    answers: {
-      async *'hosted-memory'({ locator }) {
-        for (const root of await searchHosted(locator)) yield { root }
-      },
-    },
     handlers: [
+      serveRecovery(node),
       serve(route.listMemory, async ({ signal }) => ({
         ...(await survey(signal)),
         ...(await listSnapshots(node, signal)),

@@ -96,7 +96,7 @@ async function startHelia(node: NodeContext, life: Lifecycle, audience: Audience
     info: { name: 'kairos', version: version().version },
     status: 'started',
     blockstore,
-    pins: createPins(node, elsewhere),
+    pins: createPins(node, audience, elsewhere),
     libp2p: shareLibp2p(node, audience, pubsub, routing),
     async gc(options = {}) {
       options.signal?.throwIfAborted()

@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
+import type { Audience } from '../../../base/host/audience.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
@@ -30,13 +31,13 @@ const UNREAD = new Uint8Array()
 const UNPIN_MS = 30_000
 
 /** Helia's pins as the node's pinset. Changes go through the routes, so that the journal records them. */
-export function createPins(node: NodeContext, elsewhere: PinnedElsewhere): Pins {
+export function createPins(node: NodeContext, audience: Audience, elsewhere: PinnedElsewhere): Pins {
   const { api, operations, content, membership } = node
   const [{ pins }, { local }, { role }] = [operations, content, membership.self]
   const turns = new KeyedLock()
 
   return {
-    add: (cid, options = {}) => add(node, { turns, elsewhere }, cid, options),
+    add: (cid, options = {}) => add(node, { turns, elsewhere, audience }, cid, options),
     async *rm(cid, { walker, signal = NEVER } = {}) {
       refuseWalker(walker)
       signal.throwIfAborted()
@@ -85,7 +86,7 @@ export function createPins(node: NodeContext, elsewhere: PinnedElsewhere): Pins 
 
 async function* add(
   node: NodeContext,
-  { turns, elsewhere }: { turns: KeyedLock; elsewhere: PinnedElsewhere },
+  { turns, elsewhere, audience }: { turns: KeyedLock; elsewhere: PinnedElsewhere; audience: Audience },
   cid: CID,
   options: AddOptions,
 ): ReturnType<Pins['add']> {
@@ -105,6 +106,8 @@ async function* add(
         wait: {},
         ...(mode === 'direct' && { keepRecursive: true }),
         ...(metadata && { metadata }),
+        // The program has built the blocks, and is the owner.
+        ...(audience.length > 0 && { share: [...audience], confirmShare: true }),
       }
       const answer = await node.api.call(addPin, params, { caller: OWNER, signal })
       if ('rows' in answer) for await (const _status of answer.rows);

@@ -10,6 +10,7 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
+import { sharedContent } from '../../../files/shared-content/index.ts'
 import { HOST_RUNTIME } from '../../sandbox/index.ts'
 import type { End, Terms } from '../commands.ts'
 import { commitToResult, revealResult } from '../peer-routes.ts'
@@ -90,9 +91,12 @@ export class Checker {
     const rank = (cell: string): string => hash('sha256', `${idOf(spec)} ${cell}`)
     const cells = otherCells(this.#node).sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
     const commitments: Commitment[] = []
+    const [shared, asked] = [await this.#node.load(sharedContent), new AbortController()]
+    const { program, stdin = program, inputs } = specCodec.decode(spec)
     const fillSeat = async (): Promise<unknown> => {
       for (let cell = cells.pop(); cell !== undefined; cell = cells.pop()) {
         let reason = 'none of its nodes is known'
+        await shared.lend(cell, [program, stdin, ...Object.values(inputs)], asked.signal)
         for (const node of fullNodesOf(this.#node, cell).slice(0, 4).map(String)) {
           try {
             return commitments.push({ cell, node, hash: await this.#commit(node, cell, spec, terms, signal) })
@@ -104,7 +108,7 @@ export class Checker {
       }
       return undefined
     }
-    await Promise.all(Array.from({ length: terms.operators - 1 }, fillSeat))
+    await Promise.all(Array.from({ length: terms.operators - 1 }, fillSeat)).finally(() => asked.abort())
     return commitments
   }
 

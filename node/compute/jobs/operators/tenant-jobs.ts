@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Member } from '../../../../protocols/admission/types.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { DocumentOf } from '../../../base/http/route.ts'
+import { sharedContent } from '../../../files/shared-content/index.ts'
 import { Sandbox } from '../../sandbox/index.ts'
 import { capacityOf } from '../capacity.ts'
 import type { JobsConfig } from '../config.ts'
@@ -46,7 +48,11 @@ export class TenantJobs {
   }
 
   /** @returns null if the job has not ended yet */
-  async commit(peer: string, bytes: Uint8Array, timeLimitSeconds: number): Promise<Uint8Array | null> {
+  async commit(
+    { peerId: peer, cell }: Member,
+    bytes: Uint8Array,
+    timeLimitSeconds: number,
+  ): Promise<Uint8Array | null> {
     const { enabled, guest_seconds_per_day } = this.#config
     if (!enabled || guest_seconds_per_day === 0) throw refusal('it runs no jobs for other operators')
     const [spec, job] = [specCodec.decode(bytes), idOf(bytes)]
@@ -58,7 +64,7 @@ export class TenantJobs {
       if ([...this.#rounds.values()].some((round) => round.job === job))
         throw refusal('it runs this job for another node')
       if (this.#running !== undefined || this.#rounds.size === MAX_ROUNDS) return delay(500, null)
-      this.#open(peer, job, spec, Math.min(timeLimitSeconds, guest_seconds_per_day))
+      this.#open(peer, job, { spec, cell }, Math.min(timeLimitSeconds, guest_seconds_per_day))
     }
     const round = this.#rounds.get(peer)!
     try {
@@ -72,12 +78,13 @@ export class TenantJobs {
     }
   }
 
-  async reveal(peer: string, job: string): Promise<DocumentOf<typeof revealResult>> {
+  async reveal({ peerId: peer, cell }: Member, job: string): Promise<DocumentOf<typeof revealResult>> {
     const round = this.#rounds.get(peer)
     if (round?.job !== job || !round.isCommitted) throw refusal('it has not committed to a result of this job')
     this.#close(peer)
     const { outcome, vote } = await round.ended
     await storeResult(this.#node.content, outcome, AbortSignal.timeout(PREPARE_MS))
+    await (await this.#node.load(sharedContent)).lend(cell, [vote.result])
     return { result: vote.result, salt: round.salt, signature: await signVote(this.#node.privateKey, vote) }
   }
 
@@ -87,10 +94,10 @@ export class TenantJobs {
     await this.#sandbox.stop()
   }
 
-  #open(peer: string, job: string, spec: Spec, seconds: number): void {
+  #open(peer: string, job: string, asked: { spec: Spec; cell: string }, seconds: number): void {
     const halt = new AbortController()
     const expiry = setTimeout(() => this.#close(peer), 2000 * seconds + 2 * PREPARE_MS).unref()
-    const ended = this.#run(job, spec, seconds, halt.signal)
+    const ended = this.#run(job, { ...asked, peer }, seconds, halt.signal)
     this.#running = ended.catch(() => {}).then(() => (this.#running = undefined))
     this.#rounds.set(peer, { job, salt: randomBytes(SALT_BYTES), halt, expiry, ended })
   }
@@ -103,8 +110,13 @@ export class TenantJobs {
   }
 
   /** The whole time limit is charged to the disk first, so that a crash cannot renew the budget. */
-  async #run(job: string, spec: Spec, wanted: number, halted: AbortSignal): Round['ended'] {
-    const { clock, content, membership } = this.#node
+  async #run(
+    job: string,
+    { spec, cell, peer }: { spec: Spec; cell: string; peer: string },
+    wanted: number,
+    halted: AbortSignal,
+  ): Round['ended'] {
+    const { clock, membership } = this.#node
     const store = this.#node.store('job-guests')
     const today = Math.floor(clock.now() / DAY_MS)
     const [day, before] = JSON.parse(Buffer.from((await store.get(SPENT)) ?? '[0,0]').toString()) as [number, number]
@@ -117,7 +129,8 @@ export class TenantJobs {
     const started = performance.now()
     try {
       const signal = anySignal([halted, AbortSignal.timeout(Math.ceil(1000 * seconds) + PREPARE_MS)])
-      const outcome = await runSpec({ content, sandbox: this.#sandbox }, spec, { signal, timeLimitMs: 1000 * seconds })
+      const get = (await this.#node.load(sharedContent)).suppliedBy(peer, cell)
+      const outcome = await runSpec({ get, sandbox: this.#sandbox }, spec, { signal, timeLimitMs: 1000 * seconds })
       if ('cause' in outcome) throw refusal(`the job failed there (${outcome.cause})`)
       const vote = {
         mesh: membership.meshId,

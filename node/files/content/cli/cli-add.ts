@@ -25,7 +25,7 @@ import { kuboLayout } from '../layout.ts'
 import { localEntries, type FilesOptions } from '../local-files.ts'
 import { watchStdin } from '../steady-read.ts'
 import type { AddEntry } from '../types.ts'
-import { examples, type Register, repeatedArgument } from '../../../base/cli/program.ts'
+import { examples, type Register, listArgument, repeatedArgument } from '../../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
 import { TreeSummary } from './tree-summary.ts'
@@ -62,6 +62,7 @@ interface Flags extends WaitFlags {
   name?: string
   pin?: boolean
   public?: true
+  share?: string[]
   rmin?: number
   rmax?: number
   for?: number | 'never'
@@ -95,6 +96,7 @@ export const register: Register = (program, io) => {
     .option('--pin', 'also print each pin; the content is pinned anyway, permanently unless --for is given')
     .option('--no-pin', 'do not pin the content, so that garbage collection may remove it')
     .option('--public', 'let anybody read the content from a gateway of the cell')
+    .option('--share <cells>', 'let these other operators read the content; `mesh` means all', listArgument)
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,
@@ -102,6 +104,7 @@ export const register: Register = (program, io) => {
     'kairos add -r -w photos',
     'echo hello | kairos add -Q - --name hello.txt',
     'kairos add hello.txt --rmin 2 --wait',
+    'kairos add -r survey --share beta,gamma',
     'kairos add -r site --public',
     'kairos add -r photos --cid-version 0',
     'kairos add -r photos --ignore "*.tmp" --preserve-mtime',
@@ -166,8 +169,11 @@ function checkFlags(paths: string[], flags: Flags): void {
   if (name?.includes('\uFFFD') === true) throw notUtf8('the value of --name')
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
-  const isOfPin = [flags.rmin, flags.rmax, flags.for, flags.wait, flags.public].some((flag) => flag !== undefined)
-  if (pin === false && isOfPin) refuse('--rmin, --rmax, --for, --wait and --public need a pin, so leave out --no-pin')
+  const isOfPin = [flags.rmin, flags.rmax, flags.for, flags.wait, flags.public, flags.share].some(
+    (flag) => flag !== undefined,
+  )
+  if (pin === false && isOfPin)
+    refuse('--rmin, --rmax, --for, --wait, --public and --share need a pin, so leave out --no-pin')
   if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
     refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
   if (flags.byPath !== undefined && keepsAttributes(flags)) refuse('--by-path stores no mode and no time')
@@ -231,7 +237,13 @@ async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Fla
 }
 
 function paramsOf(flags: Flags) {
-  return { ...layoutOptions(flags), wrap: flags.wrapWithDirectory, public: flags.public, ...pinParams(flags) }
+  return {
+    ...layoutOptions(flags),
+    wrap: flags.wrapWithDirectory,
+    public: flags.public,
+    share: flags.share,
+    ...pinParams(flags),
+  }
 }
 
 /** Computes the CIDs that the node would give, without a node and without storing anything. */

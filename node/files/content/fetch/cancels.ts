@@ -38,8 +38,7 @@ export class Cancels {
     await batch.sent
   }
 
-  async cancelEverywhere(cid: CID, except?: PeerId): Promise<void> {
-    const peers = this.#libp2p.getPeers().filter((peer) => !peer.equals(except))
+  async cancelAt(peers: readonly PeerId[], cid: CID): Promise<void> {
     await Promise.all(peers.map((peer) => this.cancel(peer, cid)))
   }
 

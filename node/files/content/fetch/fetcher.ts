@@ -11,6 +11,7 @@ import { BlockFetch } from './block-fetch.ts'
 import type { BlockStore } from '../blocks/index.ts'
 import { isDiskError } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
+import type { CellFirst } from './cell-first.ts'
 import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
 import type { GetBlock } from '../dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
@@ -23,6 +24,7 @@ const RELEASED_FROM_BYTES = 131_072
 
 export interface FetcherInit {
   helia: Helia
+  cellFirst: CellFirst
   store: BlockStore
   libp2p: Libp2p
   client: BlocksClient
@@ -36,12 +38,12 @@ export interface FetcherInit {
 
 export interface FetchOptions {
   /** Peers that should have the blocks; they are asked before anybody else. */
-  holders?: Iterable<PeerId>
+  holders?: readonly PeerId[]
   /** Whether the store is left out: for blocks that are damaged there. */
   isRemote?: boolean
   /** The caller only passes the bytes on, so it gets a fetched block even if the disk cannot store it. */
   isReadOnly?: boolean
-  /** While this is false, only the holders are asked. Such a fetch joins no other, which may be searching. */
+  /** While this is false, only the holders are asked. Such a fetch joins no other that asks other peers. */
   maySearch?: () => boolean
   /** Gives a block up sooner than a search would. The time in which a holder is sending does not count. */
   silenceMs?: number
@@ -100,7 +102,7 @@ export class Fetcher {
   /** Returns a block getter for one operation. It remembers who holds the blocks, and stores what it fetches. */
   operation(options: FetchOptions = {}): GetBlock {
     const operation = new Operation(this.#facts, options)
-    const suffix = options.maySearch === undefined ? '' : ' apart'
+    const suffix = options.maySearch === undefined ? '' : ` from ${options.holders}`
     const get: GetBlock = async (cid, signal) => {
       signal.throwIfAborted()
       operation.root ??= cid
@@ -186,7 +188,7 @@ export class Fetcher {
       },
       search: (either) => this.#search(cid, operation, either, onRefused),
       onProblem: (code, message) => operation.problem(cid, code, message),
-      listPeers: () => this.#init.libp2p.getPeers(),
+      listPeers: () => this.#init.cellFirst.inOrder(this.#init.libp2p.getPeers()),
       onBusy: () => {
         operation.onBusy?.()
         this.#busy.emit(keyOf(cid.bytes))
@@ -211,11 +213,11 @@ export class Fetcher {
     const key = keyOf(cid.multihash.bytes)
     this.#stored.on(key, onStored)
     const either = anySignal([signal, timeout, arrived.signal])
-    const { helia } = this.#init
+    const { helia, cellFirst } = this.#init
     const slow = setTimeout(() => operation.problem(cid, 'no_providers', `${this.#asked()} for ${cid}`), REASK_MS)
     try {
       const { bytes, sender, refusal } = await this.#broadcasts.run(
-        () => searchBlock(cid, { helia, cancels: this.#cancels, signal: either }),
+        () => searchBlock(cid, { helia, cellFirst, cancels: this.#cancels, signal: either }),
         either,
       )
       if (sender !== undefined) operation.holders.add(sender)
@@ -241,7 +243,7 @@ export class Fetcher {
   }
 
   #asked(): string {
-    const peers = this.#init.libp2p.getPeers().map((peer) => peer.toString())
+    const peers = this.#init.cellFirst.inOrder(this.#init.libp2p.getPeers()).map(String)
     return peers.length === 0 ? 'no peer is connected' : `asked ${peers.length}: ${peers.slice(0, 8).join(', ')}`
   }
 }

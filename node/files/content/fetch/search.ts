@@ -4,17 +4,18 @@ import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { collect } from '../blocks/collect.ts'
 import type { Cancels } from './cancels.ts'
+import type { CellFirst } from './cell-first.ts'
 import { REASK_MS } from '../constants.ts'
 
 /**
- * Gets a block over bitswap from whoever has it: asks every connected peer, and the holders that the DHT names, until one
- * sends it. Ends by its signal, and then takes back the wants, which bitswap does not.
+ * Gets a block over bitswap from whoever has it: asks the own cell, and then other cells and the holders that the DHT
+ * names, until one sends it. Ends by its signal, and then takes back the wants, which bitswap does not.
  *
  * @returns the block and who sent it. It is then stored, unless there is a `refusal` of the store.
  */
 export async function searchBlock(
   cid: CID,
-  { helia, cancels, signal }: { helia: Helia; cancels: Cancels; signal: AbortSignal },
+  { helia, cellFirst, cancels, signal }: { helia: Helia; cellFirst: CellFirst; cancels: Cancels; signal: AbortSignal },
 ): Promise<{ bytes: Uint8Array; sender: PeerId | undefined; refusal?: unknown }> {
   for (let roundMs = REASK_MS; ; roundMs *= 2) {
     signal.throwIfAborted()
@@ -25,14 +26,18 @@ export async function searchBlock(
     let refused: Uint8Array | undefined
     const onRefused = (bytes: Uint8Array): void => void (refused = bytes)
     const round = AbortSignal.timeout(roundMs)
+    const end = cellFirst.begin(cid, roundMs > REASK_MS)
     try {
       const options = { signal: anySignal([signal, round]), onProgress, onRefused }
       const bytes = await collect(helia.blockstore.get(cid, options))
-      void cancels.cancelEverywhere(cid, sender)
+      void cancels.cancelAt(
+        end().filter((peer) => !peer.equals(sender)),
+        cid,
+      )
       return { bytes, sender }
     } catch (error) {
       // A message may be lost, or taken for a repetition: once taken back, the want is new again.
-      await cancels.cancelEverywhere(cid)
+      await cancels.cancelAt(end(), cid)
       signal.throwIfAborted()
       if (round.aborted) continue
       if (refused === undefined) throw error

@@ -103,7 +103,7 @@ export function beyond(prefix: Uint8Array): Uint8Array {
   return end
 }
 
-function under(prefix: Uint8Array): Range & { gte: Uint8Array } {
+export function under(prefix: Uint8Array): Range & { gte: Uint8Array } {
   return { gte: prefix, lt: beyond(prefix) }
 }
 

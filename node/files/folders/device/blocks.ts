@@ -2,6 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Lease } from '../../content/index.ts'
+import { sharedContent } from '../../shared-content/index.ts'
 import {
   readPieces,
   Tree,
@@ -20,10 +21,12 @@ export function getFrom({ content }: NodeContext, members: readonly string[], si
   return Object.assign((cid: CID) => get(cid, signal), { release: get.release })
 }
 
-export const putUnder =
-  ({ content }: NodeContext, lease: Lease): Put =>
-  (cid, bytes) =>
-    content.put(cid, bytes, lease)
+/** A home cell of another operator may fetch the blocks that were written for it, and no others that a version names. */
+export function putUnder(node: NodeContext, lease: Lease, home: string): Put {
+  const put: Put = (cid, bytes) => node.content.put(cid, bytes, lease)
+  if (home === node.membership.self.cell) return put
+  return (cid, bytes) => put(cid, bytes).then(async () => (await node.load(sharedContent)).give(home, cid))
+}
 
 export const refOf = (pieces: readonly Piece[]): string =>
   pieces.map(({ cid, hash, size }) => (size === undefined ? `${cid}:${hash}` : `${cid}:${hash}:${size}`)).join(' ')

@@ -6,6 +6,7 @@ import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { callNode } from '../../../mesh/calls/index.ts'
 import { fullNodesOf, knownCells } from '../../../mesh/membership/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import type { Identity } from '../format/age-keys.ts'
@@ -13,12 +14,14 @@ import {
   bindingOf,
   newestFirst,
   peerIdOfKey,
+  proveKey,
   readVersion,
   signingKeyOf,
   type Get,
   type Version,
 } from '../format/index.ts'
 import { hostedRow, type HostedRow } from '../home/hosted.ts'
+import { openForRecovery } from '../home/recovery-route.ts'
 import { orphansOf } from '../home/restored.ts'
 import type { Device } from './vault.ts'
 
@@ -90,6 +93,14 @@ async function askCell({ node, home }: Device, host: string, keys: string[], sig
   return answers.length === 0 ? undefined : answers.flatMap(({ value }) => value)
 }
 
+/** A host serves a folder to a new cell only after this. A node that fails is reported when its blocks are missed. */
+async function showKey(node: NodeContext, cell: string, key: Identity, signal: AbortSignal): Promise<void> {
+  const asker = node.membership.self.peerId
+  const show = async (peer: PeerId): Promise<null> =>
+    callNode(node, peer, openForRecovery, await proveKey(key, { asker, host: `${peer}` }), { signal })
+  if (cell !== node.membership.self.cell) await Promise.allSettled(connectedOf(node, cell).map(show))
+}
+
 /** A cell that has lost all owners of a folder keeps it as a host does, for the recovery key alone. */
 async function orphansFor(
   node: NodeContext,
@@ -150,6 +161,7 @@ async function searchUnder(
 ): Promise<Search> {
   const [own, further] = [(await signingKeyOf(key)).publicKey.raw, peerIdOfKey(key)]
   const { offers, silent, unsearched } = await offersFor(device, locator, further, deadlineMs, signal)
+  await Promise.all([...new Set(offers.map(({ host }) => host))].map((host) => showKey(device.node, host, key, signal)))
   const warnings = new Set(silent.map((cell) => `The cell ${cell} did not answer. It may hold a newer version.`))
   const lacking = offers.filter(({ state }) => state === 'lacking')
   const verify = async (offer: Offer): Promise<Verified[]> => {

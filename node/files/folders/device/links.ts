@@ -162,7 +162,7 @@ export function linkHandlers(folders: Folders): Handler[] {
       const { keyring } = vault.opened!
       const lease = node.content.local.hold()
       try {
-        const blocks = { get: vault.get(signal), put: putUnder(node, lease) }
+        const blocks = { get: vault.get(signal), put: putUnder(node, lease, vault.address.cell) }
         const { root, cid, key } = await writeLink(blocks, keyring, fileName, file)
         const label = sealLabel(keyring, path, file.size)
         const wanted = { root, label, lifetimeMs: Math.round(params.expiresInSeconds * 1000) }

@@ -61,7 +61,7 @@ export async function commitVersion(
 ): Promise<Version | undefined> {
   const { cell, parent, get, hosts } = place
   const lease = node.content.local.hold()
-  const put = putUnder(node, lease)
+  const put = putUnder(node, lease, cell)
   try {
     const { access, tree } = await draft({ get, put })
     const head = { access, tree, counters: parent?.counters ?? {}, at: node.clock.now() }
@@ -224,7 +224,7 @@ export class Vault implements VersionStore {
     const put: Blocks['put'] = (cid, bytes) => {
       cids.push(cid)
       send?.(cid, bytes)
-      return putUnder(node, own)(cid, bytes)
+      return putUnder(node, own, this.address.cell)(cid, bytes)
     }
     try {
       const reusable = previous && piecesOf(previous).filter(({ cid }) => !this.copies.isLost(cid))

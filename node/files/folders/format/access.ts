@@ -122,11 +122,14 @@ export async function readAccess(get: Get, cid: string): Promise<Access> {
   return verifyChain(cid, decodeAs(chainCodec, await getFile(get, cid)))
 }
 
-function recipientOf(peerId: string): Uint8Array {
+export function recipientOf(peerId: string): Uint8Array {
   const peer = memberId(peerId)
   if (peer.type !== 'Ed25519') throw invalid(`${peerId} is not the peer id of a Kairos node`)
   return ed25519.utils.toMontgomery(peer.publicKey.raw)
 }
+
+export const identityOfNode = ({ raw }: Ed25519PrivateKey): Identity =>
+  identityOf(ed25519.utils.toMontgomerySecret(raw.subarray(0, 32)))
 
 /** Signs the next list. The recovery key signs the first, and an owner's node key each later one. */
 export async function writeAccess(
@@ -187,6 +190,6 @@ export async function openAsNode(get: Get, access: Access, key: Ed25519PrivateKe
     throw new CodedError('E_FOLDER_DENIED', 'the folder is not shared with this node', {
       hint: `run "kairos folder share FOLDER ${peerId}" on a device that owns it`,
     })
-  const own = identityOf(ed25519.utils.toMontgomerySecret(key.raw.subarray(0, 32)))
+  const own = identityOfNode(key)
   return openKeyring(get, access, identityOf(decrypt(member.sealed, [own])))
 }

@@ -89,7 +89,7 @@ class HomeCalls {
 export function createClient(
   node: NodeContext,
   server: HomeServer | undefined,
-): Omit<FolderHome, 'isSharedWith' | 'hosted'> {
+): Omit<FolderHome, 'mayFetch' | 'hosted'> {
   const home = new HomeCalls(node, server)
   // The home cell drops a node's commit when the node sends another, so the loop and the verbs take turns.
   const commits = new KeyedLock()

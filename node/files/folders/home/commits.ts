@@ -4,13 +4,12 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
-import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { readsAllContent } from '../../../mesh/membership/index.ts'
 import { isOutOfRoom, type Lease } from '../../content/index.ts'
 import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
 import { folders, type Roles } from './commands.ts'
 import { buildDeltas, fetchNewBlocks, type Get } from './deltas.ts'
-import { isOfHome } from './guests.ts'
 import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
 import type { FolderAnswers, FolderRequest } from './schemas.ts'
 
@@ -124,9 +123,9 @@ async function commit(
   const lease = node.content.local.hold()
   try {
     const fetch = getterOf(node, id, signal, peerId)
-    // A limited member or a node of another cell could otherwise read any block by linking to it.
+    // A limited member or another cell could otherwise read any block by linking to it.
     const mayLink = async (cid: CID): Promise<boolean> =>
-      (isOfHome(node, peerId) && holds(node.membership.limitOf(peerId), ['content.read'])) ||
+      readsAllContent(node.membership, peerId) ||
       (await isShared(peerId, cid)) ||
       hasSent(node, received, peerId, cid, signal)
     const admit = async (cid: CID): Promise<void> => {

@@ -8,7 +8,8 @@ export const folderHome = defineFeature<FolderHome>({
   name: 'folder-home',
   needs: ['hosting'],
   roles: ['full', 'light'],
-  peerRoutes: () => import('./peer-routes.ts'),
+  peerRoutes: async () => ({ ...(await import('./peer-routes.ts')), ...(await import('./recovery-route.ts')) }),
+  shared: async (node) => (await import('./shared-folders.ts')).listSharedFolders(node),
   commands: () => import('./commands.ts'),
   actions: ['folder.sync'],
   queries: {

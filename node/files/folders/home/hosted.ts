@@ -5,8 +5,9 @@ import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { hostedFolders, outlineIn } from '../../hosting/index.ts'
-import { readVersion, type Get } from '../format/index.ts'
+import { foldersWithKey, hostClaimOf, hostedFolders, outlineIn } from '../../hosting/index.ts'
+import { sharedContent } from '../../shared-content/index.ts'
+import { provenKeys, readVersion, type Get, type KeyProof } from '../format/index.ts'
 
 const SEARCHES = { burst: 30, ratePerSecond: 0.5 }
 const HELD_OF_FOLDER = 2
@@ -51,20 +52,40 @@ export class HostedVersions {
     this.#node = node
   }
 
-  /** It reads the state as this node has it, because a recovery must not depend on a quorum. */
   async find(keys: readonly string[], asker: string | undefined, signal: AbortSignal): Promise<HostedRow[]> {
+    return (await this.#search(keys, asker, signal)).flatMap(({ rows }) => rows)
+  }
+
+  /** Lets a node fetch the folders whose recovery key it has proved. */
+  async open(proof: KeyProof, asker: string, signal: AbortSignal): Promise<void> {
+    const { cellState, membership, privateKey } = this.#node
+    const keys = await provenKeys(proof, { asker, host: membership.self.peerId }, privateKey)
+    const found = (await this.#search(keys, asker, signal)).map(({ folder }) => folder)
+    // A host that has lost the newest versions still has the keys of its heads.
+    const claims = [...found, ...foldersWithKey(cellState!.tree, keys)].map(({ cell, subject }) =>
+      hostClaimOf(cell, subject),
+    )
+    await (await this.#node.load(sharedContent)).lend(asker, claims)
+  }
+
+  /** It reads the state as this node has it, because a recovery must not depend on a quorum. */
+  async #search(
+    keys: readonly string[],
+    asker: string | undefined,
+    signal: AbortSignal,
+  ): Promise<{ folder: HostedFolder; rows: HostedRow[] }[]> {
     if (asker !== undefined && !this.#searches.take(asker, SEARCHES, performance.now()))
       throw new CodedError('E_HOST_BUSY', 'too many searches in this minute')
     const all = new Map(hostedFolders(this.#node.cellState!.tree).map((one) => [`${one.cell}/${one.subject}`, one]))
     for (const name of this.#summaries.keys()) if (!all.has(name)) this.#summaries.delete(name)
-    const rows = []
+    const found = []
     for (const [name, folder] of all) {
       const known = this.#summaries.get(name)
       const summary = known?.roots === folder.roots.join() ? known : await this.#summarize(folder, signal)
       this.#summaries.set(name, summary)
-      if (keys.some((key) => summary.keys.has(key))) rows.push(...summary.rows)
+      if (keys.some((key) => summary.keys.has(key))) found.push({ folder, rows: summary.rows })
     }
-    return rows
+    return found
   }
 
   async #summarize({ cell, roots }: HostedFolder, signal: AbortSignal): Promise<Summary> {

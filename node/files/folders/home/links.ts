@@ -3,7 +3,7 @@ import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { generationOf, pinOf, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { holds } from '../../../base/host/member-limit.ts'
+import { readsAllContent } from '../../../mesh/membership/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { requireOrigin } from '../../../mesh/https/index.ts'
@@ -135,7 +135,7 @@ export class Links {
   async #verify({ id, root }: LinkRequest, by: string, get: Get, signal: AbortSignal): Promise<string> {
     const { content, membership } = this.#node
     const getOwn: Get = async (cid) => {
-      if (holds(membership.limitOf(by), ['content.read']) || (await content.isHeldBy(by, cid, signal))) return get(cid)
+      if (readsAllContent(membership, by) || (await content.isHeldBy(by, cid, signal))) return get(cid)
       throw notOfFolder()
     }
     const { manifest, pieces } = linkRootCodec.decode(await getOwn(CID.parse(root)))

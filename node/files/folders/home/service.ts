@@ -13,6 +13,7 @@ import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
 import * as routes from './peer-routes.ts'
 import { Pruning } from './pruning.ts'
+import { openForRecovery } from './recovery-route.ts'
 import { checkOrphans, requireOtherOwners } from './restored.ts'
 import type { FolderRequest } from './schemas.ts'
 import { HomeServer } from './server.ts'
@@ -25,7 +26,7 @@ const UPKEEP_EVERY_MS = 2000
 export function create(node: NodeContext): RunningFeature<FolderHome> {
   if (node.cellState !== undefined) return onFullNode(node, node.cellState)
   return {
-    provides: { ...createClient(node, undefined), hosted: async () => [], isSharedWith: async () => false },
+    provides: { ...createClient(node, undefined), hosted: async () => [], mayFetch: async () => false },
     answers: { async *folders() {}, async *'hosted-folders'() {} },
   }
 }
@@ -41,6 +42,8 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
   const stopped = new AbortController()
   const shared = new SharedBlocks(node, stopped.signal)
   const isSharedWith = shared.isSharedWith.bind(shared)
+  const mayFetch: FolderHome['mayFetch'] = async (reader, cid) =>
+    (await isSharedWith(reader.peerId, cid)) || (reader.role === 'full' && shared.isHostedBy(reader.cell, cid))
   const links = new Links(node, shared)
   const reports = new DeviceReports(node)
   const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal, links, reports, shared)
@@ -55,12 +58,17 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
     }
   }
   return {
-    provides: { ...createClient(node, server), ...ownParts(node, versions), isSharedWith, pruning, links },
-    handlers: Object.entries(routes).map(([op, route]) =>
-      servePeer(route, ({ params, signal }, peer) =>
-        server.answer({ ...params, op } as FolderRequest, peer.peerId, signal),
+    provides: { ...createClient(node, server), ...ownParts(node, versions), mayFetch, pruning, links },
+    handlers: [
+      servePeer(openForRecovery, ({ params, signal }, { peerId }) =>
+        versions.open(params, peerId, signal).then(() => null),
       ),
-    ),
+      ...Object.entries(routes).map(([op, route]) =>
+        servePeer(route, ({ params, signal }, peer) =>
+          server.answer({ ...params, op } as FolderRequest, peer.peerId, signal),
+        ),
+      ),
+    ],
     async start() {
       const prefix = featureMapKeys('folders')
       unsubscribe = cell.subscribe(

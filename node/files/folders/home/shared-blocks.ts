@@ -47,6 +47,14 @@ export class SharedBlocks {
     return Promise.any(answers).catch(() => false)
   }
 
+  async isHostedBy(cell: string, cid: CID): Promise<boolean> {
+    const hosted = folders
+      .entries(this.#node.cellState!.tree)
+      .filter(([, { hosts }]) => hosts.some(({ host }) => host === cell))
+    const answers = hosted.map(async ([id]) => (await this.blocksOf(id))(cid) || Promise.reject())
+    return Promise.any(answers).catch(() => false)
+  }
+
   /** @returns undefined for a node that sees the whole history */
   async startOf(id: string, peerId: string): Promise<Start | undefined> {
     if (!isGuest(this.#node, id, peerId)) return undefined

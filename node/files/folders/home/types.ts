@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import type { Member } from '../../../../protocols/admission/types.ts'
 import type { DeviceReport, FolderAnswers } from './schemas.ts'
 import type { HostedRow } from './hosted.ts'
 import type { Links } from './links.ts'
@@ -81,6 +82,6 @@ export interface FolderHome {
   requireOtherOwners?(): void
   /** Returns the versions that this node keeps as a host under any of these public keys. */
   hosted(keys: readonly string[], signal: AbortSignal): Promise<HostedRow[]>
-  /** Tells whether a block belongs to a folder that lists this peer. */
-  isSharedWith(peerId: string, cid: CID): Promise<boolean>
+  /** Tells whether a block belongs to a folder that lists this member, or that the member's cell hosts. */
+  mayFetch(reader: Member, cid: CID): Promise<boolean>
 }

@@ -1,5 +1,7 @@
 import { requestOf, type Claim, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { PRIVATE } from '../../../base/host/audience.ts'
+import { setShare, shares } from '../../../mesh/shares/index.ts'
 import { byName, claimOf, OWNER } from './claims.ts'
 import type { ClaimChange } from './owners.ts'
 import {
@@ -50,6 +52,10 @@ export async function guardPublicClaims(
   for (const [cid, before, after] of changes)
     if (after !== undefined && isMarked(tree, cid) && !(claimOf(before, OWNER) && claimOf(after, OWNER)))
       await cell.submit(requestOf(publicSet, { key: cid, mark: null }))
+  // So does its share.
+  for (const [cid, before, after] of changes)
+    if (shares.get(tree, `pin/${cid}`) !== undefined && !(claimOf(before, OWNER) && claimOf(after, OWNER)))
+      await setShare(cell, { kind: 'pin', name: cid, audience: PRIVATE })
   if (leave.mayProlong !== true) return
   for (const [key, terms] of termsAfter(tree, changes, leave.markKey)) await recordTerms(cell, key, terms)
 }

@@ -76,6 +76,8 @@ interface AddFlags extends PinFlags, WaitFlags {
   follow?: true
   public?: boolean
   confirmPublic?: true
+  share?: string[]
+  confirmShare?: true
   outside?: true
   maxSize?: number
   with?: string[]
@@ -95,6 +97,12 @@ function registerAdd(pin: Command, io: Io): void {
     .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
     .option('--with <cells>', 'have these other operators keep a copy; see `kairos host`', listArgument)
     .option('--without <cells>', 'have these operators release their copy', listArgument)
+    .option(
+      '--share <cells>',
+      'let these other operators read it; `mesh` means all, and `none` ends that',
+      listArgument,
+    )
+    .option('--confirm-share', 'share content that no member has built, with everything that it links to')
     .option('--public', 'let anybody read the content from a gateway of the cell')
     .option('--no-public', 'make a public pin private again')
     .option('--confirm-public', 'publish content that no member has built, with everything that it links to')
@@ -108,6 +116,7 @@ function registerAdd(pin: Command, io: Io): void {
     command,
     `kairos pin add ${CID} --name hello --replication 1`,
     `kairos pin add ${CID} --rmin 2 --rmax 3 --for 30d --metadata team=sky --wait --wait-timeout 5m`,
+    `kairos pin add ${CID} --share beta`,
     `kairos pin add ${CID} --with beta --wait`,
     'kairos pin add @site --follow',
     `kairos pin add ipfs://${CID} --outside --public --wait`,
@@ -115,7 +124,7 @@ function registerAdd(pin: Command, io: Io): void {
 }
 
 async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<void> {
-  const { name, mode, origins, local } = flags
+  const { name, mode, origins, local, share, confirmShare } = flags
   const wait = waitOf(flags)
   const marks = {
     public: flags.public,
@@ -130,6 +139,10 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
   if (flags.follow !== undefined) {
     if (local !== undefined) throw new CodedError('E_USAGE', 'only a cell can follow a name: leave out --local')
     if (flags.with ?? flags.without) throw new CodedError('E_USAGE', 'a host keeps one version: leave out --follow')
+    if (share !== undefined)
+      throw new CodedError('E_USAGE', 'the versions of a name are shared with that name: leave out --share', {
+        hint: 'run `kairos name set NAME CID --share CELLS`',
+      })
     const pin = await followed(client, meant, options as PinOptions, marks)
     if (marks.public === true && !marks.outside && /\//.test(meant))
       io.note('a pin that follows a foreign name publishes only blocks that came from outside; see --outside')
@@ -141,7 +154,16 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
       untilPinned(() => client.ask(showPinStatus, { path: pin.cid }), wait, io.signal),
     )
   }
-  const request = { path: meant, local, ...options, ...marks, with: flags.with, without: flags.without }
+  const request = {
+    path: meant,
+    local,
+    ...options,
+    ...marks,
+    share,
+    confirmShare,
+    with: flags.with,
+    without: flags.without,
+  }
   if (wait === undefined) return told(io, await client.ask(addPin, request), show)
   return showWaiting(io, client.rows(addPin, { ...request, wait }))
 }

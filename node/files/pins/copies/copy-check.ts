@@ -25,7 +25,7 @@ const READERS = 4
 
 export interface CopyCheckInit {
   libp2p: Libp2p
-  content: Pick<Content, 'stored' | 'local'>
+  content: Pick<Content, 'stored' | 'local' | 'mayServe'>
   /** Whether a full node of this node's cell is a member that sleeps. */
   sleeps(peerId: string): boolean
 }
@@ -59,13 +59,22 @@ function call(libp2p: Libp2p, peerId: string, request: CopiesRequest, signal: Ab
   return callPeer(open, COPIES, request, { signal, maxBytes: copiesAnswerCodec.maxBytes })
 }
 
-async function hashHere(init: CopyCheckInit, asked: readonly Uint8Array[], signal: AbortSignal): Promise<CopiesAnswer> {
+async function hashHere(
+  init: CopyCheckInit,
+  asked: readonly Uint8Array[],
+  signal: AbortSignal,
+  peer?: PeerId,
+): Promise<CopiesAnswer> {
   const { content, libp2p } = init
   const read = readerOf((cid) => content.stored(cid))
   const blocks: BlockState[] = []
   for (const multihash of asked) {
     signal.throwIfAborted()
     const cid = blockOf(multihash)
+    if (peer !== undefined && !(await content.mayServe(`${peer}`, cid))) {
+      blocks.push('missing')
+      continue
+    }
     const [isWhole, isPinned] = [(await read(multihash)) !== undefined, await content.local.isPinned(cid)]
     // The store reports a damaged block by itself, but not one that it has no record of.
     if (isPinned && !isWhole) content.local.damaged(cid)
@@ -85,7 +94,7 @@ export function createCopiesHandler(
     if ('drained' in request) return drainedAnswerCodec.encode(await answerDrained(request.drained, peer, signal))
     const { blocks } = request
     const leave = await each.take(peer.toString(), signal)
-    return copiesAnswerCodec.encode(await all.run(() => hashHere(init, blocks, signal), signal).finally(leave))
+    return copiesAnswerCodec.encode(await all.run(() => hashHere(init, blocks, signal, peer), signal).finally(leave))
   }
   return {
     start() {

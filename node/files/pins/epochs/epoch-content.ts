@@ -1,6 +1,7 @@
 import { code as DAG_CBOR } from '@ipld/dag-cbor'
 import type { CID } from 'multiformats/cid'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { Content, Lease } from '../../content/index.ts'
 import type { Service } from '../../../base/host/service.ts'
@@ -27,7 +28,7 @@ const EVICTED_BYTES = 16 * 1_048_576
 
 export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'>, Scheduled {
   chain: Pick<NodeChain, 'state' | 'onFinal' | 'oldest' | 'gaps' | 'block' | 'keep'>
-  content: Pick<Content, 'put' | 'local' | 'stored' | 'yieldRoom'>
+  content: Pick<Content, 'put' | 'local' | 'stored' | 'yieldRoom' | 'openToMesh'>
   cell: Pick<CellState, 'isLeader'>
   /** The most that epochs may take of this node's block store, unless all epochs are to be kept. */
   budgetBytes: number
@@ -41,6 +42,8 @@ interface Segment {
   readonly to: number
   readonly lease: Lease
   readonly headers: CID[]
+  /** The multihashes of all its blocks, which other cells may fetch before the segment is pinned. */
+  readonly blocks: Set<string>
   bytes: number
   /** A pin that the cell has agreed on once and removed since is not made again. */
   wasPinned?: true
@@ -90,6 +93,9 @@ export class EpochContent implements Service {
   async start(): Promise<void> {
     const { chain, content, budgetBytes } = this.#init
     content.local.onUnpinned((root) => this.#unpinnedHere(root))
+    content.openToMesh(({ multihash }) =>
+      [this.#segment, ...this.#unpinned].some((segment) => segment?.blocks.has(keyOf(multihash.bytes))),
+    )
     content.yieldRoom({
       usage: async () => {
         const pinnedBytes = bytesOf(await this.#listed())
@@ -161,7 +167,15 @@ export class EpochContent implements Service {
     if (epoch === undefined) throw new Error('it is no longer kept')
     const { from, to } = segmentOf(height)
     if (height === from)
-      this.#segment = { from, to, lease: content.local.hold(), headers: [], bytes: 0, root: undefined }
+      this.#segment = {
+        from,
+        to,
+        lease: content.local.hold(),
+        headers: [],
+        blocks: new Set(),
+        bytes: 0,
+        root: undefined,
+      }
     const segment = this.#segment
     if (segment === undefined) return
     const blocks = blocksOf(epoch)
@@ -176,6 +190,7 @@ export class EpochContent implements Service {
 
   async #store(segment: Segment, blocks: readonly Block[], isDeferred = false): Promise<void> {
     const { content, chain, budgetBytes } = this.#init
+    for (const { cid } of blocks) segment.blocks.add(keyOf(cid.multihash.bytes))
     segment.bytes += blocks.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
     if (chain.keep > 0 && this.#pinnedBytes + this.#leasedBytes() > budgetBytes) await this.#keepBudget()
     // The header comes first, so that it leads to every block of an abandoned segment.

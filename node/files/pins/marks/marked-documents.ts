@@ -1,4 +1,7 @@
+import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { shareOf } from '../../../mesh/shares/index.ts'
+import { grantsOn } from './grants.ts'
 import type { OutsideReport } from './mark-commands.ts'
 import { isPublicPin, outsideMarkOf } from './public-marks.ts'
 import type { PinCopy, PinDocument, PinStatusDocument } from '../schemas.ts'
@@ -6,7 +9,11 @@ import type { PinCopy, PinDocument, PinStatusDocument } from '../schemas.ts'
 type Node = Pick<NodeContext, 'cellState' | 'membership'>
 
 export function markedPin<D extends PinDocument | PinStatusDocument>({ cellState }: Node, pin: D): D {
-  return cellState !== undefined && isPublicPin(cellState.tree, pin.cid) ? { ...pin, public: true } : pin
+  if (cellState === undefined) return pin
+  const { tree } = cellState
+  const grants = shareOf(tree, 'pin', pin.cid) && grantsOn(tree, pinOf(tree, pin.cid))
+  const share = grants?.find(({ reason }) => reason === 'pin')?.audience
+  return { ...pin, ...(isPublicPin(tree, pin.cid) && { public: true }), ...(share && { share }) }
 }
 
 /** Adds what the fetching node has reported about its sources. A failure there is why the copies are missing. */

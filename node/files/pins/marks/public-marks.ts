@@ -7,8 +7,9 @@ import {
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { PRIVATE } from '../../../base/host/audience.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
-import { confirmOpenings } from '../../../mesh/shares/index.ts'
+import { confirmOpenings, setShare } from '../../../mesh/shares/index.ts'
 import { claimsOn } from '../claims/claim-edit.ts'
 import { OWNER } from '../claims/claims.ts'
 import { follows } from '../follow-commands.ts'
@@ -166,8 +167,9 @@ export function publishesAll(tree: Tree, key: string): boolean {
   return current(tree, key, publicMarks.get(tree, key))?.isForeign === false && outsideMarkOf(tree, key) === undefined
 }
 
-/** A name of the cell is about to follow somebody else's name, so its pin must stop publishing all that it points to. */
+/** A name of the cell is about to follow somebody else's name, so its pin must stop publishing and sharing all that it points to. */
 export async function markAsForeign(cell: CellState, key: string): Promise<void> {
+  await setShare(cell, { kind: 'name', name: key.slice(1), audience: PRIVATE })
   if (current(cell.tree, key, publicMarks.get(cell.tree, key))?.isForeign === false)
     await cell.submit(requestOf(publicSet, { key, mark: { isForeign: true } }))
 }

@@ -1,9 +1,11 @@
 import { CID } from 'multiformats/cid'
+import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { followedLinks, isInline, isLeaf } from '../../content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { outsideIpfs } from '../optional.ts'
+import { grantsOn } from './grants.ts'
 import { publicRoots } from './public-marks.ts'
 
 /** The search for a block within the public pins gives up after reading this many. */
@@ -38,6 +40,15 @@ export async function requirePublishable(node: NodeContext, path: string, signal
   throw new CodedError('E_INVALID_INPUT', `${risk}; publishing it could expose private content`, {
     hint: `add the files again, or start the node that added them; or check it with \`kairos ls ${path}\`, and as the owner publish it with \`kairos pin add --confirm-public\``,
   })
+}
+
+/** Tells why content may not be shared with another cell, or returns undefined if it may. */
+export async function sharingRisk(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
+  const { tree } = node.cellState!
+  const grants = grantsOn(tree, pinOf(tree, `${parsePath(path).root.toV1()}`))
+  const isChecked = grants.some(({ reason, isDirect }) => (reason === 'pin' || reason === 'name') && !isDirect)
+  const risk = isChecked ? undefined : await publishingRisk(node, path, signal)
+  return risk && `${risk}, so it may link to private content`
 }
 
 /** Reads only the blocks that this node has. */

@@ -1,3 +1,4 @@
+import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
@@ -47,10 +48,15 @@ describe('the inputs of a job', () => {
   })
 
   it('cannot fill the memory of the node with long names', async () => {
-    const row = { name: 'x'.repeat(1e6), cid: PROGRAM, type: 'file', size: 1 }
-    const content = { fetching: () => async () => new Uint8Array(1), ls: () => Array.from({ length: 100 }, () => row) }
-    const sandbox = { run: (_task, { source }) => source.list(PROGRAM) }
-    const outcome = await runSpec({ content, sandbox }, { program: PROGRAM, inputs: {} }, { signal })
+    const Links = Array.from({ length: 100 }, (_, at) => ({
+      Name: `${at + 100}`.padEnd(1e6, 'x'),
+      Hash: CID.parse(PROGRAM),
+    }))
+    const bytes = dagPb.encode({ Data: Uint8Array.of(8, 1), Links })
+    const directory = CID.createV1(dagPb.code, identity.digest(new Uint8Array(2)))
+    const get = async (cid) => (cid.equals(directory) ? bytes : new Uint8Array(1))
+    const sandbox = { run: (_task, { source }) => source.list(`${directory}`) }
+    const outcome = await runSpec({ get, sandbox }, { program: PROGRAM, inputs: {} }, { signal })
     expect(outcome.message).to.match(/more than 32 MB/)
   })
 })

@@ -80,7 +80,12 @@ describe('epochs as content', () => {
         block: async (at: number) =>
           at >= oldest && at <= height && gaps.atOrAfter(at) === at ? blockAt(at) : undefined,
       },
-      content: { put, yieldRoom() {}, local: { hold, onUnpinned() {}, async discard() {}, async get() {} } },
+      content: {
+        put,
+        yieldRoom() {},
+        openToMesh() {},
+        local: { hold, onUnpinned() {}, async discard() {}, async get() {} },
+      },
       budgetBytes: Infinity,
       agreed: { epochs: () => [...pinned.keys()].map((cid) => ({ cid })), nameOf: (cid) => pinned.get(cid) },
       pins: {

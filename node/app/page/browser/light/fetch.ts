@@ -4,12 +4,13 @@ import { MemoryDatastore } from 'datastore-core'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { Cancels } from '../../../../files/content/fetch/cancels.ts'
-import { createBlockExchange } from '../../../../files/content/helia.ts'
+import { startBlockExchange } from '../../../../files/content/helia.ts'
 import { parsePath } from '../../../../../protocols/shared/content-path.ts'
 import { readFile } from '../../../../files/content/read.ts'
-import { createRouter, routedProviders } from '../../../../files/content/fetch/routing.ts'
 import { searchBlock } from '../../../../files/content/fetch/search.ts'
 import { resolvePath } from '../../../../files/content/tree.ts'
+import type { Membership } from '../../../../mesh/membership/membership.ts'
+import { circleOf } from '../../../../mesh/membership/of-cell.ts'
 
 /** A file is held in memory until it is saved. */
 const MAX_FILE_BYTES = 134_217_728
@@ -22,13 +23,19 @@ const BLOCK_MS = 30_000
  * @param path - `CID[/path/in/it]`, in any spelling
  * @throws {CodedError} E_CID_INVALID, E_PATH_NOT_FOUND, E_IS_DIRECTORY, E_CONTENT_NOT_FOUND, E_FILE_TOO_LARGE
  */
-export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: string): Promise<Blob> {
+export async function fetchFile(
+  libp2p: Libp2p,
+  membership: Membership,
+  log: ComponentLogger,
+  path: string,
+): Promise<Blob> {
   const parsed = parsePath(path)
-  const { helia } = await createBlockExchange({
+  const { helia, cellFirst } = await startBlockExchange({
     libp2p,
     datastore: new MemoryDatastore(),
     blockstore: new MemoryBlockstore(),
-    router: createRouter(routedProviders.bind(undefined, libp2p.contentRouting), libp2p.peerStore),
+    search: { circleOf: (peer) => circleOf(membership, `${peer}`), dialHolders: () => undefined },
+    filterFor: () => async () => false,
     log,
   })
   const cancels = new Cancels(libp2p, log.forComponent('kairos:content'))
@@ -36,7 +43,7 @@ export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: stri
   let timer = setTimeout(() => late.abort(), BLOCK_MS)
   const get = async (cid: typeof parsed.root, signal: AbortSignal): Promise<Uint8Array> => {
     try {
-      const { bytes } = await searchBlock(cid, { helia, cancels, signal: anySignal([signal, late.signal]) })
+      const { bytes } = await searchBlock(cid, { helia, cellFirst, cancels, signal: anySignal([signal, late.signal]) })
       clearTimeout(timer)
       timer = setTimeout(() => late.abort(), BLOCK_MS)
       return bytes
@@ -45,7 +52,6 @@ export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: stri
       throw new CodedError('E_CONTENT_NOT_FOUND', `nobody sent ${cid} within ${BLOCK_MS / 1000} s`, { cause: error })
     }
   }
-  await helia.start()
   try {
     const { signal } = new AbortController()
     const parts: Uint8Array<ArrayBuffer>[] = []

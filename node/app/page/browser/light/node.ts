@@ -90,7 +90,7 @@ export class LightNode {
 
   /** @throws {CodedError} as `fetchFile` */
   fetch(path: string): Promise<Blob> {
-    return fetchFile(this.#network.libp2p, this.#log, path)
+    return fetchFile(this.#network.libp2p, this.#membership, this.#log, path)
   }
 
   /**

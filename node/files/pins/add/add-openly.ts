@@ -1,0 +1,38 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { AddRow } from '../../content/index.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Call } from '../../../base/http/serve.ts'
+import { requireMayShare } from '../marks/mark-rights.ts'
+import { cellForMarks, publishWhole } from '../marks/public-marks.ts'
+import { pinSharing } from '../optional.ts'
+import type { AddPinRow } from '../schemas.ts'
+
+/** Makes each pin of an `add` public, or shares it, before the row that reports it. */
+export async function* addOpenly(
+  node: NodeContext,
+  { params, caller, signal }: Call<{ pin?: boolean; public?: boolean; share?: string[] }>,
+  add: () => AsyncIterable<AddRow | AddPinRow>,
+): AsyncGenerator<AddRow | AddPinRow> {
+  const { share } = params
+  if (params.pin === false)
+    throw new CodedError('E_PARAMETER', 'only a pin can be public or shared, so leave out pin=false')
+  const proposer = params.public && { cell: cellForMarks(node.cellState), self: node.membership.self.peerId }
+  if (share !== undefined) await requireMayShare(node, caller, { share })
+  const mark = async (cid: string): Promise<{ public?: true; share?: string[] }> => {
+    if (proposer) await publishWhole(proposer, cid)
+    const audience = share && (await (await node.load(pinSharing)).share({ cid, share, confirm: false }, signal))
+    return { ...(proposer && { public: true }), ...(audience?.length && { share: [...audience] }) }
+  }
+  const marked = new Map<string, Awaited<ReturnType<typeof mark>>>()
+  for await (const row of add()) {
+    if ('cid' in row) {
+      yield row
+      continue
+    }
+    const { cid } = 'pin' in row ? row.pin : 'status' in row ? row.status : row.pending
+    const marks = marked.get(cid) ?? (await mark(cid))
+    marked.set(cid, marks)
+    if ('pending' in row) yield row
+    else yield 'pin' in row ? { pin: { ...row.pin, ...marks } } : { status: { ...row.status, ...marks } }
+  }
+}

@@ -1,0 +1,70 @@
+import type { CID } from 'multiformats/cid'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { callCell } from '../../mesh/calls/index.ts'
+import { fullNodesOf } from '../../mesh/membership/index.ts'
+import { isInline, type GetBlock } from '../content/index.ts'
+import { Access } from './access.ts'
+import { sharePin } from './routes.ts'
+import { setPinShare } from './share-pin.ts'
+import type { SharedContent } from './types.ts'
+
+/** The holders of the other cell may still be fetching the block, or may not yet know that it is shared. */
+const SUPPLY_MS = 30_000
+const MAX_SUPPLIERS = 8
+
+export function create(node: NodeContext): RunningFeature<SharedContent> {
+  const access = new Access(node)
+  const share: SharedContent['share'] = async (params, signal) =>
+    node.cellState === undefined
+      ? (await callCell(node, sharePin, params, { signal })).audience
+      : setPinShare(node, params, signal)
+  return {
+    start: () => access.start(),
+    stop: () => access.stop(),
+    onRewind: async () => access.rescan(),
+    provides: {
+      share,
+      mayServe: (peerId, cid) => access.mayServe(peerId, cid),
+      give: (cell, cid) => access.give(cell, cid),
+      lend: (reader, scopes, until) => access.lend(reader, scopes, until),
+      suppliedBy: (peerId, cell) => suppliedBy(node, access, peerId, cell),
+    },
+    handlers: [
+      serve(sharePin, async ({ params, caller, signal }) => {
+        if (params.confirm && caller.may !== undefined)
+          throw new CodedError('E_FORBIDDEN', 'only the owner may confirm that content is shared')
+        return { audience: [...(await share(params, signal))] }
+      }),
+    ],
+  }
+}
+
+function suppliedBy(node: NodeContext, access: Access, peerId: string, cell: string): GetBlock {
+  const { content, network } = node
+  const connected = fullNodesOf(node, cell).filter((peer) => network.libp2p.getConnections(peer).length > 0)
+  const holders = [memberId(peerId), ...connected.slice(0, MAX_SUPPLIERS)]
+  const fromAnybody = content.fetching({ holders })
+  const fromCell = content.fetching({ holders, isRemote: true, maySearch: () => false })
+  async function supply(cid: CID, signal: AbortSignal): Promise<Uint8Array> {
+    for (let round = 0, endsAt = performance.now() + SUPPLY_MS; ; round++) {
+      try {
+        return await fromCell(cid, signal)
+      } catch (error) {
+        if (codeOf(error) !== 'E_CONTENT_NOT_FOUND' || performance.now() > endsAt) throw error
+      }
+      await sleep(backoffMs(round, 20, 2000), signal)
+    }
+  }
+  return async (cid, signal) => {
+    if (isInline(cid) || (await access.mayServe(peerId, cid))) return fromAnybody(cid, signal)
+    const bytes = await supply(cid, signal)
+    await access.give(cell, cid)
+    return bytes
+  }
+}
