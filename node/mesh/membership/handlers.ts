@@ -135,11 +135,15 @@ function checkUpgrade({ membership, network }: NodeContext): Finding[] {
   const own = rankRelease(version().version)
   const behind = network.libp2p.getPeers().flatMap((peer) => {
     const release = network.status(peer.toString())?.version
-    return release !== undefined && rankRelease(release) < own ? (membership.member(peer.toString())?.name ?? []) : []
+    return release !== undefined && rankRelease(release) < own ? (membership.member(peer.toString()) ?? []) : []
   })
   if (behind.length === 0) return []
-  const names = someOf(behind.sort())
-  return [warning('upgrade', `calls to members of an earlier release may fail: ${names}`, `upgrade ${names}`)]
+  const names = someOf(behind.map(({ name }) => name).sort())
+  const leaks = behind.some(
+    ({ peerId, cell }) => cell === membership.self.cell && network.status(peerId)!.version.startsWith('0.8.'),
+  )
+  const privacy = leaks ? '; other cells can read the data of this cell until its last node has left 0.8' : ''
+  return [warning('upgrade', `calls to members of an earlier release may fail: ${names}${privacy}`, `upgrade ${names}`)]
 }
 
 function rankRelease(release: string): number {

@@ -25,7 +25,7 @@ const reminder = z
 export type Reminder = z.output<typeof reminder>
 
 const reading = { method: 'GET', policy: 'read', action: 'practice.read' } as const
-/** Every member can read the journal, so it does not say what a person practises, or when. */
+/** Other nodes of the cell can read the journal, so it does not say what a person practises, or when. */
 const writing = { method: 'POST', policy: 'admin', action: 'practice.write', subject: [] } as const
 
 export const listReminders = defineRoute({

@@ -200,8 +200,8 @@ export const de = {
     'Für eine Kohärenz waren es zu wenige Atemzüge: {0} von {1}.',
   'Mean coherence {0}.': 'Kohärenz im Mittel {0}.',
   'Keep it': 'Behalten',
-  'Saved sessions are stored on this node only. Any member of its mesh can read them.':
-    'Behaltene Sitzungen liegen nur auf diesem Knoten; wer zu seinem Mesh gehört, kann sie lesen.',
+  'Saved sessions are stored on this node only. The other nodes of its cell can read them.':
+    'Behaltene Sitzungen liegen nur auf diesem Knoten; die anderen Knoten seiner Zelle können sie lesen.',
   'The session that is over': 'Die Sitzung, die vorbei ist',
   'The connection to the strap was lost.': 'Der Gurt ist nicht mehr zu hören.',
   'The session continues while the page reconnects; check that the strap is worn and in range':

@@ -214,7 +214,7 @@ class PracticeSession extends PageElement {
         ${this.canChange ? html`<button ?disabled=${this.#keeping.isBusy} @click=${() => this.#keep(practice)}>${t('Keep it')}</button>` : nothing}
         <button @click=${() => this.#forget(practice)}>${t('Forget it')}</button>
       </div>
-      ${this.canChange ? html`<p class="quiet">${t('Saved sessions are stored on this node only. Any member of its mesh can read them.')}</p>` : nothing}
+      ${this.canChange ? html`<p class="quiet">${t('Saved sessions are stored on this node only. The other nodes of its cell can read them.')}</p>` : nothing}
       ${problem(this.#keeping.error)}
     </section>`
   }
