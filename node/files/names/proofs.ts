@@ -163,7 +163,7 @@ export class NameProofs {
   async path(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]> {
     const { cell, key, root, what } = question
     const { role } = this.#node.membership.self
-    if (!READERS.includes(role))
+    if (this.#own === undefined && !READERS.includes(role))
       throw new CodedError('E_NOT_IN_ROLE', `a ${role} node may not read the ${what} of a cell`, {
         hint: 'ask a full or light node: with --path DIR, or with --api URL and --token',
       })

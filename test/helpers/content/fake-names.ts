@@ -15,6 +15,7 @@ import { stateCodec } from '../../../consensus/chain/index.ts'
 import { genesisState } from '../../../consensus/chain/genesis-state.ts'
 import { encode } from '../../../consensus/light/cbor.ts'
 import { encodeExport } from '../../../consensus/light/file.ts'
+import { provableAt } from '../../../node/mesh/cell/state/proofs.ts'
 import type { AttestingState } from '../../../node/mesh/cell/types.ts'
 import { shareSet } from '../../../node/mesh/shares/commands.ts'
 import { COMMANDS } from '../../../node/files/names/all-commands.ts'
@@ -78,6 +79,7 @@ export async function cellWithSite(cid: string, by: string, key: Ed25519PrivateK
     put: async () => 1,
     get: async (place: Uint8Array) => (Buffer.from(place).equals(recordKey(theirs)) ? [bytes] : []),
   }
+  names.run('proof-secret', { secret: new Uint8Array(32) })
   const { tree, applied } = names.state
   const cell: AttestingState = {
     tree,
@@ -90,7 +92,12 @@ export async function cellWithSite(cid: string, by: string, key: Ed25519PrivateK
   }
   const genesis = createGenesis([{ peerId: by, name: 'one', role: 'full', cell: 'home' }], { name: 'names' })
   const founded = genesisState(genesis, CID.parse(meshIdOf(genesis)).bytes)
-  const attested = { epoch: 1, index: applied.index, root: root(tree).bytes, t: null }
+  const attested = {
+    epoch: 1,
+    index: applied.index,
+    root: root((await provableAt(cell, cell.attested!)).tree).bytes,
+    t: null,
+  }
   const state = { ...founded, operators: founded.operators.map((operator) => ({ ...operator, attested })) }
   const none = new Uint8Array()
   const block = encode([none, none, none, encode([]), none, none])

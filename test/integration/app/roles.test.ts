@@ -14,8 +14,12 @@ const OF_ONE_NODE =
 
 const cases = await loadCases()
 const reading = Object.keys(cases).filter((verb) => READS.test(verb) && !LEFT_OUT.test(verb) && !cases[verb].isEndless)
-/** Leaves out what changes between two calls. */
-const steady = (text: string) => text.replace(/[\d.]+ ?(m?s|m|[MG]iB)\b|\d+ of 60/g, 'N').replace(/ +/g, ' ')
+/** Leaves out what changes between two calls, and the mark of the node that is asked. */
+const steady = (text: string) =>
+  text
+    .replace(' (this)', '')
+    .replace(/[\d.]+ ?(m?s|m|[MG]iB)\b|\d+ of 60/g, 'N')
+    .replace(/ +/g, ' ')
 
 describe('a mesh with a node of each role', () => {
   let stage: Stage
