@@ -85,5 +85,5 @@ export async function tellStory(nodes: PlacedNode[], { signal }: PrepareOptions)
   while (!signal.aborted && !(await isWhole())) await rest(POLL_MS, signal)
   const command = `docker compose exec ${first.name} kairos`
   const story = new Story(first, signal, (sight) => say(sightLine(sight, command)))
-  await Promise.all([sensing, story.pin(), story.witness()])
+  await Promise.all([sensing, story.pin(nodes[1]!), story.witness()])
 }

@@ -13,7 +13,7 @@ const PAGE = `<!DOCTYPE html>
 <style>:root{color-scheme:light dark}body{font:18px/1.6 system-ui;max-width:40rem;margin:4rem auto;padding:0 1rem}</style>
 <h1>This site lives in the mesh</h1>
 <p>A cell of your local mesh has pinned this page and marked it as public. The gateway of its first node serves the page, and
-the address contains its CID. All other content of the mesh stays private.</p>
+the address contains its CID. Other content stays in its cell until it is shared.</p>
 <p>To publish a folder of your own, run these commands:</p>
 <pre>export KAIROS_PATH=.kairos/local-mesh/alpha-1
 npx kairos gateway url "$(npx kairos add -rQ FOLDER --public)"</pre>

@@ -112,7 +112,7 @@ async function run(options: Options, stop: AbortController): Promise<number> {
       const either = anySignal([stop.signal, over.signal])
       const story = new Story(nodes[0]!, either, (sight) => tellInLog(sight, nodes[0]!))
       const witnessed = story.witness()
-      const pinned = story.pin().then(() => publishExample(nodes[0]!, root, either))
+      const pinned = story.pin(nodes[1]!).then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
       const submitted = pinned
         .then(() => runExampleJob(nodes[0]!, either))

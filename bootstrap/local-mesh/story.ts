@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import type { StatusDocument } from '../../node/app/start/operations.ts'
 import type { PinStatusDocument } from '../../node/files/pins/schemas.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
@@ -11,6 +12,8 @@ import { RECORDING } from './replay.ts'
 import { say } from './say.ts'
 
 const PIN = 'weather.csv'
+const SHARED_PIN = 'sources.md'
+const SOURCES = fileURLToPath(new URL('../recording/PROVENANCE.md', import.meta.url))
 const LOOK_MS = 1000
 /** A busy cell may refuse a change, so each step is tried this often. */
 const TRIES = 20
@@ -21,7 +24,7 @@ export interface Sight {
   command?: string
 }
 
-type Topic = 'lock' | 'dissent' | 'pin' | 'glyph' | 'memory'
+type Topic = 'lock' | 'dissent' | 'pin' | 'share' | 'glyph' | 'memory'
 
 /** What a visitor should see in the first minute. Each sight is told only after the node has confirmed it. */
 export class Story {
@@ -29,6 +32,7 @@ export class Story {
     lock: { text: 'No epoch has signed a lock yet.' },
     dissent: { text: 'No epoch has named a dissenter yet.' },
     pin: { text: 'The recording is being pinned.' },
+    share: { text: 'Nothing is shared yet.' },
     glyph: { text: 'The glyphs are being pinned.' },
     memory: { text: 'A memory snapshot follows the lock.' },
   }
@@ -42,9 +46,10 @@ export class Story {
     this.#stop = stop
   }
 
-  /** Pins the recording and the glyphs. It never rejects. */
-  async pin(): Promise<void> {
+  /** Pins the recording and the glyphs, and shares one more pin with the reader's cell. It never rejects. */
+  async pin(reader: PlacedNode): Promise<void> {
     await this.#tell('pin', () => this.#pinRecording())
+    await this.#tell('share', () => this.#shareSources(reader))
     let adding = Promise.resolve()
     await this.#tell('glyph', () => this.#seeGlyph((adding = pinGlyphs(this.#node, this.#stop))))
     await adding.catch((error: unknown) => this.#stop.aborted || say(`a glyph is not pinned: ${messageOf(error)}`))
@@ -88,9 +93,15 @@ export class Story {
     await this.#kairos('add', '-Q', RECORDING, '--pin', '--name', PIN, '--wait')
     const { pinned } = JSON.parse(await this.#kairos('pin', 'status', PIN, '--json')) as PinStatusDocument
     return {
-      text: `The recording has ${pinned === 1 ? 'one copy' : `${pinned} copies`}.`,
+      text: `${PIN} is private, with ${pinned === 1 ? 'one copy' : `${pinned} copies`}.`,
       command: `pin status ${PIN}`,
     }
+  }
+
+  async #shareSources({ path, cell }: PlacedNode): Promise<Sight> {
+    const cid = await this.#kairos('add', '-Q', SOURCES, '--name', SHARED_PIN, '--share', cell, '--wait')
+    await kairos(path, ['cat', cid.trim()], this.#stop)
+    return { text: `${SHARED_PIN} is shared, and ${cell} has read it.`, command: 'share ls' }
   }
 
   /** On a busy machine, twelve glyphs take a while, so the first one is told as soon as it is pinned. */

@@ -80,7 +80,8 @@ describe('local mesh', () => {
       const sights = [
         [/has signed the lock\./, /phase-locked/],
         [/names the dissenter delta-1\./, /^delta-1 .* 6[56][.\d]* a minute/m],
-        [/The recording has [23] copies\./, /alpha-2/],
+        [/weather\.csv is private, with [23] copies\./, /alpha-2/],
+        [/sources\.md is shared, and beta has read it\./, /^pin +sources\.md +beta/m],
         [/The glyph Box is signed and pinned\./, /Four sides of four seconds/],
         [/A memory snapshot keeps that moment\./, /^verified: +yes/m],
       ]
@@ -90,6 +91,13 @@ describe('local mesh', () => {
         await eventually(command, async () => shown.test((await stage.kairos('m/alpha-1', command.split(' '))).stdout))
       }
       await launcher.until('the count', () => /^T_global 0\.7\d locked.* 3 of 4 operators/m.test(launcher.stdout()))
+    })
+
+    it('keeps each pin from the cells with which it is not shared', async () => {
+      for (const [pin, reader] of Object.entries({ 'weather.csv': 'beta-1', 'sources.md': 'gamma-1' })) {
+        const { cid } = JSON.parse(await stage.did('m/alpha-1', ['pin', 'status', pin, '--json']))
+        expect((await stage.kairos(`m/${reader}`, ['cat', cid])).stderr, pin).to.include('E_CONTENT_NOT_FOUND')
+      }
     })
 
     it('is nine nodes of four operators; taken ports are replaced, and what is not its own stays', async () => {

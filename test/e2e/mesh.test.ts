@@ -81,8 +81,15 @@ describe('the mesh of docker-compose.yml', () => {
     expect(new Set((await Promise.all(epochs)).map(({ cid }) => cid)).size).to.equal(1)
   })
 
-  it('tells the story of npm start: a signed lock, the dissenter, a pin, a glyph and a snapshot', async () => {
-    const sights = [/signed the lock/, /names the dissenter delta-1/, /has \d copies/, /glyph show box/, /memory bafy/]
+  it('tells the story of npm start: a signed lock, the dissenter, two pins, a glyph and a snapshot', async () => {
+    const sights = [
+      /signed the lock/,
+      /names the dissenter delta-1/,
+      /private, with \d copies/,
+      /beta has read it/,
+      /glyph show box/,
+      /memory bafy/,
+    ]
     const logs = () => compose('logs', '--no-color', 'story')
     for (const sight of sights) await eventually(String(sight), async () => sight.test(await logs()), READY_MS)
     await eventually('the light site is in step', async () => (await statusOf('light'))?.coherence?.collapsed, READY_MS)

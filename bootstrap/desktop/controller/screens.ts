@@ -109,7 +109,7 @@ export function invitation(preview: Preview, plan: 'join' | 'add', choices: Choi
     paragraphs: [
       ...(folder === null ? [] : [`The folder belongs to ${mesh}. You can ${use}.`]),
       'A folder is encrypted, so only the computers that it is shared with can read its files and their names. Other members ' +
-        'see the name and address of this computer, the sizes of files, and whatever you add to the mesh outside a folder. ' +
+        'see the name and address of this computer, and the sizes of files. Those of your cell can also read what you pin outside a folder. ' +
         'Nobody gets access to your other files.',
       ...(plan === 'join' && memberOf !== null
         ? [`This computer will leave its unused mesh “${memberOf.meshName}”.`]

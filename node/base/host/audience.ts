@@ -16,7 +16,7 @@ export interface Shared {
   label?: string
   /** Besides cells, it may have the word `public`. */
   audience: Audience
-  /** The command that ends the sharing, unless `kairos share rm` does. Null means that the mesh needs it. */
+  /** The command that ends the sharing, unless `kairos share rm` does. Null means that it is always shared. */
   end?: string | null
 }
 

@@ -4,15 +4,35 @@ import { Option, type Command } from 'commander'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
-import { countArgument, durationArgument, examples, pairArgument, sizeArgument } from '../../base/cli/program.ts'
+import {
+  countArgument,
+  durationArgument,
+  examples,
+  listArgument,
+  pairArgument,
+  sizeArgument,
+} from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
 import { listDirectory, readContent } from '../../files/content/index.ts'
+import { addPin } from '../../files/pins/index.ts'
 import { invalid, Uploads } from './cli-files.ts'
 import { jobLogs, planJob, runJob, showJob, type JobDocument, type JobRequest } from './routes.ts'
 import { failureOf, logText, verdictsText } from './text.ts'
 
 const MAX_EACH = 1000
-const CELL_ONLY = ['label', 'region', 'idle', 'after', 'each', 'operators', 'agree', 'rerun', 'detach', 'whenLocked']
+const CELL_ONLY = [
+  'label',
+  'region',
+  'idle',
+  'after',
+  'each',
+  'operators',
+  'agree',
+  'rerun',
+  'detach',
+  'whenLocked',
+  'share',
+]
 const FLAG_OF: Record<string, string> = {
   inputs: '--input',
   memoryBytes: '--memory',
@@ -36,6 +56,7 @@ interface Flags extends Partial<
   maxOutput?: number
   timeLimit?: number
   rerun?: true
+  share?: string[]
   detach?: true
   local?: true
   output?: string
@@ -169,6 +190,10 @@ async function runInCell(io: Io, typed: JobRequest, flags: Flags): Promise<void>
     const job = await ended(client, io, first)
     await print(client, io, job, entry)
     if (job.state === 'done' && job.reason !== null) io.stderr.write(`warning: ${printable(job.reason)}\n`)
+    if (job.state === 'done' && flags.share !== undefined) {
+      const { share } = await client.ask(addPin, { path: job.result!, share: flags.share })
+      if (share !== undefined) io.note(`the result is pinned, and shared with ${share.join(', ')}`)
+    }
     if (job.state === 'done') continue
     if (entry === undefined) throw failureOf(job)
     failures++
@@ -183,6 +208,11 @@ export function registerRun(job: Command, io: Io): void {
     .option('--each <name=directory>', 'run one job for each entry, which appears as /in/NAME', pairArgument)
     .option('--rerun', 'run a job again that has a result, and compare the results')
     .option('-d, --detach', 'print the job’s id and do not wait')
+    .addOption(
+      new Option('--share <cells>', 'pin the result, and let these other operators read it; `mesh` means all')
+        .argParser(listArgument)
+        .conflicts('detach'),
+    )
     .addOption(new Option('--local', 'run on this machine, without a node').conflicts(CELL_ONLY))
     .option('-o, --output <directory>', 'with --local, save the files of /out in this new directory')
   examples(

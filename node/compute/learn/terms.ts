@@ -97,7 +97,7 @@ export function termsOf(id: string, plan: Plan, data: DataSet, examples: readonl
     plan: `${id}, proposed by ${proposer}`,
     participants: participants.join(', '),
     uses: usedText(plan, examples.length),
-    reveals: `The participants see ${sums}. The whole mesh can read the resulting model, which is stored as ${model}.`,
+    reveals: `The participants see ${sums}. Each of them gets the resulting model, which this cell stores as ${model}.`,
     keeps: 'The rows stay on this node, and this node’s own share of each sum is masked.',
     privacy: privacyText(plan),
     spends: spendsText(plan, data),

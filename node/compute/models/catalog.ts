@@ -1,13 +1,21 @@
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { includesCell, joinAudiences, type Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
+import { audienceOfAll, checkShare, setShare, shareOf } from '../../mesh/shares/index.ts'
 import { removeName, setName, showNameHistory, unfollowName } from '../../files/names/index.ts'
 import { ALSO_KEPT_FOR, claimsOn, follows, KEPT_FOR, withoutKey } from '../../files/pins/index.ts'
 
 /** The caller's right to the model has been checked, and covers the name and the pins that make it up. */
 const REGISTRY: Caller = { name: 'models', right: 'admin' }
+
+interface Change {
+  was: string | undefined
+  keep: number
+  share?: string[] | undefined
+}
 
 export interface Version {
   cid: string
@@ -56,8 +64,18 @@ export class Catalog {
     })
   }
 
+  /** Returns the cells with which the model itself is shared. */
+  sharedWith(name: string): Audience {
+    return shareOf(this.#cell.tree, 'name', name)?.audience ?? []
+  }
+
+  /** Returns the cells that could read a version that is added with these words of `--share`. @throws {CodedError} */
+  async readersOf(name: string, share: string[] | undefined): Promise<Audience> {
+    return joinAudiences((await checkShare(this.#node, share)) ?? this.sharedWith(name), audienceOfAll(this.#cell.tree))
+  }
+
   /** Pins the version and then moves the name, unless somebody else has moved it since `prepare`. */
-  async commit(name: string, cid: string, { was, keep }: { was: string | undefined; keep: number }): Promise<void> {
+  async commit(name: string, cid: string, { was, keep, share }: Change): Promise<void> {
     const { api, membership, operations } = this.#node
     // A caller that leaves must not stop these steps half way.
     const signal = api.stopping
@@ -66,9 +84,12 @@ export class Catalog {
     const holder = !this.isPinned(cid) && { name, allocations: [membership.self.peerId] }
     const follow = () => operations.pins.add(cid, { ...holder, metadata, follows: name }, signal)
     if (was !== undefined && was !== cid && keep > 0) await this.#keep(name, was)
+    // The new pin has the audience of the name, so the cells that lose access must lose it first.
+    const audience = share && this.sharedWith(name).filter((cell) => includesCell(share, cell))
+    if (audience) await setShare(this.#cell, { kind: 'name', name, audience })
     await follow()
     try {
-      await api.call(setName, { name, cid, was: was ?? 'none' }, { caller: REGISTRY })
+      await api.call(setName, { name, cid, was: was ?? 'none', ...(share && { share }) }, { caller: REGISTRY })
     } catch (error) {
       const isRefused = codeOf(error) !== 'E_OUTCOME_UNKNOWN' && (await this.#history(name)).length === 0
       if (isRefused) await api.call(unfollowName, { name }, { caller: REGISTRY }).catch(() => undefined)

@@ -5,7 +5,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { countArgument, examples } from '../../base/cli/program.ts'
+import { countArgument, examples, listArgument } from '../../base/cli/program.ts'
 import { createProgress, createStatusLine, percent, rate } from '../../base/cli/progress.ts'
 import { routeFlags } from '../../base/cli/route-verb.ts'
 import { humanSize, printable } from '../../base/cli/text.ts'
@@ -21,6 +21,7 @@ interface AddFlags {
   file?: string
   task?: 'chat' | 'embedding'
   keep?: number
+  share?: string[]
 }
 
 /** Adds the verbs that make a new version. */
@@ -30,7 +31,7 @@ export function registerWriting(model: Command, io: Io): void {
   )
     .argument('<source>', 'OWNER/MODEL, or a folder')
     .option('--revision <revision>', 'a branch, tag or commit (default: main)')
-    .option('-y, --yes', 'pull a gated or private model although the whole mesh can read it')
+    .option('-y, --yes', 'pull a gated or private model although it will be shared')
     .action((source: string, { yes, revision, ...flags }: AddFlags & { revision?: string; yes?: true }) =>
       existsSync(source) || /^\.{0,2}\//.test(source)
         ? add(io, source, flags)
@@ -47,7 +48,11 @@ export function registerWriting(model: Command, io: Io): void {
   )
     .argument('<path>', 'the file or folder')
     .action((path: string, flags: AddFlags) => add(io, path, flags))
-  examples(adding, 'kairos model add ./smol-q8.gguf --name smol')
+  examples(
+    adding,
+    'kairos model add ./smol-q8.gguf --name smol',
+    'kairos model add ./smol-q8.gguf --name smol --share beta',
+  )
   const quantize = model.command('quantize').description('make a smaller version of a GGUF model with llama-quantize')
   const paramsOf = routeFlags(quantize, quantizeModel, { arguments: ['model', 'type'] })
   quantize.action((...given: unknown[]) =>
@@ -62,6 +67,11 @@ function addFlags(command: Command): Command {
     .option('--file <file>', 'the variant: its file, or a part of the name such as Q8_0')
     .option('--task <task>', 'chat or embedding, if the files do not say so')
     .option('--keep <n>', 'how many earlier versions stay pinned, up to 9', countArgument(0, 9))
+    .option(
+      '--share <cells>',
+      'let these other operators read it; `mesh` means all, and `none` ends that',
+      listArgument,
+    )
 }
 
 async function pullFromHub(
@@ -78,7 +88,7 @@ async function pullFromHub(
     await follow(io, createClient(io).rows(pullModel, params), text)
   } catch (error) {
     if (codeOf(error) !== 'E_MODEL_CONFIRM' || io.stdin.isTTY !== true || io.flags.json !== undefined) throw error
-    await confirm(io, `${given.source} is gated or private, and the whole mesh will be able to read it.`)
+    await confirm(io, `${given.source} is gated or private, and other operators will be able to read it.`)
     await pullFromHub(io, { ...given, confirm: true })
   }
 }
@@ -112,7 +122,7 @@ async function follow(
 async function add(
   io: Io,
   source: string,
-  { file, task, keep, name = nameFrom(basename(resolve(source))) }: AddFlags,
+  { file, task, keep, share, name = nameFrom(basename(resolve(source))) }: AddFlags,
 ): Promise<void> {
   const { files, others } = await localModel(source, { file, task })
   const bytes = files.reduce((sum, { size }) => sum + size, 0)
@@ -126,7 +136,7 @@ async function add(
   try {
     for await (const row of createClient(io).upload(
       addModel,
-      { name, bytes, task, keep },
+      { name, bytes, task, keep, share },
       { type: TAR_TYPE, chunks: writeTar(entries()) },
     )) {
       progress.clear()

@@ -14,7 +14,7 @@ export const ERRORS: ErrorTable = {
   E_MODEL_UNSAFE: invalid('A file of the model is a pickle, or its path leaves the model’s directory.'),
   E_MODEL_CORRUPT: invalid('A file of the model has a corrupt header, or the wrong size or hash.'),
   E_MODEL_GATED: denied('The hub refuses a gated or private model without a valid HF_TOKEN.'),
-  E_MODEL_CONFIRM: refused('The model is gated or private, so the pull needs a confirmation.'),
+  E_MODEL_CONFIRM: refused('The model is gated or private and would be shared, so the pull needs a confirmation.'),
   E_HUB: unreachable('The model hub cannot be reached, or its answer is not valid.'),
   E_MODEL_INPUT: invalid('The model cannot do what the request asks.'),
   E_MODEL_CONTEXT: invalid('The input is longer than the model’s context.'),

@@ -48,14 +48,15 @@ export class Puller {
 
   /** @returns the model, and the files for which the hub gave no hash */
   async pull(params: PullParams, progress: PullProgress, signal: AbortSignal) {
-    const { source, keep, name = nameFrom(source) } = params
+    const { source, keep, share, name = nameFrom(source) } = params
     await this.#registry.catalog.prepare(name)
+    const readers = await this.#registry.catalog.readersOf(name, share)
     const hub = hubOf(params, progress)
     const info = await hub.info(params.revision, signal)
-    if ((Boolean(info.gated) || info.private === true) && params.confirm !== true)
+    if ((Boolean(info.gated) || info.private === true) && readers.length > 0 && params.confirm !== true)
       throw new CodedError(
         'E_MODEL_CONFIRM',
-        `${source} is gated or private, and the whole mesh will be able to read it`,
+        `${source} is gated or private, and it would be shared with ${readers.join(', ')}`,
         {
           hint: 'if its terms allow that, confirm with --yes',
         },
@@ -74,7 +75,7 @@ export class Puller {
       const download = { hub, commit: info.sha, directory, progress, signal }
       const contents = files.map((file) => this.#fileOf(file, source, current, download))
       try {
-        const added = await this.#registry.add({ name, files: contents, about, bytes, keep }, signal)
+        const added = await this.#registry.add({ name, files: contents, about, bytes, keep, share }, signal)
         await rm(directory, { recursive: true, force: true })
         return added
       } catch (error) {

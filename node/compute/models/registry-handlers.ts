@@ -2,6 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readTar } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import type { Disk } from './disk.ts'
 import type { Installed } from './engines/installed.ts'
@@ -10,7 +12,7 @@ import { quantize } from './quantize.ts'
 import { noModel, type Registry } from './registry.ts'
 import { factsOf, type Router } from './router.ts'
 import * as route from './routes.ts'
-import type { AddedModel, PullProgress } from './schemas.ts'
+import { nameFrom, type AddedModel, type PullProgress } from './schemas.ts'
 import type { ModelFile } from './types.ts'
 
 const PROGRESS_MS = 250
@@ -55,6 +57,11 @@ export function readingHandlers({ operations }: NodeContext, { registry, router 
 export function writingHandlers(parts: Parts, onChange: () => void): Handler[] {
   const { registry, disk } = parts
   const puller = new Puller(registry, disk)
+  /** Whoever adds a version to a shared model shares the new content. */
+  async function requireMayUpdate(caller: Caller, name: string): Promise<void> {
+    await registry.catalog.prepare(name)
+    if (registry.catalog.sharedWith(name).length > 0) demand(caller, 'share.write', ALL_RESOURCES)
+  }
   return [
     serve(route.pullModel, ({ params, caller, signal }) => {
       if (params.endpoint !== undefined && caller.may !== undefined)
@@ -62,17 +69,20 @@ export function writingHandlers(parts: Parts, onChange: () => void): Handler[] {
           hint: 'unset HF_ENDPOINT here; the node uses the HF_ENDPOINT of its own environment',
         })
       return withProgress(async (progress) => {
+        await requireMayUpdate(caller, params.name ?? nameFrom(params.source))
         const model = await puller.pull(params, progress, signal)
         return { ...model, resumedBytes: progress.resumedBytes }
       })
     }),
-    serve(route.quantizeModel, ({ params, signal }) =>
-      withProgress((progress) => {
+    serve(route.quantizeModel, ({ params, caller, signal }) =>
+      withProgress(async (progress) => {
+        await requireMayUpdate(caller, params.name ?? params.model)
         progress.file = params.model
         return quantize(parts, params, signal)
       }),
     ),
-    serve(route.addModel, async function* ({ params: { task, ...model }, upload, signal }) {
+    serve(route.addModel, async function* ({ params: { task, ...model }, upload, caller, signal }) {
+      await requireMayUpdate(caller, model.name)
       yield {
         type: 'model' as const,
         ...(await registry.add({ ...model, files: filesIn(upload), about: { task } }, signal)),

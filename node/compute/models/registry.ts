@@ -3,6 +3,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { readUpTo } from '../../base/http/outgoing.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { checkShare } from '../../mesh/shares/index.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { Catalog } from './catalog.ts'
@@ -65,10 +66,11 @@ export class Registry {
 
   /** @param model.was - the version that must still be the current one, if the files were made from it */
   async add(model: NewModel & { was?: string }, signal: AbortSignal): Promise<Model & { previous: string | null }> {
-    const { name, bytes } = model
+    const { name, bytes, share } = model
     const { content } = this.#node
     if (!modelName.safeParse(name).success) throw new CodedError('E_INVALID_INPUT', `${name} cannot be a model's name`)
     const current = await this.catalog.prepare(name)
+    await checkShare(this.#node, share)
     const was = model.was ?? current
     // A new version may share all that the current one has. If it does not, the store itself refuses the excess.
     const shared = was === undefined ? 0 : await this.manifest(was, signal).then(sizeOf, () => 0)
@@ -85,7 +87,7 @@ export class Registry {
       await content.built.add([root.cid, ...files.map((file) => file.cid)])
       signal.throwIfAborted()
       const cid = root.cid.toString()
-      await this.catalog.commit(name, cid, { was, keep: model.keep ?? this.catalog.keepOf(name) })
+      await this.catalog.commit(name, cid, { was, share, keep: model.keep ?? this.catalog.keepOf(name) })
       return { name, cid, manifest, previous: was ?? null }
     } finally {
       await importer.flush().catch(() => undefined)

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute, EVENTS_TYPE, TAR_TYPE } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
+import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 import { PCM_TYPE, WAV_TYPE } from './audio.ts'
 import * as schema from './schemas.ts'
 
@@ -61,7 +62,7 @@ export const listLoadedModels = defineRoute({
 export const pullModel = defineRoute({
   ...writing,
   path: '/api/v1/models/pull',
-  resources: ({ name, source }) => [name ?? schema.nameFrom(source)],
+  resources: (params) => [params.name ?? schema.nameFrom(params.source), ...shareRights(params)],
   subject: ['source', 'name'],
   summary: 'Downloads a model from Hugging Face. The same call continues a download that was interrupted.',
   params: z.strictObject({
@@ -83,7 +84,8 @@ export const pullModel = defineRoute({
       .describe('The variant: its file, or a part of the name such as Q8_0'),
     task,
     keep,
-    confirm: z.boolean().exactOptional().describe('Pull a gated or private model although the mesh can read it'),
+    share: shareParam,
+    confirm: z.boolean().exactOptional().describe('Pull a gated or private model although it will be shared'),
     endpoint: z.string().max(1024).exactOptional().describe('Another hub. Only the owner of the node may give one.'),
     token: z.string().max(1024).exactOptional().describe('A token for the hub'),
   }),
@@ -93,7 +95,7 @@ export const pullModel = defineRoute({
 export const addModel = defineRoute({
   ...writing,
   path: '/api/v1/models/add',
-  resources: byName,
+  resources: (params) => [params.name, ...shareRights(params)],
   subject: ['name'],
   summary: 'Adds the files of a tar archive as a model, or as its next version.',
   params: z.strictObject({
@@ -101,6 +103,7 @@ export const addModel = defineRoute({
     bytes: z.int().min(0).exactOptional().describe('The size of all files, so that the quota is checked first'),
     task,
     keep,
+    share: shareParam,
   }),
   accepts: [TAR_TYPE],
   answers: { rows: schema.addedModel },

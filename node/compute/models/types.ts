@@ -22,6 +22,8 @@ export interface NewModel {
   bytes?: number | undefined
   /** How many earlier versions stay pinned. The default is the number that the model already has. */
   keep?: number | undefined
+  /** The words of `--share`. Without them, the model keeps its audience. */
+  share?: string[] | undefined
 }
 
 /** One version of a model. */

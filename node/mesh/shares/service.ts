@@ -117,6 +117,6 @@ async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof
   const left = meant.find((one) => one.end !== undefined)
   if (left === undefined) return ended
   throw new CodedError('E_INVALID_INPUT', `${what} is still shared with ${left.audience.join(', ')}`, {
-    hint: left.end === null ? 'the mesh needs it, so its sharing cannot end' : `run \`${left.end}\``,
+    hint: left.end === null ? 'it is always shared, so the sharing cannot end' : `run \`${left.end}\``,
   })
 }

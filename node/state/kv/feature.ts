@@ -1,3 +1,4 @@
+import { MESH } from '../../base/host/audience.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 import type { KeyService } from './types.ts'
@@ -36,6 +37,7 @@ export const kv = defineFeature<KeyService>({
       ],
     },
   },
+  shared: async () => [{ kind: 'keys', name: 'shared/*', audience: MESH, end: null }],
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/kv/'], maps: ['kv'] },
   limits: {

@@ -1,3 +1,4 @@
+import { MESH } from '../../base/host/audience.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import type { NameReader } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
@@ -23,6 +24,7 @@ export const topics = defineFeature<Topics>({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   gossip: (meshId, cell) => Object.values(shardTopics(meshId, cell)).flat(),
+  shared: async () => [{ kind: 'topics', name: 'shared/*', audience: MESH, end: null }],
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/topics'], hasDormantGossip: true },
   limits: {

@@ -42,21 +42,25 @@ describe('models in a cell', () => {
       [{ files: { 'pytorch_model.bin': Buffer.alloc(9) } }, /^3 .*pickle/],
       [{ files: { '../model.safetensors': safetensors(['e']) } }, /^3 .*not a plain path/],
       [{ files, info: huge }, /^6 .*does not fit/],
-      [{ files, info: { gated: 'auto' } }, /^4 .*whole mesh[^]*--yes/],
+      [{ files, info: { gated: 'auto' } }, /^4 .*shared with mesh[^]*--yes/],
     ]
     for (const [repository, expected] of cases) {
       hub().repositories['org/bad'] = repository
-      expect(await refused('pull', 'org/bad')).to.match(expected)
+      expect(await refused('pull', 'org/bad', '--share', 'mesh')).to.match(expected)
     }
     await symlink(path('a', 'api'), join(await folder('linked', files), 'vocab.txt'))
     expect(await refused('add', path('linked'), '--name', 'bad')).to.match(/^3 .*link that leaves/)
     const summed = await folder('summed', { ...files, SHA256SUMS: `${'0'.repeat(64)}  model.safetensors\n` })
     expect(await refused('pull', summed, '--name', 'bad')).to.match(/^3 .*SHA256SUMS/)
     expect(await refused('show', 'bad')).to.match(/no model called bad/)
-    await cell().stage.did('a', ['model', 'pull', 'org/bad', '--yes'], {
+    await cell().stage.did('a', ['model', 'pull', 'org/bad', '--share', 'mesh', '--yes'], {
       env: { HF_ENDPOINT: hub().url, HF_TOKEN: 'hf_x' },
     })
     expect(hub().requests.at(-1).token).to.equal('Bearer hf_x')
+    expect(await cell().stage.did('a', ['share', 'ls'])).to.match(/^name +bad +mesh/m)
+    expect(await refused('pull', 'org/bad')).to.match(/^4 .*shared with mesh/)
+    await json('pull', 'org/bad', '--share', 'none')
+    expect(await cell().stage.did('a', ['share', 'ls'])).to.not.match(/^name/m)
   })
 
   it('says what to install without an engine, and then runs the model on a member that has one', async () => {

@@ -188,10 +188,10 @@ describe('local mesh, without processes', () => {
     expect(rowOf({}, 'T_global')).to.match(/^T_global 0\.75 locked.* 3 of 4 operators in step/)
   })
 
-  it('fits the table, the ways in and all five sights on a terminal of 80 by 24', () => {
+  it('fits the table, the ways in and all six sights on a terminal of 80 by 24', () => {
     const sight = { text: 'Epoch 1234 names the dissenter delta-1.', command: 'pin status weather.csv' }
     const memory = { text: 'A memory snapshot keeps that moment.', command: `memory ${'b'.repeat(59)}` }
-    const sights = { lock: sight, dissent: sight, pin: sight, glyph: sight, memory }
+    const sights = { lock: sight, dissent: sight, pin: sight, share: sight, glyph: sight, memory }
     const lines = pictureOf(mesh({}), { sights }, ['open', 'type', 'export']).split('\n')
     expect(lines.length).to.be.below(24)
     expect(lines.filter((line) => line.length > 80)).to.deep.equal([])

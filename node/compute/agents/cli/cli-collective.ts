@@ -159,7 +159,7 @@ function registerAsk(parent: Command, io: Io): void {
     .argument('[json]', 'the argument; - reads it from stdin')
     .addOption(new Option('--vote <reducer>', 'how the answers become one').choices(route.VOTES).default('all'))
     .option('--each <file>', 'deal out the items of a JSON array, or of JSON lines; - is stdin')
-    .option('--pin', 'keep the question, the answers and the result under a CID, which the whole mesh can read')
+    .option('--pin', 'keep the question, the answers and the result under a CID')
     .option('--id <id>', 'a question with the same id counts once within five minutes')
     .action(async (name: string, method: string, json: string | undefined, { vote, each, id, pin }: Flags) => {
       const items = each === undefined ? {} : { each: await itemsOf(io, each) }

@@ -63,8 +63,18 @@ export const deContent = {
   'A read-only page does not open the files of private folders.':
     'Eine Seite nur zum Ansehen öffnet keine Dateien privater Ordner.',
   'On the node’s machine': 'Auf dem Rechner des Knotens',
-  'Pinned files are not encrypted, so the members of the mesh can read them.':
-    'Gepinnte Dateien sind nicht verschlüsselt. Die Mitglieder des Mesh können sie lesen.',
+  'Pinned files are not encrypted. They stay in this cell until you share them.':
+    'Gepinnte Dateien sind nicht verschlüsselt. Sie bleiben in dieser Zelle, bis sie geteilt werden.',
+  'What leaves this cell': 'Was diese Zelle verlässt',
+  'When a share ends, other cells keep what they have already got.':
+    'Wenn eine Freigabe endet, behalten andere Zellen, was sie schon bekommen haben.',
+  'Unconfirmed rows come from a backup, and give no access until you run `kairos share confirm`.':
+    'Unbestätigte Zeilen stammen aus einer Sicherung und geben erst nach `kairos share confirm` Zugriff.',
+  'Shared with': 'Geteilt mit',
+  'To end it': 'Zum Beenden',
+  'End the share': 'Freigabe beenden',
+  'always shared': 'immer geteilt',
+  unconfirmed: 'unbestätigt',
   'No files are pinned yet.': 'Noch sind keine Dateien gepinnt.',
   'No pin has a name that begins like this.': 'Kein Pin hat einen Namen, der so beginnt.',
   'Also show the pins that Kairos manages, such as glyphs ({0})':

@@ -14,6 +14,7 @@ import { PinDialog } from './pin.ts'
 import './place.ts'
 import { ALL_PINS, placeOf, TOP } from './places.ts'
 import './plans.ts'
+import './shares.ts'
 import { chosenIn, droppedIn, type Dropped } from './upload.ts'
 import './uploads.ts'
 import type { ContentUploads } from './uploads.ts'
@@ -49,7 +50,9 @@ class ContentTop extends Room {
 
   override render(): TemplateResult {
     const { value, error } = this.#found
-    return html`<p class="quiet">${t('Pinned files are not encrypted, so the members of the mesh can read them.')}</p>
+    return html`<p class="quiet">
+        ${t('Pinned files are not encrypted. They stay in this cell until you share them.')}
+      </p>
       ${this.#links()} ${value === undefined ? missing(error) : html`${problem(error)} ${this.#pins(value)}`}`
   }
 
@@ -122,6 +125,7 @@ export default class ContentRoom extends Room {
         <content-uploads></content-uploads>
         ${isShown ? keyed(withManaged, pins) : nothing}
       </section>
+      ${isShown ? html`<section><shares-part .canChange=${canChange}></shares-part></section>` : nothing}
       ${isShown ? html`<kairos-models .canChange=${canChange}></kairos-models> <learning-plans></learning-plans>` : nothing}
     </div>`
   }
