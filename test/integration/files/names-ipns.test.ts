@@ -66,6 +66,7 @@ describe('names that are published as IPNS names', () => {
     expect((await stat(file)).mode & 0o777).to.equal(0o600)
     await did('alpha', 'name', 'unpublish', 'site')
     expect(await did('alpha', 'name', 'ls')).not.to.include('/ipns/')
+    await mesh.stage.did('beta', ['add', '--no-pin', '-Q', '-'], { input: 'first' })
     await did('beta', 'name', 'set', 'moved', first, '--share', 'mesh')
     expect(await did('beta', 'name', 'publish', 'moved', '--key', file)).to.equal(ipns)
     expect(await did('alpha', 'name', 'get', ipns)).to.equal(first)
