@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { CID } from 'multiformats/cid'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { decodeNode, listEntries, readFile, type GetBlock } from '../../files/content/index.ts'
+import { decodeNode, list, readFile, type GetBlock } from '../../files/content/index.ts'
 import type { InputEntry, Outcome, RunOptions, Sandbox, Source } from '../sandbox/index.ts'
 import { MAX_PROGRAM_BYTES, seedOf, type Spec } from './spec.ts'
 
@@ -30,7 +30,7 @@ function sourceOf(get: GetBlock, program: string, signal: AbortSignal): ContentS
     async list(ref) {
       const entries: InputEntry[] = []
       let characters = 0
-      for await (const { name, cid, type, size } of listEntries(CID.parse(ref), { get, signal })) {
+      for await (const { name, cid, type, size } of list(CID.parse(ref), { get, signal })) {
         if (entries.length === MAX_DIRECTORY_ENTRIES)
           throw new RangeError(`an input directory has more than ${MAX_DIRECTORY_ENTRIES} entries`)
         const found: InputEntry = type === 'symlink' ? await entry(name, cid) : { name, type, size, ref: cid }

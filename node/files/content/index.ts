@@ -18,14 +18,14 @@ export { readAtMost, readMultipart } from './multipart.ts'
 export { localEntries } from './local-files.ts'
 export type { Lease, LocalPin, LocalPins, PinWalkProgress } from './pins/index.ts'
 export { checkRoot, checkWalkable, followedLinks, isInline, isLeaf, linksOf, writtenLinksOf } from './pins/links.ts'
-export { under as rowsUnder } from './pins/records.ts'
+export { rowsUnder } from './pins/records.ts'
 export { readFile } from './read.ts'
 export { showVerify } from './repo-rows.ts'
 export { collectGarbage, getContent, listDirectory, readContent, showRepo } from './routes.ts'
 export { addRow, verifyRow, type AddRow, type GcRow, type VerifyRow } from './schemas.ts'
 export { readTar } from './tar/read.ts'
 export { writeTar } from './tar/write.ts'
-export { joinWithin, list as listEntries, resolvePath, walkTree } from './tree.ts'
+export { joinWithin, list, resolvePath, walkTree } from './tree.ts'
 export type {
   AddEntry,
   AddOptions,

@@ -1,6 +1,6 @@
 // What other features may import from this one.
 export { copySet, holds } from './commands.ts'
 export { hosting } from './feature.ts'
-export { claimantOf as hostClaimOf, foldersWithKey, hostedFolders } from './tenant-edit.ts'
+export { foldersWithKey, hostClaimOf, hostedFolders } from './tenant-edit.ts'
 export { outlineIn } from './outline.ts'
 export type { KeptHead } from './peer-routes.ts'

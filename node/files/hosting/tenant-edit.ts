@@ -16,7 +16,7 @@ const EARLIER_HEADS = 30
 export const newMark = (): string => randomBytes(9).toString('base64url')
 
 /** A pin and a folder of one tenant may share a root, so each has a claim of its own. */
-export function claimantOf(cell: string, subject: string): string {
+export function hostClaimOf(cell: string, subject: string): string {
   return isFolder(subject) ? `host:${cell}/${subject.slice('folder:'.length).slice(-64)}` : `host:${cell}`
 }
 
@@ -51,7 +51,7 @@ export function foldersWithKey(tree: Tree, keys: readonly string[]): { cell: str
 /** Whether a root is accepted, not released, and still claimed. The operator can end a claim with `pin rm --all-claims`. */
 export function isHeld(tree: Tree, cell: string, subject: string, cid: string): boolean {
   if (holds.get(tree, `${cell}/${subject}/${cid}`)?.endsAt !== null) return false
-  return claimOf(new ClaimEdit(tree).get(cid), claimantOf(cell, subject)) !== undefined
+  return claimOf(new ClaimEdit(tree).get(cid), hostClaimOf(cell, subject)) !== undefined
 }
 
 /** Oldest first. */
@@ -107,7 +107,7 @@ export class TenantEdit {
     this.update({ roots })
     this.#holds.set(key, { endsAt: null })
     this.#isGrowing = true
-    const by = claimantOf(this.cell, subject)
+    const by = hostClaimOf(this.cell, subject)
     const pin = this.#claims.get(cid) ?? described(undefined, { name: `for ${this.cell}`, allocations: [holder] }, by)
     this.#claims.put(cid, withAtLeast(pin, by, { mode: 'recursive' }))
   }
@@ -133,7 +133,7 @@ export class TenantEdit {
     this.#holds.set(`${this.cell}/${subject}/${cid}`, null)
     this.update({ roots: this.tenant!.roots - 1 })
     const pin = this.#claims.get(cid)
-    const left = pin && without(pin, ({ by }) => by === claimantOf(this.cell, subject))
+    const left = pin && without(pin, ({ by }) => by === hostClaimOf(this.cell, subject))
     if (left !== pin) this.#claims.put(cid, left)
     if (holdsOf(this.tree, this.cell, subject).every((one) => this.#isDropped(subject, one.cid)))
       for (const [key] of headsOf(this.tree, this.cell, subject)) this.#heads.set(key, null)

@@ -17,7 +17,7 @@ export const pins = defineFeature({
   routes: () => import('./routes.ts'),
   routePaths: ['/api/v1/add$', '/api/v1/pins', '/api/v1/state/'],
   commands: () => import('./commands.ts'),
-  actions: ['pin.outside'],
+  actions: ['pin.outside', 'pin.own'],
   events: ['pin'],
   eventRights: { pin: { action: 'pin.read' } },
   queries: QUERIES,

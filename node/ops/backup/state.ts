@@ -16,6 +16,7 @@ import { listAllOpenings } from '../../mesh/shares/index.ts'
 import type { Verified } from './verify.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { SealedMap } from '../../base/host/feature.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
 import { wantedCopies } from '../../files/pins/index.ts'
 
 /**
@@ -23,7 +24,12 @@ import { wantedCopies } from '../../files/pins/index.ts'
  *
  * @param hasBlocks - whether the blocks of the pins can be here
  */
-export async function restoredState(backup: Verified, identity: Identity, hasBlocks: boolean): Promise<Tree> {
+export async function restoredState(
+  backup: Verified,
+  identity: Identity,
+  hasBlocks: boolean,
+  now = machineTime(),
+): Promise<Tree> {
   const { tree, genesis, header } = backup
   const declared = await Promise.all(allFeatures().flatMap(({ commands }) => commands?.() ?? []))
   const lost = losesSealed(tree, identity) ? declared.flatMap(({ SEALED_MAPS = [] }) => SEALED_MAPS) : []
@@ -32,7 +38,7 @@ export async function restoredState(backup: Verified, identity: Identity, hasBlo
   const openings = await listAllOpenings(() => tree, originOf({ genesis, self: header }))
   const held = openings.filter((one) => one.kind !== 'node' || (!isNewMesh && one.name !== peerId))
   return takeOver(tree, { peerId, isNewMesh }, (draft) => {
-    assertInvariant(holdBack(draft, held, Date.now()), 'a restore would give access that nobody has confirmed')
+    assertInvariant(holdBack(draft, held, now), 'a restore would give access that nobody has confirmed')
     if (lost.length > 0) empty(draft, lost)
     if (isNewMesh || !hasBlocks) unpinEpochs(draft)
     if (!hasBlocks) unpinMemory(draft, tree, isNewMesh)

@@ -95,7 +95,12 @@ export function fakeParts(cell: CellService | undefined, role: Role = 'full') {
   const stopped = { count: 0 }
   const parts = {
     cell,
-    membership: { self, members: () => members, member: (id: string) => members.find(({ peerId }) => peerId === id) },
+    membership: {
+      self,
+      verifier: { listNewcomers: () => [] },
+      members: () => members,
+      member: (id: string) => members.find(({ peerId }) => peerId === id),
+    },
     stop: () => void stopped.count++,
     ifRunning: () => undefined,
   } as unknown as Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'>

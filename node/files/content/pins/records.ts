@@ -38,11 +38,11 @@ export const wantedKey = (root: Uint8Array, cid: CID): Uint8Array => key('w', ro
 export const countKey = (multihash: Uint8Array): Uint8Array => key('c', multihash)
 export const leavingKey = (root: Uint8Array): Uint8Array => key('u', root)
 
-export const allPins = (): Range => under(key('p'))
-export const allCounts = (): Range => under(key('c'))
-export const allLeaving = (): Range => under(key('u'))
-export const membersOf = (root: Uint8Array): Range => under(key('m', root))
-export const wantedOf = (root: Uint8Array): Range => under(key('w', root))
+export const allPins = (): Range => rowsUnder(key('p'))
+export const allCounts = (): Range => rowsUnder(key('c'))
+export const allLeaving = (): Range => rowsUnder(key('u'))
+export const membersOf = (root: Uint8Array): Range => rowsUnder(key('m', root))
+export const wantedOf = (root: Uint8Array): Range => rowsUnder(key('w', root))
 
 /** What follows the letter, and the root where there is one. */
 export const keyEnd = (bytes: Uint8Array, root: Uint8Array = new Uint8Array()): Uint8Array =>
@@ -103,7 +103,7 @@ export function beyond(prefix: Uint8Array): Uint8Array {
   return end
 }
 
-export function under(prefix: Uint8Array): Range & { gte: Uint8Array } {
+export function rowsUnder(prefix: Uint8Array): Range & { gte: Uint8Array } {
   return { gte: prefix, lt: beyond(prefix) }
 }
 

@@ -4,6 +4,7 @@ import { initialState } from '../../../../consensus/cell-state/index.ts'
 import { runsAgents } from '../../../../node/compute/agents/config.ts'
 import { heads, vaultKeys } from '../../../../node/compute/agents/records.ts'
 import { restoredState } from '../../../../node/ops/backup/state.ts'
+import { backupOf } from '../../../helpers/cell/backup-of.ts'
 
 const NODE = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 
@@ -23,7 +24,7 @@ describe('the agents of a backup', () => {
     vaultKeys.set(draft, 'key', new Uint8Array(80))
     heads.set(draft, 'counter', [0, 0, 0, 0])
     const kept = async (kind: string) => {
-      const tree = await restoredState(draft.tree, { kind, peerId: NODE }, true)
+      const tree = await restoredState(backupOf(draft.tree), { kind, peerId: NODE }, true)
       return [vaultKeys, heads].map((map) => map.use(tree).keys)
     }
     expect(await kept('same')).to.deep.equal([1, 1])

@@ -5,6 +5,7 @@ import { agentGranted, agentMove } from '../../../../node/compute/agents/command
 import { noteGrantIndexes, suspensionOf } from '../../../../node/compute/agents/grantors.ts'
 import { agentRecords } from '../../../../node/compute/agents/records.ts'
 import { restoredState } from '../../../../node/ops/backup/state.ts'
+import { backupOf } from '../../../helpers/cell/backup-of.ts'
 import { tokenIssue, tokenRenew, tokenStolen } from '../../../../node/state/tokens/commands.ts'
 import { keyHash, withdrawalOf } from '../../../../node/state/tokens/token-status.ts'
 import { mintToken } from '../../../../node/state/tokens/token.ts'
@@ -56,7 +57,7 @@ describe('the rights that a token has passed on to an agent', () => {
     const withdrawal = await grant(tokenIssue, HONEST)
     expect(withdrawal()).to.equal(undefined)
     const id = new Uint8Array(16)
-    const restored = stateOf(await restoredState(tree, { kind: 'same', peerId: HONEST }, true))
+    const restored = stateOf(await restoredState(backupOf(tree), { kind: 'same', peerId: HONEST }, true))
     tree = nextGeneration(restored, { by: HONEST, cause: 'restore', time: now, id, incarnation: id }).tree
     expect(withdrawal()).to.include('void')
   })
@@ -77,16 +78,16 @@ describe('the rights that a token has passed on to an agent', () => {
   it('end when the issuer is stolen, whoever has renewed the token', async () => {
     const withdrawals = [await grant(tokenIssue, STOLEN), await grant(tokenRenew, HONEST)]
     apply(tokenStolen, { peerId: STOLEN })
-    for (const withdrawal of withdrawals) expect(withdrawal()).to.include('stolen')
+    for (const withdrawal of withdrawals) expect(withdrawal()).to.include('was removed')
   })
 
   it('end for good when the member that renewed the token is stolen, and those of other copies stay', async () => {
     const [honest, tainted] = [await grant(tokenIssue, HONEST), await grant(tokenRenew, STOLEN)]
     apply(tokenStolen, { peerId: STOLEN })
-    expect(tainted()).to.include('stolen')
+    expect(tainted()).to.include('was removed')
     expect(honest()).to.equal(undefined)
     now += LIFETIME_MS
     await grant(tokenRenew, HONEST)
-    expect(tainted(), 'the cell has forgotten the expired renewal').to.include('stolen')
+    expect(tainted(), 'the cell has forgotten the expired renewal').to.include('was removed')
   })
 })

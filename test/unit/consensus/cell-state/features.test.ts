@@ -58,7 +58,7 @@ describe('commands that a feature brings', () => {
     expect(cell.notes).to.deep.equal({ a: 'one', b: 'two' })
     expect(notes.get(stateOf(cell.state.tree).tree, 'b')).to.equal('two')
     expect([...notes.entries(cell.state.tree, 'a')]).to.deep.equal([['b', 'two']])
-    expect([table.version, table.versionOf('notes-set'), table.versionOf('label-set')]).to.deep.equal([3, 3, 1])
+    expect([table.versionOf('notes-set'), table.versionOf('label-set')]).to.deep.equal([3, 1])
   })
 
   it('that took back all that they had agreed on leave the root as if they had never been', () => {
@@ -89,8 +89,10 @@ describe('commands that a feature brings', () => {
   })
 
   it('stop a member of an earlier release, which cannot know what they do', () => {
-    const head = { v: 3, id: 'c', session: { client: 'c', opened: 0, sequence: 1 }, time: 1 }
-    const data = table.codec.encode({ ...head, type: 'notes-set', notes: {} })
+    const later = createCommandTable([...CORE_COMMANDS, { ...setNotes, since: 99 }])
+    expect(later.version).to.equal(99)
+    const head = { v: 99, id: 'c', session: { client: 'c', opened: 0, sequence: 1 }, time: 1 }
+    const data = later.codec.encode({ ...head, type: 'notes-set', notes: {} })
     expect(applyEntry(initialState(), { index: 1, term: 1, kind: 'normal', data }).halt).to.equal('E_COMMAND_VERSION')
   })
 

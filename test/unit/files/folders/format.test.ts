@@ -93,7 +93,7 @@ describe('a device that syncs a folder', () => {
     const records = new Map<string, Uint8Array>()
     const node = {
       privateKey: owner,
-      membership: { self: members[0] },
+      membership: { self: { ...members[0], cell: 'alpha' } },
       clock: { now: () => 2 },
       store: () => ({ put: async (key, value) => void records.set(key, value), entries: () => records }),
       content: { fetch: () => get, put, local: { hold: () => ({ add: async () => {}, release() {} }) } },

@@ -238,7 +238,7 @@ describe('cell: the state machine on its disk', () => {
 
   it('stops at a command of a later release instead of skipping it', async () => {
     const first = await machine()
-    const later = { ...entry(1, join1), data: new Uint8Array([0xa1, 0x61, 0x76, 0x03]) }
+    const later = { ...entry(1, join1), data: new Uint8Array([0xa1, 0x61, 0x76, 0x17]) }
     const error = await first.apply([later], new Map()).then(
       () => undefined,
       (cause: { code?: string }) => cause.code,
@@ -252,7 +252,7 @@ describe('cell: the state machine on its disk', () => {
     const { state, blocks } = stores
     const onChanges = (changes: ReadonlyMap<string, unknown>) => told.push(...changes.keys())
     const first = await CellMachine.open({ ...SILENT, state, blocks, onChanges })
-    const later = { ...entry(2, join1), data: new Uint8Array([0xa1, 0x61, 0x76, 0x03]) }
+    const later = { ...entry(2, join1), data: new Uint8Array([0xa1, 0x61, 0x76, 0x17]) }
     await first.apply([entry(1, join1), later], new Map()).catch(() => undefined)
     expect(first.applied).to.equal(1)
     expect(told.some((key) => key.startsWith('member/'))).to.equal(true)

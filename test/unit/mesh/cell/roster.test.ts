@@ -58,7 +58,7 @@ describe('the removal of another member', () => {
     replica.run({ type: 'member-promoted', raftId: 1 })
     const cell = { read() {}, configuration: configurationOf(replica.tree) }
     const removals = new Removals({
-      membership: { self: { peerId: self }, member() {} },
+      membership: { self: { peerId: self }, member() {}, verifier: { listNewcomers: () => [] } },
       chain: () => chain,
       roster: { entry: () => ({ status: 'active' }), start() {} },
       tree: () => replica.tree,

@@ -9,6 +9,7 @@ import { openWithAny, unsealFor } from '../../../../node/mesh/cell/secret-box.ts
 import { CellSecrets } from '../../../../node/mesh/cell/secrets.ts'
 import type { CellState } from '../../../../node/mesh/cell/types.ts'
 import { restoredState } from '../../../../node/ops/backup/state.ts'
+import { backupOf } from '../../../helpers/cell/backup-of.ts'
 import { Certificates } from '../../../../node/state/tokens/certificates.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NameState } from '../../../helpers/content/fake-names.ts'
@@ -155,7 +156,7 @@ describe('the secrets of a cell', () => {
     cell.remove(thief)
     await one.secrets.seal('test', PASSWORD)
     const restored = async (kind: string, { peerId }: Member) => {
-      const tree = await restoredState(cell.tree, { kind, peerId }, true)
+      const tree = await restoredState(backupOf(cell.tree), { kind, peerId }, true)
       return [newestSecrets, replacedSecrets].map((map) => map.use(tree).keys)
     }
     expect(await restored('same', two)).to.deep.equal([2, 1])

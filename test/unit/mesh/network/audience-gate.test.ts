@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import '../../../../node/features.ts'
-import { gateAudiences } from '../../../../node/mesh/network/patches/audience-gate.ts'
+import { gateAudiences } from '../../../../node/mesh/network/patches/limit-gates.ts'
 
 const OF_CELL = ['signals', 'oscillators', 'registers'].map((kind) => `/kairos/cell-${kind}/1/MESH/home`)
 const PRIVATE = [...OF_CELL, '/kairos/cell-topics/1/MESH/3/home']

@@ -3,6 +3,7 @@ import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { initialState } from '../../../../consensus/cell-state/index.ts'
 import { alertMap } from '../../../../node/ops/alerts/commands.ts'
 import { notesOnSealed, restoredState } from '../../../../node/ops/backup/state.ts'
+import { backupOf } from '../../../helpers/cell/backup-of.ts'
 import { channelMap } from '../../../../node/ops/channels/index.ts'
 import { secrets } from '../../../../node/mesh/cell/index.ts'
 import { BOX_BYTES } from '../../../../node/mesh/cell/secret-box.ts'
@@ -16,7 +17,7 @@ async function restored(kind: string, peerId: string) {
   secrets.set(draft, MEMBER, new Uint8Array(BOX_BYTES))
   channelMap.set(draft, 'ops', '{}')
   for (const key of ['silence/lag', 'to/all', 'told/pin-copies']) alertMap.set(draft, key, '{}')
-  const tree = await restoredState(draft.tree, { kind, peerId }, true)
+  const tree = await restoredState(backupOf(draft.tree), { kind, peerId }, true)
   const keys = [secrets, channelMap, alertMap].flatMap((map) => [...map.keys(tree)])
   return { keys, notes: [...notesOnSealed(draft.tree, { kind, peerId })].join('\n') }
 }
