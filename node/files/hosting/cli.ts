@@ -24,10 +24,16 @@ export const register: Register = (program, io) => {
       await io.document(tenant, () => allowedText(tenant))
       if (io.flags.json !== undefined) return
       for (const line of tenant.warnings ?? []) io.note(line)
+      if (share?.some((word) => word !== 'none')) io.note(`${share.join(', ')} may read the pins of ${cell}`)
       advise(io, `${cell} can now use --with in \`pin add\`, \`folder add\` and \`memory keep\``)
     })
   spelled(allow, { spaceBytes: '--space', retainSeconds: '--retain' })
-  examples(allow, 'kairos host allow alpha --space 100GiB', 'kairos host allow alpha --space 1TiB --retain 90d')
+  examples(
+    allow,
+    'kairos host allow alpha --space 100GiB',
+    'kairos host allow alpha --space 1TiB --retain 90d',
+    'kairos host allow alpha --space 100GiB --share rescue',
+  )
   routeVerb(host, io, showHosting, {
     name: 'ls',
     description: 'list the tenants of this cell and its hosts, with the space that is used',

@@ -28,6 +28,7 @@ export {
   type OutsideMark,
   type OutsideReport,
 } from './marks/mark-commands.ts'
+export { fileNameIn } from './marks/file-name.ts'
 export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'

@@ -186,7 +186,7 @@ export function progressText({ bytes, totalBytes, bytesPerSecond }: PinProgress)
 
 const REASONS: Readonly<Record<PinReason['code'], string>> = {
   waiting: 'waits for its turn',
-  no_providers: 'nobody is known to have it',
+  no_providers: 'no node offers it to this cell',
   dial_failed: 'those that have it cannot be reached',
   fetching: 'is fetching it',
   stalled: 'no more of it comes',

@@ -2,7 +2,7 @@ import { pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { MESH, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { sharesOfKind } from '../../mesh/shares/index.ts'
-import { grantsOn, type Grant } from '../pins/index.ts'
+import { fileNameIn, grantsOn, type Grant } from '../pins/index.ts'
 
 const OF_MESH: Shared = { kind: 'chain', name: 'members, T_sync, epochs and motions', audience: MESH, end: null }
 
@@ -14,8 +14,8 @@ export function* listSharedContent({ cellState, clock }: NodeContext): Generator
   for (const pin of pins(tree)) for (const grant of grantsOn(tree, pin, clock.latest())) yield* rowsOf(pin, grant)
 }
 
-function rowsOf({ cid, name }: AgreedPin, { reason, audience }: Grant): Shared[] {
-  const row = { kind: reason, name: cid, label: name, audience }
+function rowsOf({ cid, name, metadata }: AgreedPin, { reason, audience }: Grant): Shared[] {
+  const row = { kind: reason, name: cid, label: name || (fileNameIn(metadata).fileName ?? ''), audience }
   if (reason === 'pin') return [row]
   if (reason === 'public') return [{ ...row, audience: ['public'], end: `kairos pin add ${cid} --no-public` }]
   if (reason === 'copy') return [{ ...row, end: `kairos pin add ${cid} --without ${audience.join(',')}` }]

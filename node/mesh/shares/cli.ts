@@ -12,7 +12,9 @@ const readersOf = ({ audience, isUnconfirmed }: ShareRow): string =>
   `${audience.join(',')}${isUnconfirmed ? ' (unconfirmed)' : ''}`
 
 export const register: Register = (program, io) => {
-  const share = program.command('share').description('show and end what other cells may read')
+  const share = program
+    .command('share')
+    .description('show and end what other cells may read; the flag --share of other verbs shares it')
   examples(share, 'kairos add -r survey --share beta', 'kairos share ls', 'kairos share rm pin survey')
   routeVerb(share, io, listShares, {
     name: 'ls',
@@ -32,7 +34,10 @@ export const register: Register = (program, io) => {
     examples: ['kairos share rm pin survey', 'kairos share rm all'],
     text: ({ ended }) =>
       ended
-        .map((one) => `The share of ${one.kind} ${nameOf(one)} with ${one.audience.join(', ')} has ended.`)
+        .map(
+          (one) =>
+            `The share of ${one.kind} ${one.name === '*' ? 'data' : nameOf(one)} with ${one.audience.join(', ')} has ended.`,
+        )
         .join('\n'),
   })
   routeVerb(share, io, confirmShares, {

@@ -8,6 +8,7 @@ export const shares = defineFeature({
   helpTopic: 'Content',
   verbLabels: { share: { alias: 'shares' } },
   verbs: { share: () => import('./cli.ts') },
+  otherNames: { unshare: 'share rm KIND NAME' },
   errors: { E_SHARE_UNKNOWN: invalid('The cell shares nothing of that kind and name.', 404) },
   routes: () => import('./routes.ts'),
   peerRoutes: () => import('./peer-routes.ts'),

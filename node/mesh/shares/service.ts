@@ -106,17 +106,21 @@ function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Liste
 }
 
 async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof endShare>): Promise<Shared[]> {
-  const meant = (await listShared(node)).filter((one) => one.kind === kind && [one.name, one.label].includes(name))
+  const all = await listShared(node)
+  const meant = all.filter((one) => one.kind === kind && [one.name, one.label].includes(name))
   const what = name === ALL.name ? kind : `the ${kind} ${name}`
-  if (meant.length === 0)
-    throw new CodedError('E_SHARE_UNKNOWN', `\`kairos share ls\` does not list ${what}`, {
-      hint: 'give the kind and the name as that list shows them',
+  if (meant.length === 0) {
+    const near = all.find((one) => [one.name, one.label].includes(name === ALL.name ? kind : name))
+    const instead = near && rowOf(near).end
+    throw new CodedError('E_SHARE_UNKNOWN', `found no share to end for ${what}`, {
+      hint: instead ? `did you mean \`${instead}\`?` : 'give the kind and the name as `kairos share ls` shows them',
     })
+  }
   const ended = meant.filter((one) => one.end === undefined)
   for (const one of ended) await setShare(node.cellState!, { kind, name: one.name, audience: PRIVATE })
   const left = meant.find((one) => one.end !== undefined)
   if (left === undefined) return ended
-  throw new CodedError('E_INVALID_INPUT', `${what} is still shared with ${left.audience.join(', ')}`, {
-    hint: left.end === null ? 'it is always shared, so the sharing cannot end' : `run \`${left.end}\``,
+  throw new CodedError('E_INVALID_INPUT', `the cell still shares ${what} with ${left.audience.join(', ')}`, {
+    hint: left.end === null ? 'this sharing cannot end' : `run \`${left.end}\``,
   })
 }

@@ -16,7 +16,7 @@ import { writeTar, type TarEntry } from '../tar/write.ts'
 import type { AddRow } from '../schemas.ts'
 import { createClient, onSocket } from '../../../base/cli/client.ts'
 import { readInput, readStdin } from '../../../base/cli/input.ts'
-import type { Io } from '../../../base/cli/io.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/route.ts'
 import type { Ignores } from '../../../base/storage/ignore.ts'
 import type { HandedFile } from '../by-path.ts'
@@ -123,6 +123,8 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   })
   progress.clear()
   job.summary.print(io, flags.onlyHash === undefined ? 'added' : 'hashed')
+  if (flags.share?.some((word) => word !== 'none') && (flags.quieter ?? flags.onlyHash) === undefined)
+    advise(io, `shared with ${flags.share.join(', ')}; \`kairos share ls\` lists all shares`)
 }
 
 interface Shown {
