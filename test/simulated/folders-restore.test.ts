@@ -39,13 +39,14 @@ describe('folders whose home cell is restored from a backup', function () {
     await rm(path('backup'), { force: true })
     await did('desk', `backup${flags} -o ${path('backup')}`)
   }
-  const restore = async (meanwhile?: () => Promise<unknown>) => {
+  const restoreUnconfirmed = async (meanwhile?: () => Promise<unknown>) => {
     await mesh.end('desk')
     await meanwhile?.()
     await did('desk', `restore ${path('backup')} --yes`)
     await mesh.run('desk')
-    await did('desk', 'share confirm')
   }
+  const restore = (meanwhile?: () => Promise<unknown>) =>
+    restoreUnconfirmed(meanwhile).then(() => did('desk', 'share confirm'))
   const loseNode = () => rm(path('desk'), { recursive: true })
 
   before(async () => {
@@ -172,6 +173,46 @@ describe('folders whose home cell is restored from a backup', function () {
     assert.deepEqual(filesIn('unshared'), { thesis: 'first draft' })
     await writeFile(path('unshared/notes'), files.notes)
     await held('unshared')
+  })
+
+  it('catch up from a host, but send it nothing until the owner confirms its copies', async () => {
+    await add('diary', ' --with friend')
+    const pins = []
+    for (const name of ['ended', 'renewed']) {
+      await writeFile(path(name), name)
+      pins.push((await did('desk', `add -Q ${path(name)}`)).trim())
+      await did('desk', `pin add ${pins.at(-1)} --with friend --wait`)
+    }
+    await did('desk', 'host allow friend --space 1MiB --share mesh')
+    await held('diary')
+    await backUp()
+    await writeFile(path('diary/later'), 'only at the host')
+    await held('diary')
+    await restoreUnconfirmed(async () => {
+      await loseNode()
+      await rm(path('diary/later'))
+    })
+    await has('diary', { thesis: 'first draft', later: 'only at the host' })
+    await writeFile(path('diary/new'), 'after the restore')
+    await says('desk', 'folder status diary', /friend: fetching.*share confirm/)
+    const rows = async () => JSON.parse(await did('desk', 'share ls --json')).shares
+    const open = async () => (await rows()).filter((row) => /copy|tenant/.test(row.kind) && !row.isUnconfirmed)
+    assert.deepEqual(await open(), [])
+    assert.ok((await rows()).some(({ kind }) => kind === 'tenant'))
+    assert.equal(
+      await did('friend', `query block ${pins[0]} --peer desk --json`).then((text) => /sizeBytes/.test(text)),
+      false,
+    )
+
+    await did('desk', `pin add ${pins[0]} --without friend`)
+    await did('desk', `pin add ${pins[1]} --with friend --wait`)
+    assert.deepEqual(
+      (await open()).map(({ name }) => name),
+      [pins[1]],
+    )
+    await did('desk', 'share confirm')
+    await held('diary')
+    assert.ok((await rows()).every(({ name }) => !name.startsWith(pins[0])))
   })
 
   it('get their content from the host if the backup has none, and one that is lost blocks no other', async () => {

@@ -127,6 +127,53 @@ describe('content beside other operators', function () {
     await mesh.did('desk', 'pin', 'rm', root)
   })
 
+  it('is not given to a host by a stranger’s directory, unless the owner confirms that', async () => {
+    await mkdir(mesh.stage.path('desk', 'private'))
+    await writeFile(mesh.stage.path('desk', 'private', 'will'), 'last will')
+    const directory = (await mesh.did('desk', 'add', '-Qr', mesh.stage.path('desk', 'private'))).trim()
+    await mesh.did('desk', 'pin', 'add', directory, '--wait')
+    const [will] = (await mesh.did('desk', 'ls', directory)).match(/baf\w+/g)
+    for (const secret of [directory, will]) {
+      const root = await linkTo('desk', secret)
+      expect((await mesh.kairos('laptop', 'pin', 'add', root, '--with', 'friend')).stderr).to.include(`to ${secret}`)
+      await refused('friend', will)
+    }
+    const confirmed = ['--with', 'friend', '--share', 'friend', '--confirm-share', '--wait']
+    await mesh.did('laptop', 'pin', 'add', await linkTo('desk', will), ...confirmed)
+    await reads('friend', will, 'last will')
+  })
+
+  it('needs no confirmation at a host if it came from another cell, also as a part of two pins', async () => {
+    const file = await add('third', 'open data', '--share', 'home')
+    const root = await linkTo('third', file)
+    await mesh.did('third', 'pin', 'add', root, '--share', 'home', '--confirm-share', '--wait')
+    await mesh.did('desk', 'pin', 'add', file, '--wait')
+    await mesh.did('desk', 'pin', 'add', root, '--with', 'friend', '--wait')
+  })
+
+  it('is not given to the mesh by a glyph that names it', async () => {
+    const [secret, file] = [await add('desk', 'passport'), mesh.stage.path('desk', 'gift.json')]
+    await writeFile(file, JSON.stringify({ name: 'Gift', guidance: 'Rest.', media: [{ name: 'a.svg', cid: secret }] }))
+    expect((await mesh.kairos('desk', 'glyph', 'add', file)).stderr).to.match(/private\s+content/)
+    await refused('third', secret)
+    await mesh.did('desk', 'pin', 'add', secret, '--share', 'mesh')
+    await mesh.did('desk', 'glyph', 'add', file)
+  })
+
+  it('is not given to the mesh by a token that pins it as epochs, a glyph or a snapshot', async () => {
+    const { token } = await mesh.json('desk', 'token', 'create', 'script', '--allow', 'pin.write')
+    const secret = await add('desk', 'salaries')
+    const root = await linkTo('desk', secret)
+    const pin = (...flags) => mesh.kairos('desk', '--token', token, 'pin', 'add', root, ...flags)
+    expect((await pin('--name', 'epochs 1-2', '--metadata', 'kind=epochs')).stderr).to.include('share.write')
+    await writeFile(mesh.stage.path('desk', 'rest.json'), JSON.stringify({ name: 'Rest', guidance: 'Rest.' }))
+    const glyph = (await mesh.did('desk', 'glyph', 'add', '-q', mesh.stage.path('desk', 'rest.json'))).trim()
+    const moved = await mesh.kairos('desk', '--token', token, 'pin', 'update', glyph, root, '--keep')
+    expect(moved.stderr).to.include('glyph.write')
+    expect((await pin('--name', 'kairos-memory:snapshot', '--metadata', 'kind=memory')).code).to.equal(0)
+    await refused('third', secret)
+  })
+
   it('is all shared by one command', async () => {
     const cid = await add('desk', 'old results')
     await mesh.did('desk', 'share', 'all', '--yes')

@@ -2,14 +2,17 @@ import { z } from 'zod'
 import {
   defineCommand,
   defineFeatureMap,
+  isMemoryPin,
   MAX_GROWTH,
   pinChangeSchema,
+  pinOf,
   preparePinChanges,
   type Draft,
   type FeatureMap,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
-import { copies, reportSchema, type Report } from '../pins/index.ts'
+import type { ListOpenings } from '../../base/host/audience.ts'
+import { copies, isFolder, openingOfCopy, reportSchema, wantedCopies, type Report } from '../pins/index.ts'
 
 const count = z.int().min(0)
 const text = z.string().max(512)
@@ -100,3 +103,13 @@ export const copySet = defineCommand({
 })
 
 export const COMMANDS = [tenantSet, copySet]
+
+/** The copies of the cell's memory are left out: they are encrypted, and follow the settings of the memory. */
+export const listOpenings: ListOpenings = function* (tree) {
+  for (const { subject, host } of wantedCopies(tree)) {
+    const [pin, folder] = [pinOf(tree, subject), isFolder(subject) && subject.slice('folder:'.length).slice(0, 12)]
+    if (isMemoryPin(pin)) continue
+    const end = folder ? `kairos folder hosts ${folder} --with ""` : `kairos pin add ${subject} --without ${host}`
+    yield { ...openingOfCopy(tree, subject, host), label: folder || (pin?.name ?? ''), audience: [host], end }
+  }
+}

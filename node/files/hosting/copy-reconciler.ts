@@ -7,7 +7,7 @@ import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { copies, isFolder, type Report } from '../pins/index.ts'
+import { copies, isFolder, isHeldBack, type Report } from '../pins/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
 import { askHost, isAnswered } from './calls.ts'
 import { copySet } from './commands.ts'
@@ -103,6 +103,10 @@ export class CopyReconciler {
     if (!isComplete(holding, wanted)) {
       if (holding.head !== null && (await wanted.mustMerge?.(holding.head)))
         return ['refused', `${host} ${STALE_HEAD}: it has a version that this cell has not merged`]
+      if (isHeldBack(this.#state.tree, subject, host))
+        return isAhead(holding, wanted)
+          ? ['refused', `${host} ${STALE_HEAD}: it has a newer head`]
+          : ['fetching', 'the cell was restored from a backup, and this copy waits for `kairos share confirm`']
       try {
         holding = await askHost(this.#node, host, holdRoots, { subject, roots, head }, signal)
         this.#compare(visit, holding)
@@ -161,6 +165,10 @@ function isComplete({ holds, others, head }: Holding, wanted: Wanted): boolean {
   const whole = new Set(holds.flatMap(({ cid, isWhole }) => (isWhole ? cid : [])))
   const hasHead = wanted.head === undefined || head?.version === wanted.head.version
   return others === 0 && hasHead && wanted.roots.every((root) => whole.has(root))
+}
+
+function isAhead({ head: kept }: Holding, { head }: Wanted): boolean {
+  return kept !== null && head !== undefined && (kept.list - head.lists.length || kept.sequence - head.sequence) > 0
 }
 
 function outcomeOf(error: unknown, signal: AbortSignal): [Report['state'], string] {

@@ -1,10 +1,22 @@
-import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { CID } from 'multiformats/cid'
+import { isMemoryPin, pinOf, unconfirmed } from '../../../consensus/cell-state/index.ts'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { claimsOn, copies, isFolder, wantedCopies, type Report } from '../pins/index.ts'
+import {
+  claimsOn,
+  copies,
+  isFolder,
+  isHeldBack,
+  openingOfCopy,
+  requireNoPrivateLink,
+  sharingRisk,
+  wantedCopies,
+  type Report,
+} from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
+import { confirmOpenings } from '../../mesh/shares/index.ts'
 import { askHost } from './calls.ts'
 import { releaseRoots, showAllowance } from './peer-routes.ts'
 import type { CopyReconciler } from './copy-reconciler.ts'
@@ -38,7 +50,7 @@ export class PinCopies {
     const isOurs = (key: string): boolean => {
       const [, cid] = /^pin(?:-claim)?\/([^/]+)/.exec(key) ?? []
       return cid === undefined
-        ? key.startsWith(copies.keyOf(''))
+        ? key.startsWith(copies.keyOf('')) || key.startsWith(unconfirmed.keyOf('copy/'))
         : !copies.keys(this.#state.tree, `${cid}/`).next().done
     }
     if (this.#scanAt > 0 && (keys?.some(isOurs) ?? true)) this.#scanAt = 0
@@ -73,7 +85,7 @@ export class PinCopies {
     for (const [key, { isWanted, created }] of copies.entries(this.#state.tree)) {
       const [subject, host] = key.split('/') as [string, string]
       if (isWanted && isFolder(subject)) continue
-      const form = `${created} ${isWanted && this.#isPinned(subject)}`
+      const form = `${created} ${isWanted && this.#isPinned(subject)} ${isHeldBack(this.#state.tree, subject, host)}`
       if (this.#plans.get(key)?.form !== form) this.#plans.set(key, { dueAt: 0, misses: 0, form })
       const { dueAt } = this.#plans.get(key)!
       if (dueAt <= now) due.push([subject, host])
@@ -128,6 +140,19 @@ export class PinCopies {
     )
   }
 
+  /** The roots that the cell's own features make have blocks in common with each other. */
+  async #checkLinks(cid: string, host: string, signal: AbortSignal): Promise<void> {
+    const { tree } = this.#state
+    const pin = pinOf(tree, cid)
+    const isOfFeature =
+      isMemoryPin(pin) || (pin && claimsOn(tree, pin))?.some(({ by }) => /^(readings|folder):/.test(by))
+    if (isOfFeature || copies.get(tree, `${cid}/${host}`)?.isWanted === true) return
+    if ((await sharingRisk(this.#node, cid, signal)) === undefined) return
+    const hint = (): string =>
+      `check it with \`kairos ls ${cid}\`, and as the owner run \`kairos pin add ${cid} --with ${host} --share ${host} --confirm-share\``
+    await requireNoPrivateLink(this.#node, { root: CID.parse(cid), audience: [host], hint }, signal)
+  }
+
   /** A host that is away gets the copy when it returns. A host that says no is not asked again. */
   async #start(cid: string, host: string, signal: AbortSignal): Promise<void> {
     requireOtherCell(this.#node, host)
@@ -141,7 +166,9 @@ export class PinCopies {
     await askHost(this.#node, host, showAllowance, {}, signal).catch((error: unknown) => {
       if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error))) throw error
     })
+    await this.#checkLinks(cid, host, signal)
     await this.#reconciler.change(`${cid}/${host}`, 'want')
+    await confirmOpenings(this.#state, [openingOfCopy(this.#state.tree, cid, host)])
     const report = await this.#reconciler.visit(host, { subject: cid, roots: [cid] }, signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {

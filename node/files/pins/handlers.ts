@@ -16,7 +16,7 @@ import type * as routes from './routes.ts'
 import type { PinDocument, PinImportRow, PinListDocument } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 import { pinsOf } from './unavailable.ts'
-import { copiesOf } from './copies/hosted.ts'
+import { copiesOf, isHeldBack } from './copies/hosted.ts'
 import { movePin } from './copies/until-held.ts'
 import { isCellAway } from './errands.ts'
 import { pinHosting, pinSharing } from './optional.ts'
@@ -131,6 +131,10 @@ function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof rout
     const copies =
       cell === undefined ? (await pins.status(from, { local: false }, signal)).hosts : copiesOf(cell.tree, from)
     const hosts = copies?.map(({ host }) => host) ?? []
+    if (cell !== undefined && hosts.some((host) => isHeldBack(cell.tree, from, host)))
+      throw new CodedError('E_INVALID_INPUT', `both stay pinned, because a copy of ${from} at a host is unconfirmed`, {
+        hint: 'confirm or end it as `kairos share ls` shows, and repeat the command',
+      })
     if (hosts.length > 0) await (await node.load(pinHosting)).place(to, { add: hosts, end: [] }, signal)
   })
 }

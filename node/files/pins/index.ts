@@ -81,9 +81,12 @@ export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'
 export { publishingRisk, requirePublishable, sharingRisk } from './marks/publishable.ts'
+export { requireNoPrivateLink } from './marks/private-links.ts'
 export {
   type CopyRow,
   isFolder,
+  isHeldBack,
+  openingOfCopy,
   wantedCopies,
   copiesOf,
   copyDocument,

@@ -26,7 +26,12 @@ export interface PinHosting {
 
 export interface PinSharing {
   /** Sets the audience of the owner's claim on a pin. @param wanted.share - the words of `--share` */
-  share(wanted: { cid: string; share: string[]; confirm: boolean }, signal: AbortSignal): Promise<readonly string[]>
+  share(
+    wanted: { cid: string; share: string[]; confirm: boolean; checkLinks?: boolean },
+    signal: AbortSignal,
+  ): Promise<readonly string[]>
+  /** Whether a cell may read a block. @param cell - its name, or `mesh` for every cell */
+  isOpenTo(cell: string, cid: CID): Promise<boolean>
 }
 
 export const pinSharing = optionalService<PinSharing>('shared-content')

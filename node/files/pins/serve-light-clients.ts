@@ -21,7 +21,7 @@ const MAX_ROWS = 100
  * A light node may give a name in place of a CID, and glyphs are the only feature whose claims it ends by this protocol.
  * It cannot publish, and an infected device must not be able to destroy kept readings or the history of its folder.
  */
-const MEMBER_RIGHTS = ['name.read', 'glyph.write']
+const MEMBER_RIGHTS = ['name.read', 'glyph.write', 'share.write']
 const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => MEMBER_RIGHTS.includes(action) }
 
 const options = z.strictObject({ ...pinOptions, keepRecursive }).refine(...replicationOrder)

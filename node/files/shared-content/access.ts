@@ -11,6 +11,7 @@ import { includesCell } from '../../base/host/audience.ts'
 import { optionalService } from '../../base/host/feature.ts'
 import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { READERS } from '../../base/host/query-topic.ts'
 import { grantsOn, rootsChangedBy, type Grant } from '../pins/index.ts'
 import { BlockIndex, GIVEN, type ScopedBlock } from './block-index.ts'
 
@@ -22,6 +23,8 @@ const MAX_CHANGED = 16_384
 const MAX_READERS = 1024
 
 const folderHome = optionalService<{ mayFetch(reader: Member, cid: CID): Promise<boolean> }>('folder-home')
+
+type Reader = Pick<Member, 'peerId' | 'cell' | 'role'> & { readsContent: boolean }
 
 export class Access {
   readonly #node: NodeContext
@@ -72,6 +75,17 @@ export class Access {
   async mayServe(peerId: string, cid: CID): Promise<boolean> {
     const reader = this.#node.membership.member(peerId)
     if (reader === undefined) return false
+    const readsContent = READERS.includes(reader.role) && holds(this.#node.membership.limitOf(peerId), ['content.read'])
+    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent }, cid)) return true
+    return this.#node.ifRunning(folderHome)?.mayFetch(reader, cid) ?? false
+  }
+
+  isOpenTo(cell: string, cid: CID): Promise<boolean> {
+    return this.#isInScope({ peerId: cell, cell, role: 'full', readsContent: true }, cid)
+  }
+
+  async #isInScope(reader: Reader, cid: CID): Promise<boolean> {
+    const { peerId } = reader
     const last = this.#lastScopes.get(peerId)
     if (last !== undefined && this.#index.has({ scope: last, cid }) && this.#isOpen(reader, last, cid)) return true
     for (;;) {
@@ -82,7 +96,7 @@ export class Access {
         this.#lastScopes.set(peerId, scope)
         return true
       }
-      if (isComplete) return this.#node.ifRunning(folderHome)?.mayFetch(reader, cid) ?? false
+      if (isComplete) return false
       await (this.#step ??= this.#advance().finally(() => (this.#step = undefined)))
     }
   }
@@ -108,10 +122,8 @@ export class Access {
     return hasEnded ? undefined : loan
   }
 
-  #isOpen(reader: Member, scope: string, cid: CID): boolean {
-    const { cellState, clock, membership } = this.#node
-    const { cell, role, peerId } = reader
-    const readsContent = (role === 'full' || role === 'light') && holds(membership.limitOf(peerId), ['content.read'])
+  #isOpen({ cell, role, peerId, readsContent }: Reader, scope: string, cid: CID): boolean {
+    const { cellState, clock } = this.#node
     if (readsContent && (scope === GIVEN + cell || scope.startsWith(`${HOSTED}${cell}/`))) return true
     const loan = this.#loanOf(`${peerId} ${scope}`) ?? (role === 'full' ? this.#loanOf(`${cell} ${scope}`) : undefined)
     if (loan !== undefined) loan.usedAt = performance.now()

@@ -15,6 +15,7 @@ export const sharePin = defineRoute({
     cid: pinCidSchema,
     share: shareParam.unwrap(),
     confirm: z.boolean().default(false).describe('Share it although no member has built it; for the owner only'),
+    checkLinks: z.boolean().exactOptional().describe('Refuse it if it links into a private pin, despite `confirm`'),
   }),
   answers: { document: z.object({ audience: z.array(z.string()) }) },
 })

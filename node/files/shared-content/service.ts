@@ -5,6 +5,8 @@ import { sleep } from '../../../protocols/shared/pause.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve } from '../../base/http/serve.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { fullNodesOf } from '../../mesh/membership/index.ts'
@@ -31,18 +33,25 @@ export function create(node: NodeContext): RunningFeature<SharedContent> {
     provides: {
       share,
       mayServe: (peerId, cid) => access.mayServe(peerId, cid),
+      isOpenTo: (cell, cid) => access.isOpenTo(cell, cid),
       give: (cell, cid) => access.give(cell, cid),
       lend: (reader, scopes, until) => access.lend(reader, scopes, until),
       suppliedBy: (peerId, cell) => suppliedBy(node, access, peerId, cell),
     },
     handlers: [
       serve(sharePin, async ({ params, caller, signal }) => {
-        if (params.confirm && caller.may !== undefined)
+        if (params.confirm && !mayConfirm(caller))
           throw new CodedError('E_FORBIDDEN', 'only the owner may confirm that content is shared')
         return { audience: [...(await share(params, signal))] }
       }),
     ],
   }
+}
+
+/** The owner of a node that reads all content could also add it again, and share it as built. */
+function mayConfirm(caller: Caller): boolean {
+  const isNode = caller.peer !== undefined && caller.subject === undefined
+  return caller.may === undefined || (isNode && mayAccess(caller, 'content.read', ALL_RESOURCES))
 }
 
 function suppliedBy(node: NodeContext, access: Access, peerId: string, cell: string): GetBlock {

@@ -1,10 +1,11 @@
+import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { PRIVATE, type Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { MAX_SHARES, parseAudience, setShare, shares, sharesOfKind } from '../../mesh/shares/index.ts'
-import { claimsOn, OWNER, sharingRisk } from '../pins/index.ts'
+import { claimsOn, OWNER, requireNoPrivateLink, sharingRisk } from '../pins/index.ts'
 import type { sharePin } from './routes.ts'
 
 const SWEPT_AT_ONCE = 64
@@ -12,7 +13,7 @@ const SWEPT_AT_ONCE = 64
 /** Shares the owner's claim as it is now. Whoever widens or prolongs the claim later must share it again. */
 export async function setPinShare(
   node: NodeContext,
-  { cid, share, confirm }: ParamsOf<typeof sharePin>,
+  { cid, share, confirm, checkLinks }: ParamsOf<typeof sharePin>,
   signal: AbortSignal,
 ): Promise<Audience> {
   const [cell, audience] = [node.cellState!, parseAudience(node.membership, share)]
@@ -28,6 +29,9 @@ export async function setPinShare(
     throw new CodedError('E_INVALID_INPUT', `${cid} is pinned but not shared: ${risk}`, {
       hint: `check it with \`kairos ls ${cid}\`, and as the owner repeat the command with --confirm-share`,
     })
+  const hint = (link: CID): string => `if they may read that, run \`kairos pin add ${link} --share ${audience}\` first`
+  if (checkLinks === true && claim.mode === 'recursive')
+    await requireNoPrivateLink(node, { root: CID.parse(cid), audience, hint }, signal)
   await sweep(node)
   const terms = {
     ...(claim.mode === 'direct' && { isDirect: true as const }),

@@ -6,7 +6,7 @@ import type { Board } from './board.ts'
 import type { Driver } from './driver.ts'
 import { awakeOf, begin, type Terms } from './rollout.ts'
 import { refusal } from './refusal.ts'
-import { shareRoot } from './rotation.ts'
+import { checkLinks, shareRoot } from './rotation.ts'
 import { membersWhere } from './update-status.ts'
 import { isOlder } from './versions.ts'
 import type { Release, View } from './view.ts'
@@ -46,6 +46,7 @@ export async function applyRelease(updates: Updates, request: ApplyRequest, sign
   const cid = (await node.content.resolve(path, signal)).toV1().toString()
   const release = await stageNewer(updates, { cid, view, terms, onVersion }, signal)
   if (node.cellState !== undefined) {
+    await checkLinks(node, cid, signal)
     const period = beginPeriod(node.clock)
     const expires = Math.max(release.expiresMs, period.start + PINNED_MS)
     const claim = { by: 'update', name: `kairos ${release.version}`, expires, period }

@@ -1,10 +1,20 @@
 // Replaced keys must install nothing on any member, also if the release that has replaced them was refused.
+import { CID } from 'multiformats/cid'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
+import { MESH } from '../../base/host/audience.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { beginPeriod, claimUntil, requireNoPrivateLink, sharingRisk } from '../../files/pins/index.ts'
 import type { Updates } from './apply.ts'
 
 const FETCH_MS = 30_000
+
+/** The mesh may read all that a release links to, but the signatures do not cover the files that somebody adds to it. */
+export async function checkLinks(node: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
+  if ((await sharingRisk(node, cid, signal)) === undefined) return
+  const hint = (): string => 'get the release from its makers, and add it with `kairos add -r`'
+  await requireNoPrivateLink(node, { root: CID.parse(cid), audience: MESH, hint }, signal)
+}
 
 /** Tells the cell where to find the newest root of this node, if this release has it and the cell knows an older one. */
 export async function shareRoot({ node, board, driver }: Updates, release: string, signal: AbortSignal): Promise<void> {
@@ -17,6 +27,7 @@ export async function shareRoot({ node, board, driver }: Updates, release: strin
   const resolve = (path: string) => node.content.resolve(`${release}/${path}`, signal)
   if ((await resolve(`metadata/${version}.root.json`).catch(() => undefined)) === undefined) return
   const cid = (await resolve('metadata')).toV1().toString()
+  await checkLinks(node, cid, signal)
   const period = beginPeriod(node.clock)
   const claim = {
     by: 'update',

@@ -2,9 +2,10 @@ import { CID } from 'multiformats/cid'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { followedLinks } from '../../files/content/index.ts'
+import { MESH } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { readsOf, releaseFor, waitForCopy, type PinDocument } from '../../files/pins/index.ts'
+import { readsOf, releaseFor, requireNoPrivateLink, waitForCopy, type PinDocument } from '../../files/pins/index.ts'
 import { serve } from '../../base/http/serve.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
 import { breathText } from './breath.ts'
@@ -70,7 +71,7 @@ export class Glyphs {
         hint: 'publish a new version with `kairos glyph update`, or remove its author and signature to add it as your own',
       })
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, draft.version ?? 1)
-    return this.#keep(glyph, async (cid) => {
+    return this.#keep(glyph, signal, async (cid) => {
       await this.#pin(cid, glyph, {}, signal)
       const reason = await waitForCopy(this.#node.operations.pins, cid, signal)
       if (reason === undefined) return
@@ -86,7 +87,7 @@ export class Glyphs {
     const before = await pins.get(path, signal)
     const { version } = await this.read(CID.parse(before.cid), signal)
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, version + 1, before.cid)
-    return this.#keep(glyph, async (cid) => {
+    return this.#keep(glyph, signal, async (cid) => {
       if (cid === before.cid) throw new CodedError('E_INVALID_INPUT', `${before.name} is that already: nothing changed`)
       // Only the glyph's claim moves. A pin that only the owner claims lists no claims.
       const which = before.claims?.some(({ kind }) => kind === 'glyph') === true ? { claim: 'glyph' as const } : {}
@@ -136,7 +137,7 @@ export class Glyphs {
   }
 
   /** Protects the glyph's block and its media, which may have just been added, until the glyph is pinned. */
-  async #keep(glyph: Glyph, pin: (cid: string) => Promise<unknown>): Promise<GlyphDocument> {
+  async #keep(glyph: Glyph, signal: AbortSignal, pin: (cid: string) => Promise<unknown>): Promise<GlyphDocument> {
     const { content } = this.#node
     const { cid, bytes } = await blockOf(glyph)
     const lease = content.local.hold()
@@ -145,11 +146,18 @@ export class Glyphs {
       await content.put(cid, bytes, lease)
       // A glyph with links may name private content, so publishing it needs a confirmation.
       if (followedLinks(cid, bytes).length === 0) await content.built.add([cid])
+      else await this.#checkLinks(cid, signal)
       await pin(cid.toString())
     } finally {
       lease.release()
     }
     return this.document(cid, glyph)
+  }
+
+  /** The mesh may read all that a glyph links to, and the file of a glyph can name any CID. */
+  #checkLinks(root: CID, signal: AbortSignal): Promise<void> {
+    const hint = (link: CID): string => `if the mesh may read that, run \`kairos pin add ${link} --share mesh\` first`
+    return requireNoPrivateLink(this.#node, { root, audience: MESH, hint }, signal)
   }
 
   #pin(cid: string, glyph: Glyph, others: Record<string, string>, signal: AbortSignal): Promise<PinDocument> {

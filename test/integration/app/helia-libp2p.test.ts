@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { noise } from '@chainsafe/libp2p-noise'
+import * as dagCbor from '@ipld/dag-cbor'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { expect } from 'chai'
@@ -86,6 +87,22 @@ describe('the libp2p of applications', () => {
     expect(await call(friend, ada, '/shop/1').catch(() => '')).to.equal('')
     await open.libp2p.handle('/shop/1', greet)
     expect(await call(friend, open, '/shop/1')).to.equal('hello')
+  })
+
+  it('shares the pins of a light node, but none that links to a private pin', async () => {
+    const open = await mesh.nodes.open.node.helia({ share: 'mesh' })
+    async function pin(helia, value) {
+      const bytes = dagCbor.encode(value)
+      const cid = CID.createV1(dagCbor.code, await sha256.digest(bytes))
+      await helia.blockstore.put(cid, bytes)
+      await Array.fromAsync(helia.pins.add(cid))
+      return cid
+    }
+    const [secret, first] = [await pin(ada, 'secret'), await pin(open, 'first')]
+    const second = await pin(open, { previous: first })
+    expect(await catchCode(() => pin(open, { secret }))).to.equal('E_INVALID_INPUT')
+    const { shares } = JSON.parse(await mesh.kairos('full', 'share', 'ls', '--json'))
+    expect(shares.flatMap(({ kind, name }) => (kind === 'pin' ? name : []))).to.have.members([`${first}`, `${second}`])
   })
 
   it('replaces the streams of pubsub when they break', async () => {

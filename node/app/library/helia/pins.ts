@@ -4,6 +4,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { Audience } from '../../../base/host/audience.ts'
+import { sharedContent } from '../../../files/shared-content/index.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
@@ -106,11 +107,12 @@ async function* add(
         wait: {},
         ...(mode === 'direct' && { keepRecursive: true }),
         ...(metadata && { metadata }),
-        // The program has built the blocks, and is the owner.
-        ...(audience.length > 0 && { share: [...audience], confirmShare: true }),
       }
       const answer = await node.api.call(addPin, params, { caller: OWNER, signal })
       if ('rows' in answer) for await (const _status of answer.rows);
+      // The program is the owner, but a library such as OrbitDB also pins the blocks that other cells send it.
+      const wanted = { cid: path, share: [...audience], confirm: true, checkLinks: true }
+      if (audience.length > 0) await (await node.load(sharedContent)).share(wanted, signal)
       if ((await node.content.local.get(cid.toV1())) === undefined) await elsewhere.add(cid, fetched)
       return fetched
     })

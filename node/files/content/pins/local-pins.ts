@@ -453,6 +453,12 @@ class PinIndex implements LocalPins {
     return this.#sublevel.has(rows.countKey(cid.multihash.bytes))
   }
 
+  async isPinnedBeside({ multihash: { bytes } }: CID, root: CID): Promise<boolean> {
+    const isOwn = await this.#sublevel.has(rows.memberKey(root.toV1().bytes, bytes))
+    const count = await this.#sublevel.get(rows.countKey(bytes))
+    return count !== undefined && rows.decodeCount(count).pins > Number(isOwn)
+  }
+
   async pinnedBytes({ multihash }: Pick<CID, 'multihash'>): Promise<number | undefined> {
     const count = await this.#sublevel.get(rows.countKey(multihash.bytes))
     return count && rows.decodeCount(count).bytes

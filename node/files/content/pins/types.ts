@@ -130,6 +130,8 @@ export interface LocalPins {
   storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID>
   /** Whether a pin holds the block. */
   isPinned(cid: CID): Promise<boolean>
+  /** Whether a pin other than that of `root` holds the block. */
+  isPinnedBeside(cid: CID, root: CID): Promise<boolean>
   /** The size of a block that a pin holds, or undefined for any other block. It works before `open`. */
   pinnedBytes(cid: Pick<CID, 'multihash'>): Promise<number | undefined>
   /** Whether a pin or a lease holds the block. */

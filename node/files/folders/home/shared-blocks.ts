@@ -4,12 +4,13 @@ import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isLeaf } from '../../content/index.ts'
+import { isHeldBack } from '../../pins/index.ts'
 import { countListsBefore, readVersion } from '../format/index.ts'
 import { folders } from './commands.ts'
 import { getterOf } from './commits.ts'
 import { deltasOf, linksBelow, type Get } from './deltas.ts'
 import { findStart, foldersOpenTo, isGuest, rootsFrom, type Start } from './guests.ts'
-import { rootsOf, standsAlone, tipsOf } from './records.ts'
+import { rootsOf, standsAlone, subjectOf, tipsOf } from './records.ts'
 
 const UNUSED_MS = 600_000
 
@@ -48,9 +49,10 @@ export class SharedBlocks {
   }
 
   async isHostedBy(cell: string, cid: CID): Promise<boolean> {
+    const { tree } = this.#node.cellState!
     const hosted = folders
-      .entries(this.#node.cellState!.tree)
-      .filter(([, { hosts }]) => hosts.some(({ host }) => host === cell))
+      .entries(tree)
+      .filter(([id, { hosts }]) => hosts.some(({ host }) => host === cell) && !isHeldBack(tree, subjectOf(id), cell))
     const answers = hosted.map(async ([id]) => (await this.blocksOf(id))(cid) || Promise.reject())
     return Promise.any(answers).catch(() => false)
   }

@@ -1,6 +1,8 @@
 import { joinAudiences, type Shared } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { isHeldBack } from '../../pins/index.ts'
 import { folderLinks, folderRoles, folders } from './commands.ts'
+import { subjectOf } from './records.ts'
 
 /** The home cell does not know the names of its folders, so the rows have their ids, as short as in `folder ls`. */
 export function* listSharedFolders({ cellState, membership }: NodeContext): Generator<Shared> {
@@ -15,8 +17,8 @@ export function* listSharedFolders({ cellState, membership }: NodeContext): Gene
     for (const one of new Set(devices))
       if (one !== undefined && one.cell !== membership.self.cell)
         yield { ...row, kind: 'folder', audience: [one.cell], end: `kairos folder unshare ${label} ${one.peerId}` }
-    const audience = joinAudiences(hosts.map(({ host }) => host))
-    if (hosts.length > 0) yield { ...row, kind: 'copy', audience, end: `kairos folder hosts ${label} --with ""` }
+    const audience = joinAudiences(hosts.flatMap(({ host }) => (isHeldBack(tree, subjectOf(id), host) ? [] : host)))
+    if (audience.length > 0) yield { ...row, kind: 'copy', audience, end: `kairos folder hosts ${label} --with ""` }
   }
   for (const [cid, { folder }] of folderLinks.entries(tree))
     yield { kind: 'link', name: cid, audience: ['public'], end: `kairos folder unlink ${folder} ${cid}` }

@@ -94,7 +94,8 @@ export async function moveClaim(
   if (pinOf(tree, from) === undefined) throw notPinned(from)
   if (from === to) return
   if (isPlain(tree, from) && isPlain(tree, to) && pinOf(tree, to) === undefined && !isNodePin(pinOf(tree, from))) {
-    if (!keep) await proposer.vet?.([[from, new ClaimEdit(tree).get(from), undefined]])
+    const source = new ClaimEdit(tree).get(from)
+    await proposer.vet?.([[to, undefined, source], ...(keep ? [] : [[from, source, undefined] as const])])
     await cell.submit({ type: 'pin-replace', from, to, keep, owner: self })
     return
   }

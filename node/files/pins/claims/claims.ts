@@ -18,7 +18,7 @@ const LIGHT = 'light:'
 /** The metadata by which `glyph ls` finds and shows a glyph. */
 const GLYPH_KEYS = ['type', 'version', 'symbol', 'harmony', 'breath']
 /** Every CID of version 1 with the codec dag-cbor begins so in base32. */
-const DAG_CBOR = 'bafyr'
+export const DAG_CBOR = 'bafyr'
 
 type Metadata = Readonly<Record<string, string>>
 

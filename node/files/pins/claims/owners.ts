@@ -4,8 +4,8 @@ import { MEMORY_PIN_NAME, strongestTerms, type Terms } from '../../../../consens
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
-import { ALSO_KEPT_FOR, EPOCH_PIN_NAME, KEPT_FOR } from '../marks/marks.ts'
-import { claimantOf, OWNER, type ClaimedPin } from './claims.ts'
+import { ALSO_KEPT_FOR, EPOCH_PIN_NAME, isEpochPin, KEPT_FOR } from '../marks/marks.ts'
+import { claimantOf, claimOf, GLYPH, OWNER, type ClaimedPin } from './claims.ts'
 
 export type ClaimChange = readonly [cid: string, before: ClaimedPin | undefined, after: ClaimedPin | undefined]
 
@@ -105,6 +105,7 @@ export function featureClaims(pin: ClaimedPin | undefined): Map<string, Terms> {
 /** @throws {CodedError} E_FORBIDDEN if a change ends a feature's claim, or keeps less, fewer copies, or for a shorter time */
 export function requireOwnersRights(caller: Caller, changes: readonly ClaimChange[]): void {
   if (caller.may === undefined) return
+  for (const change of changes) requireRightToShare(caller, change)
   // The claim of a name moves on to the next version, so it does not make up for a claim that keeps this one.
   const lasting = changes.map(([cid, before, after]): ClaimChange => [cid, withoutNames(before), withoutNames(after)])
   for (const [cid, before, after] of [...changes, ...lasting]) {
@@ -113,6 +114,16 @@ export function requireOwnersRights(caller: Caller, changes: readonly ClaimChang
     for (const [by, terms] of featureClaims(before))
       if (!covers(left.get(by), terms) || (keepsFewerVersions && by.startsWith('model:'))) requireRight(caller, cid, by)
   }
+}
+
+/** A name and metadata are enough to make a pin a glyph or epochs, which the whole mesh may read. */
+function requireRightToShare(caller: Caller, [cid, before, after]: ClaimChange): void {
+  const isNewGlyph = claimOf(after, GLYPH) !== undefined && claimOf(before, GLYPH) === undefined
+  const action = isEpochPin(after) && !isEpochPin(before) ? 'share.write' : isNewGlyph ? 'glyph.write' : undefined
+  if (action === undefined || mayAccess(caller, action, ALL_RESOURCES)) return
+  throw new CodedError('E_FORBIDDEN', `this name and metadata would share ${cid} with the mesh`, {
+    hint: `choose others, or give ${caller.name} the right ${action}`,
+  })
 }
 
 function withoutNames(pin: ClaimedPin | undefined): ClaimedPin | undefined {

@@ -1,6 +1,6 @@
 // The copies of a cell's pins at other operators. The status of a pin shows them, and the feature `hosting` keeps them.
 import { z } from 'zod'
-import { defineFeatureMap, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { defineFeatureMap, isUnconfirmed, type Opening, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { HostedCopy } from '../hosted-copies.ts'
 
 const count = z.int().min(0)
@@ -34,6 +34,16 @@ export function* wantedCopies(tree: Tree, subject?: string): Generator<CopyRow> 
     const [subject, host] = key.split('/') as [string, string]
     if (isWanted) yield { subject, host, ...report }
   }
+}
+
+export function openingOfCopy(tree: Tree, subject: string, host: string): Opening {
+  const name = `${subject}/${host}`
+  return { kind: 'copy', name, stamp: copies.get(tree, name)?.created ?? 0 }
+}
+
+/** A copy from a backup may have been ended since, so its host gets nothing until the owner has confirmed it. */
+export function isHeldBack(tree: Tree, subject: string, host: string): boolean {
+  return isUnconfirmed(tree, openingOfCopy(tree, subject, host))
 }
 
 export function copiesOf(tree: Tree, subject: string): HostedCopy[] {

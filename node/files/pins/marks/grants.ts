@@ -4,10 +4,10 @@ import { isMemoryPin, pinOf, type AgreedPin, type Claim, type Tree } from '../..
 import { joinAudiences, MESH, PRIVATE, type Audience } from '../../../base/host/audience.ts'
 import { audienceOfAll, shareOf, shares, type Share } from '../../../mesh/shares/index.ts'
 import { claimsOn } from '../claims/claim-edit.ts'
-import { claimantOf, OWNER } from '../claims/claims.ts'
-import { wantedCopies } from '../copies/hosted.ts'
+import { claimantOf, DAG_CBOR, OWNER } from '../claims/claims.ts'
+import { isHeldBack, wantedCopies } from '../copies/hosted.ts'
 import { follows } from '../follow-commands.ts'
-import { isNodePin } from './marks.ts'
+import { isEpochPin } from './marks.ts'
 import { publicRootOf } from './public-marks.ts'
 
 /** The codecs raw, dag-pb and dag-cbor. */
@@ -35,7 +35,9 @@ export function grantsOn(tree: Tree, pin: AgreedPin | undefined, nowMs = 0): Gra
   if (pin === undefined) return []
   const claims = claimsOn(tree, pin).filter(({ expires = Infinity }) => expires > nowMs)
   const grants = claims.flatMap((claim) => grantsOfClaim(tree, pin, claim, nowMs))
-  const hosts = joinAudiences(Array.from(wantedCopies(tree, pin.cid), ({ host }) => host))
+  const hosts = joinAudiences(
+    Array.from(wantedCopies(tree, pin.cid), ({ host }) => host).filter((host) => !isHeldBack(tree, pin.cid, host)),
+  )
   grants.push({ reason: 'copy', audience: hosts, isDirect: pin.mode === 'direct' })
   const published = publicRootOf(tree, pin.cid, nowMs)
   if (published?.withheld?.length === 0)
@@ -59,8 +61,12 @@ function grantsOfClaim(tree: Tree, pin: AgreedPin, { by, mode }: Claim, nowMs: n
     if (folder !== undefined) return [{ ...grant('hosted', [tenant]), scope: by }]
     return [grant('hosted', joinAudiences([tenant], shareOf(tree, 'tenant', tenant)?.audience ?? PRIVATE))]
   }
-  if (by === OWNER && isNodePin(pin) && !isMemoryPin(pin)) return [grant('epochs', MESH)]
-  if (by === OWNER && isMemoryPin(pin)) return pin.name.endsWith('snapshot') ? [grant('snapshot', MESH)] : []
+  if (by === OWNER && isEpochPin(pin)) return [grant('epochs', MESH)]
+  // A snapshot is one block, and whoever may pin can give that name to other content.
+  if (by === OWNER && isMemoryPin(pin))
+    return pin.name.endsWith('snapshot') && pin.cid.startsWith(DAG_CBOR)
+      ? [{ ...grant('snapshot', MESH), isDirect: true }]
+      : []
   const share = by === OWNER ? shareOfPin(tree, pin, nowMs) : undefined
   const own = share && { ...grant('pin', share.audience), ...(share.isDirect && { isDirect: true }) }
   return [grant('all', audienceOfAll(tree)), ...(own ? [own] : [])]

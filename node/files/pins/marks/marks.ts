@@ -24,9 +24,13 @@ export function givenMetadata(pin: { cid: string; metadata: Metadata }): Metadat
 export const EPOCH_MARK = { key: 'kind', value: 'epochs' } as const
 export const EPOCH_PIN_NAME = /^epochs (\d+)-(\d+)$/
 
+export function isEpochPin(pin: { name: string; metadata: Metadata } | undefined): boolean {
+  return pin?.metadata[EPOCH_MARK.key] === EPOCH_MARK.value && EPOCH_PIN_NAME.test(pin.name)
+}
+
 /** Tells whether a node made this pin for its epochs or its memory, and may therefore remove it when it is old. */
 export function isNodePin(pin: { name: string; metadata: Metadata } | undefined): boolean {
-  return isMemoryPin(pin) || (pin?.metadata[EPOCH_MARK.key] === EPOCH_MARK.value && EPOCH_PIN_NAME.test(pin.name))
+  return isMemoryPin(pin) || isEpochPin(pin)
 }
 
 /** Returns the metadata that a pin has once a person has asked for it. No node removes such a pin by itself. */
