@@ -143,6 +143,18 @@ describe('content beside other operators', function () {
     await reads('friend', will, 'last will')
   })
 
+  it('is not shared through a name of another cell that points to it', async () => {
+    const secret = await add('desk', 'contract')
+    await mesh.did('friend', 'pin', 'add', secret, '--share', 'home', '--confirm-share')
+    await mesh.did('friend', 'name', 'set', 'gift', secret, '--share', 'home')
+    await mesh.succeeds('desk', 'cat', '@friend/gift')
+    for (const flag of ['--with', '--share'])
+      expect((await mesh.kairos('desk', 'pin', 'add', '@friend/gift', flag, 'friend')).stderr).to.match(/cell’s\s+own/)
+    const mirrored = await mesh.kairos('desk', 'name', 'set', 'mirror', '@friend/gift', '--share', 'friend')
+    expect(mirrored.stderr).to.match(/private\s+content/)
+    await refused('friend', secret)
+  })
+
   it('needs no confirmation at a host if it came from another cell, also as a part of two pins', async () => {
     const file = await add('third', 'open data', '--share', 'home')
     const root = await linkTo('third', file)

@@ -24,6 +24,7 @@ import type { NameClaims } from './name-claims.ts'
 import type { OwnNames } from './own-names.ts'
 import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
+import { isForeignName } from './follow-service.ts'
 import type * as routes from './routes.ts'
 import { plainName } from './plain-name.ts'
 import { KIND } from './sharing.ts'
@@ -97,8 +98,13 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       await requireSharing(cellState!, wanted ?? [])
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
-      if ((wanted ?? ownAudience(name)).length > 0)
+      if ((wanted ?? ownAudience(name)).length > 0) {
+        if (isNamed(path) && isForeignName(cellState!.tree, resolver.nameIn(path)))
+          throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${path} may lead to private content`, {
+            hint: `check ${cid}, and give that CID`,
+          })
         await requireShareable(node, isNamed(path) ? await resolver.path(path, signal) : path, signal)
+      }
       let heldBack: string | undefined
       if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
         // The follower sees only the CID, and not the directory of a stranger that may have led to it.

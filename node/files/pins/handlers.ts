@@ -1,3 +1,4 @@
+import { isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -100,6 +101,9 @@ async function add(node: NodeContext, call: AddCall) {
   if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
   const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
+  const gives = hosts.length > 0 || share?.some((cell) => cell !== 'none') === true
+  if (gives && !confirm && !isCid(params.path))
+    await (await import('./add/add-marked.ts')).requireOwnPath(node, params.path, pin.cid, signal)
   const audience = share && (await (await node.load(pinSharing)).share({ cid: pin.cid, share, confirm }, signal))
   if (hosts.length + without.length > 0)
     await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, signal)

@@ -17,7 +17,7 @@ import {
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from '../schemas.ts'
 import { untilPinned } from '../wait.ts'
 import { pinsOf } from '../unavailable.ts'
-import { publishingRisk, requirePublishable } from '../marks/publishable.ts'
+import { publishingRisk, requirePublishable, sharingRisk } from '../marks/publishable.ts'
 import { outsideIpfs } from '../optional.ts'
 
 const LOOK_MS = 20
@@ -77,6 +77,22 @@ async function addPublished(
   const pin = await pinsOf(node).add(cid, { ...options, publishes: true, marksPublic: true }, signal)
   await (isLimited ? setMarks(proposer, cid, { public: true }) : publishWhole(proposer, cid))
   return markedPin(node, pin)
+}
+
+/**
+ * A stranger's directory or name can lead to content of this cell, which would then be shared without any check.
+ *
+ * @param cid - what the path has led to
+ * @throws {CodedError} E_INVALID_INPUT
+ */
+export async function requireOwnPath(node: NodeContext, path: string, cid: string, signal: AbortSignal): Promise<void> {
+  if (node.cellState === undefined || (await sharingRisk(node, cid, signal)) !== undefined) return
+  const plain = isNamed(path) ? await node.use(names).resolvePath(path, signal) : path
+  const isForeign = isNamed(path) && node.use(names).isForeign(path)
+  if (!isForeign && (await sharingRisk(node, plain, signal)) === undefined) return
+  throw new CodedError('E_INVALID_INPUT', `${path} is not this cell’s own, but it leads to its content ${cid}`, {
+    hint: 'it is pinned, but no other cell has got it; if you mean that content, repeat the command with its CID',
+  })
 }
 
 /** The owner of a foreign name could make it point to private content. */
