@@ -58,8 +58,9 @@ export async function startApi(
   const tasks = new Scheduler(log.forComponent('test')).schedule(features.flatMap((feature) => feature.tasks ?? []))
   const handlers = [...features.flatMap((feature) => feature.handlers ?? []), describeOwnApi]
   const service = host.serve({ routes: CORE_ROUTES, handlers })
-  const stop = async (): Promise<void> => {
-    await service.stop()
+  let cleaned: Promise<void> | undefined
+  const stop = (): Promise<void> => service.stop().then(() => (cleaned ??= clean()))
+  const clean = async (): Promise<void> => {
     await tasks.stop()
     for (const feature of features) await feature.stop?.()
     await rm(directory, { recursive: true, force: true })
