@@ -5,7 +5,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 export const shares = defineFeature({
   name: 'shares',
   roles: ['full'],
-  helpTopic: 'Content',
+  helpTopic: 'Members',
   verbLabels: { share: { alias: 'shares' } },
   verbs: { share: () => import('./cli.ts') },
   otherNames: { unshare: 'share rm KIND NAME' },

@@ -1,5 +1,3 @@
-import { featureMapHasEntries } from '../../../consensus/cell-state/feature-map.ts'
-import { someOf } from '../../base/cli/text.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { EVERYBODY } from '../../base/host/member-limit.ts'
 import { ERRORS } from './errors.ts'
@@ -26,12 +24,7 @@ export const tokens = defineFeature<Tokens>({
     },
   },
   service: () => import('./service.ts'),
-  async onRemoved(node, peerId): Promise<string[]> {
-    if (!featureMapHasEntries(node.cellState!.tree, 'tokens')) return []
-    const subjects = await (await node.load(tokens)).endIssuedBy(peerId)
-    if (subjects.length === 0) return []
-    return [`The tokens that it issued for ${someOf(subjects)} have ended; make new ones with \`kairos token create\`.`]
-  },
+  onRemoved: async (node, peerId): Promise<string[]> => (await import('./removal.ts')).endTokensOf(node, peerId),
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },
   authenticator: admitTokens,
 })

@@ -15,7 +15,9 @@ function faultsOf(group, path: string): string[] {
   const isPlural = (name: string) => group.parent === null && name.endsWith('s') && !SINGULARS_IN_S.includes(name)
   const faults = [
     ...names.filter((name) => SYNONYMS.includes(name) || isPlural(name)),
-    ...(names.includes('set') && !names.includes('get') && path !== 'kairos signal' ? ['set without get'] : []),
+    ...(names.includes('set') && !names.includes('get') && !/^kairos (signal|space)$/.test(path)
+      ? ['set without get']
+      : []),
     ...group.options.filter(({ long }) => OTHER_LIFETIMES.test(long)).map(({ long }) => long),
   ]
   return [

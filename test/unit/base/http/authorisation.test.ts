@@ -163,6 +163,7 @@ describe('API authorisation: every route of the table', () => {
       '/api/v1/backup',
       '/api/v1/leave/operator',
       '/api/v1/members/rename',
+      '/api/v1/names/prove',
       '/api/v1/tickets',
       '/api/v1/tickets/rm',
       '/api/v1/validators/remove-site',
