@@ -98,13 +98,7 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       await requireSharing(cellState!, wanted ?? [])
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
-      if ((wanted ?? ownAudience(name)).length > 0) {
-        if (isNamed(path) && isForeignName(cellState!.tree, resolver.nameIn(path)))
-          throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${path} may lead to private content`, {
-            hint: `check ${cid}, and give that CID`,
-          })
-        await requireShareable(node, isNamed(path) ? await resolver.path(path, signal) : path, signal)
-      }
+      if ((wanted ?? ownAudience(name)).length > 0) await requireShareable(node, resolver, path, signal)
       let heldBack: string | undefined
       if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
         // The follower sees only the CID, and not the directory of a stranger that may have led to it.
@@ -151,7 +145,17 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
 }
 
 /** @throws {CodedError} E_INVALID_INPUT */
-async function requireShareable(node: NodeContext, path: string, signal: AbortSignal): Promise<void> {
+async function requireShareable(
+  node: NodeContext,
+  resolver: Resolver,
+  given: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = isNamed(given) ? await resolver.path(given, signal) : given
+  if (isNamed(given) && isForeignName(node.cellState!.tree, resolver.nameIn(given)))
+    throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${given} may lead to private content`, {
+      hint: `check ${path}, and give that instead`,
+    })
   const risk = await sharingRisk(node, path, signal)
   if (risk === undefined) return
   throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${risk}`, {
