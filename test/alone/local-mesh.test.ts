@@ -94,10 +94,11 @@ describe('local mesh', () => {
     })
 
     it('keeps each pin from the cells with which it is not shared', async () => {
-      for (const [pin, reader] of Object.entries({ 'weather.csv': 'beta-1', 'sources.md': 'gamma-1' })) {
+      const isKeptFrom = async (pin: string, reader: string) => {
         const { cid } = JSON.parse(await stage.did('m/alpha-1', ['pin', 'status', pin, '--json']))
         expect((await stage.kairos(`m/${reader}`, ['cat', cid])).stderr, pin).to.include('E_CONTENT_NOT_FOUND')
       }
+      await Promise.all([isKeptFrom('weather.csv', 'beta-1'), isKeptFrom('sources.md', 'gamma-1')])
     })
 
     it('is nine nodes of four operators; taken ports are replaced, and what is not its own stays', async () => {
