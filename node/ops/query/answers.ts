@@ -1,7 +1,7 @@
 // The questions that operators ask first. Other operators, limited members and tokens learn no path, and no text of a check.
 import { statfs } from 'node:fs/promises'
 import os from 'node:os'
-import { parseCid } from '../../../protocols/shared/content-path.ts'
+import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import { good, type Finding } from '../../base/host/findings.ts'
@@ -101,6 +101,8 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
 
 /** The block is read, but not fetched. A node that lacks it has no row, and neither has one that does not share it. */
 async function blockRows(node: Node, text: string, isOwn: boolean, { peer }: Asker): Promise<object[]> {
+  if (!isCid(text))
+    throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
   const [{ content }, cid] = [node, parseCid(text)]
   if (peer !== undefined && !(await content.mayServe(`${peer}`, cid))) return []
   const sizeBytes = (await content.has(cid)) ? (await content.stored(cid, 'checksum'))?.byteLength : undefined
