@@ -16,6 +16,10 @@ export const MUTANTS: Record<string, Mutant> = {
     ],
     check: /a revoked key is admitted/,
   },
+  'a-cid-gives-access': {
+    changes: [['node/files/shared-content/access.ts', 'if (reader === undefined) return false', 'return true']],
+    check: /private content leaves its cell/,
+  },
   'doctor-always-content': {
     changes: [['node/mesh/cell/checks.ts', '?? leadership(parts, cell, nameOf)', "?? good('cell', 'fine')"]],
     check: /doctor looks healthier/,
