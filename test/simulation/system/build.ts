@@ -42,6 +42,17 @@ const ADAPTATIONS: Change[] = [
     'return this.#board.vouch(state.operators, reportersAfter(state))',
     '$&?.map((value) => (globalThis.liesAboutClocks?.(process.env.HOME) ? 203 - value : value))',
   ],
+  // With these, wire.ts sees what a node receives, and asks other nodes over that node's connections.
+  [
+    '/node/mesh/network/patches/yamux.ts',
+    'const stream = newStream(...args)',
+    '$&; globalThis.watchStream?.(process.env.HOME, stream)',
+  ],
+  [
+    '/node/mesh/network/assemble.ts',
+    'reusePeerIds(libp2p)',
+    '$&; globalThis.watchNetwork?.(process.env.HOME, libp2p, init)',
+  ],
 ]
 
 /**
