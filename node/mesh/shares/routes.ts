@@ -10,6 +10,7 @@ const shareRow = z
     label: z.string().nullable().describe('Another name, such as that of a pin'),
     audience: z.array(z.string()).describe('The names of cells, `mesh` or `public`'),
     end: z.string().nullable().describe('The command that ends the sharing; null if it is always shared'),
+    isRemovable: z.boolean().describe('Whether `share rm` ends it'),
     isUnconfirmed: z.literal(true).exactOptional().describe('It comes from a backup, and waits for `share confirm`'),
   })
   .meta({ id: 'ShareRow' })

@@ -101,6 +101,7 @@ function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Liste
     label: label || null,
     audience: [...audience],
     end: end === undefined ? usual : end,
+    isRemovable: end === undefined,
     ...(waits && { isUnconfirmed: waits }),
   }
 }

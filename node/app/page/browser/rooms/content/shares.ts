@@ -50,9 +50,9 @@ class ShareList extends Room {
       ${value.length > MAX_ROWS ? html`<p class="quiet">${t('{0} more', count(value.length - MAX_ROWS))}</p>` : nothing}`
   }
 
-  #end({ kind, name, end }: ShareRow): TemplateResult {
+  #end({ kind, name, end, isRemovable }: ShareRow): TemplateResult {
     if (end === null) return html`<span class="quiet">${t('always shared')}</span>`
-    if (!this.canChange || !end.startsWith('kairos share rm ')) return html`<code>${end}</code>`
+    if (!this.canChange || !isRemovable) return html`<code>${end}</code>`
     const click = () =>
       this.#ending.run(async () => {
         await post<typeof endShare>('/api/v1/shares/rm', { kind, name }).finally(() => this.#shares.refresh())
