@@ -108,6 +108,7 @@ const FILES: Record<string, Data> = {
       await cell.says('share ls', /^all .* mesh /m)
     },
   },
+  'shared-content': answers('share ls', /^chain /m),
   search: {
     fill: (cell) => cell.says('search lighthouse --wait', /A lighthouse/),
     use: (cell) => cell.says('search lighthouse --wait', /A lighthouse/),
