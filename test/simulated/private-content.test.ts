@@ -65,7 +65,8 @@ describe('content beside other operators', function () {
       await writeFile(`${directory}/${name}`, text)
     const root = (await mesh.did('desk', 'add', '-Qr', directory, '--name', 'survey', '--share', 'friend')).trim()
     const entries = (await mesh.did('desk', 'ls', root)).match(/baf\w+/g)
-    await reads('tablet', entries[0], 'first')
+    // The first round of a search must find it, and the second begins after two seconds.
+    expect(await mesh.did('tablet', 'cat', entries[0], '--timeout', '1.5s')).to.equal('first')
     await reads('friend', `${root}/large`, large)
     await refused('third', entries[0])
     expect(await mesh.did('desk', 'share', 'ls')).to.match(/^pin +survey +friend/m)

@@ -60,13 +60,15 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
   return runtime.late.content
 }
 
-/** Dials the full nodes of the cell. A thorough search also dials its light nodes, and the full nodes of other cells. */
+/** Dials the full nodes, or in a large mesh those of the cell. A thorough search draws from all, and from its light nodes. */
 function dialHolders({ membership, network: { libp2p } }: Agreeing, isThorough: boolean): void {
-  const absent = membership.members().filter(({ peerId, role, cell }) => {
-    const [isFull, isOwn] = [role === 'full', cell === membership.self.cell]
-    const mayHold = isThorough ? isFull || (isOwn && role === 'light') : isFull && isOwn
-    return mayHold && peerId !== membership.self.peerId && libp2p.getConnections(memberId(peerId)).length === 0
-  })
+  const { self } = membership
+  const connected = new Set([self.peerId, ...libp2p.getPeers().map(String)])
+  const away = membership.members().filter(({ peerId }) => !connected.has(peerId))
+  const full = away.filter(({ role }) => role === 'full')
+  const absent = isThorough
+    ? [...full, ...away.filter(({ role, cell }) => role === 'light' && cell === self.cell)]
+    : full.filter(({ cell }) => full.length <= MAX_DIALLED || cell === self.cell)
   const some = absent.sort(() => Math.random() - 0.5).slice(0, MAX_DIALLED)
   for (const { peerId } of some) libp2p.dial(memberId(peerId)).catch(() => undefined)
 }

@@ -1,6 +1,6 @@
 // A want names a CID, so other cells hear it only after the own cell has been asked.
 import type { PeerId } from '@libp2p/interface'
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import { toString } from 'uint8arrays/to-string'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -20,7 +20,9 @@ type Presence = CustomEvent<{ sender: PeerId; cid: CID; has: boolean }>
 
 /** The private members of bitswap's want list that are used here (node/files/content/workarounds.md). */
 export interface WantList {
-  network: { sendMessage(peer: PeerId, message: { wantlist: Map<string, unknown> }, options?: unknown): Promise<void> }
+  network: {
+    sendMessage(peer: PeerId, message: { wantlist: Map<string, { cid: Uint8Array }> }, options?: unknown): Promise<void>
+  }
   /** The keys of the wants that each peer has been sent. */
   peers: Map<PeerId, Set<string>>
   sendMessagesDebounced(): Promise<void>
@@ -48,7 +50,8 @@ export class CellFirst {
     const { network } = wants
     wants.network = {
       sendMessage: async (peer, message, options) => {
-        for (const key of message.wantlist.keys()) if (!this.#mayHear(peer, key)) message.wantlist.delete(key)
+        for (const [key, { cid }] of message.wantlist)
+          if (!this.#mayHear(peer, keyOf(CID.decode(cid)))) message.wantlist.delete(key)
         if (message.wantlist.size > 0) await network.sendMessage(peer, message, options)
       },
     }
