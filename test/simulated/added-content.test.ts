@@ -63,6 +63,11 @@ describe('content that was added', function () {
       expect(await cat(node, `${node}-label`)).to.equal(`${node} second`)
     })
 
+  it('needs no pin if its CID holds it', async () => {
+    await mesh.did('desk', 'name', 'set', 'empty', 'bafkqaaa')
+    expect(await mesh.did('desk', 'pin', 'ls')).not.to.include('bafkqaaa')
+  })
+
   it('stays pinned by a name, and under `pin update`, until the next version is held', async () => {
     const [named, old] = [await add('desk', 'v1', 'named', '--no-pin'), await add('desk', 'old', 'old')]
     await mesh.did('desk', 'name', 'set', 'site', named)

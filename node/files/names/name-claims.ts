@@ -6,6 +6,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
+import { isInline } from '../content/index.ts'
 import {
   byName,
   claimOf,
@@ -111,8 +112,10 @@ export class NameClaims {
     return true
   }
 
+  /** A CID that holds its content itself has no block to pin. */
   #current(name: string): string | undefined {
-    return agreedNames.get(this.#cell.tree, name)?.[0]?.[0]
+    const cid = agreedNames.get(this.#cell.tree, name)?.[0]?.[0]
+    return cid === undefined || isInline(CID.parse(cid)) ? undefined : cid
   }
 
   /** @returns false if the claim must stay until the present version is held */
