@@ -4,8 +4,11 @@ import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callCell } from '../calls/index.ts'
 import { audienceOf } from './commands.ts'
-import { readAudiences, setAudience, type LocalKind } from './peer-routes.ts'
+import type { LocalKind } from './peer-routes.ts'
 import { parseAudience, requireSharing, setShare } from './set-share.ts'
+
+/** A full node needs these routes only when a light node calls them. */
+const loadRoutes = () => import('./peer-routes.ts')
 
 /** @throws {CodedError} on a light node that cannot reach its cell. The caller must then share nothing. */
 export async function askAudiences(
@@ -15,7 +18,7 @@ export async function askAudiences(
   signal: AbortSignal,
 ): Promise<Audience[]> {
   const tree = node.cellState?.tree
-  if (tree === undefined) return callCell(node, readAudiences, { kind, names }, { signal })
+  if (tree === undefined) return callCell(node, (await loadRoutes()).readAudiences, { kind, names }, { signal })
   return names.map((name) => audienceOf(tree, kind, name))
 }
 
@@ -39,7 +42,12 @@ export async function recordShare(
 ): Promise<void> {
   const { cellState: cell } = node
   if (cell === undefined)
-    return void (await callCell(node, setAudience, { ...share, audience: [...share.audience] }, { signal }))
+    return void (await callCell(
+      node,
+      (await loadRoutes()).setAudience,
+      { ...share, audience: [...share.audience] },
+      { signal },
+    ))
   await cell.read()
   await setShare(cell, share)
 }

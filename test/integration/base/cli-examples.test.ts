@@ -54,13 +54,14 @@ const ELSEWHERE = [
   'kairos name verify',
   'kairos time',
   'kairos validator move found',
+  'kairos validator move resolution',
   'kairos validator prove',
   'kairos validator remove-site',
   'kairos witness ls',
 ]
 /** The fake node has hardly any of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
 const ON_DEMAND_VERBS = FEATURES.flatMap((one) => (FAKED_FEATURES.includes(one) ? [] : Object.keys(one.verbs ?? {})))
-const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with|peer)\b/
+const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with|peer|share)\b/
 
 const needsRealNode = ({ verb, line }: Example): boolean =>
   ELSEWHERE.some((start) => line.startsWith(start)) ||

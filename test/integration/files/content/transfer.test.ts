@@ -276,7 +276,7 @@ describe('content between nodes', () => {
     expect([told.length, told.at(-1)]).to.deep.equal([10, rows.at(-1)?.cid])
   })
 
-  it('provides the root of what is added, in the background', async () => {
+  it('provides the root of what is pinned, in the background', async () => {
     const provided: string[] = []
     const release = Promise.withResolvers<void>()
     const provider = await start({
@@ -286,6 +286,9 @@ describe('content between nodes', () => {
       },
     })
     const rows = await addFiles(provider, [{ path: 'a', bytes: Buffer.from('a') }], true)
+    const { signal } = new AbortController()
+    const pinning = { mode: 'recursive', get: provider.content.fetching(), signal }
+    await provider.content.local.pin(CID.parse(rows.at(-1)!.cid), pinning)
     expect(provided).to.deep.equal([])
     release.resolve()
     await until(() => provided.length > 0)
