@@ -18,6 +18,8 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 
 /** A search dials at most this many nodes that might hold the content. */
 const MAX_DIALLED = 16
+/** Nearly all content is refused to a witness, so it says that soon. */
+const WITNESS_SEARCH_MS = 5000
 
 /** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
 export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {
@@ -34,7 +36,11 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       healthRecords: database.sublevel('block-health'),
       // A backup with secrets includes the stores that have this prefix.
       builtIndex: database.sublevel('feature-built-roots'),
-      limits: { quotaBytes: config.content.quota_bytes, maxBlockBytes: config.content.max_block_bytes },
+      limits: {
+        quotaBytes: config.content.quota_bytes,
+        maxBlockBytes: config.content.max_block_bytes,
+        ...(membership.self.role === 'witness' && { blockTimeoutMs: WITNESS_SEARCH_MS }),
+      },
       log,
       now: services.clock.system,
       provide: (root) => cell && isForMesh(cell.state.tree, `${root.toV1()}`) && network.provide(root),
@@ -75,6 +81,8 @@ function dialHolders({ membership, network: { libp2p } }: Agreeing, isThorough: 
 
 /** Tells content that nobody has from content whose holder is away. */
 function describeAbsence({ cell, membership, network }: Agreeing, root: CID): string {
+  if (membership.self.role === 'witness')
+    return 'a witness gets only epochs, releases, glyphs, snapshots and public content, so ask a full or light node'
   const present = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
   const name = (peerIds: readonly string[]): string => someOf(peerIds.map((one) => membership.recall(one)?.name ?? one))
   const holders = (cell && pinOf(cell.state.tree, root.toV1().toString())?.allocations) ?? []

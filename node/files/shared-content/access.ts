@@ -22,6 +22,8 @@ const PINS_PER_STEP = 512
 const MAX_CHANGED = 16_384
 const MAX_READERS = 1024
 
+const FOR_WITNESSES: Grant['reason'][] = ['epochs', 'glyph', 'snapshot', 'public']
+
 const folderHome = optionalService<{ mayFetch(reader: Member, cid: CID): Promise<boolean> }>('folder-home')
 
 type Reader = Pick<Member, 'peerId' | 'cell' | 'role'> & { readsContent: boolean }
@@ -129,7 +131,9 @@ export class Access {
     if (loan !== undefined) loan.usedAt = performance.now()
     if (loan !== undefined || cellState === undefined) return loan !== undefined
     const isFor = ({ reason, audience }: Grant): boolean =>
-      reason === 'release' || (readsContent && includesCell(audience, cell))
+      reason === 'release' ||
+      (role === 'witness' && FOR_WITNESSES.includes(reason)) ||
+      (readsContent && includesCell(audience, cell))
     const reaches = ({ isDirect }: Grant): boolean =>
       !isDirect || equals(CID.parse(scope).multihash.bytes, cid.multihash.bytes)
     const grants = grantsOn(cellState.tree, pinOf(cellState.tree, scope), clock.latest())

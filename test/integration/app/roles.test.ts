@@ -119,7 +119,7 @@ describe('a mesh with a node of each role', () => {
       for (const role of ROLES)
         await eventually(`the ${role} agrees`, async () => {
           const { code, stdout, stderr } = await stage.kairos(role, line)
-          if (/E_NOT_IN_ROLE|cannot know/.test(stderr)) return expect(stderr).to.match(/\bask\b/i)
+          if (/E_NOT_IN_ROLE|cannot know|a witness gets only/.test(stderr)) return expect(stderr).to.match(/\bask\b/i)
           if (/E_(PIN|FOLDER)_UNKNOWN/.test(stderr)) return expect(stderr).to.match(/here|this (device|node)/)
           if (OF_ONE_NODE.test(verb)) return [0, 5].includes(code!)
           const full = await stage.kairos('one', line)

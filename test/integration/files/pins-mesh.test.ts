@@ -69,7 +69,9 @@ describe('pins across two cells of a mesh, and on its light, witness and relay',
   it('a cell pins what only another one has', async () => {
     const bytes = some(2_500_000)
     const cid = await nodes.add('alpha', bytes)
+    await nodes.pin('alpha', cid, { share: ['beta'] })
     const { pinned, copies } = await nodes.pinAndWait('beta', cid)
+    await nodes.unpin('alpha', cid)
     expect([pinned, copies.map(({ name }) => name)]).to.deep.equal([1, ['beta']])
     expect(names((await nodes.list('alpha')).pins)).to.not.include(cid)
     await running.get('alpha')!.stop()
@@ -110,7 +112,7 @@ describe('pins across two cells of a mesh, and on its light, witness and relay',
 
   it('a witness keeps its own pins, also over a restart, and has no others', async () => {
     const bytes = some()
-    const cid = await nodes.add('alpha', bytes)
+    const cid = await nodes.add('witness', bytes)
     const { pinned, copies } = await nodes.pinAndWait('witness', cid, { name: 'seen' })
     expect([pinned, copies.map(({ name }) => name)]).to.deep.equal([1, ['witness']])
     expect(names((await nodes.list('alpha')).pins)).to.not.include(cid)

@@ -88,8 +88,8 @@ describe('limited members in a mesh of two cells', () => {
   })
 
   it('lets a node add, pin, fetch and write registers if its ticket allows that', async () => {
-    expect(await did('beta', 'cat', await added('writer', 'from the writer', '--pin'))).to.equal('from the writer')
-    await did('alpha', 'name', 'set', 'news', await added('beta', 'from beta'))
+    expect(await did('alpha', 'cat', await added('writer', 'from the writer', '--pin'))).to.equal('from the writer')
+    await did('alpha', 'name', 'set', 'news', await added('beta', 'from beta', '--pin', '--share', 'alpha'))
     await eventually(
       'the name',
       async () => (await mesh.stage.kairos('writer', ['cat', '@news'])).stdout === 'from beta',
@@ -155,9 +155,7 @@ describe('limited members in a mesh of two cells', () => {
       const cid = CID.parse(await added(name, `kept by ${name}`))
       for (const opener of [open, lanes.open.bind(lanes)]) {
         const blocks = new BlocksClient({ openStream: opener, matches: async () => true, judge: () => undefined })
-        expect(await failureOf(blocks.want(peer, cid, { take: async () => undefined, signal }))).to.include(
-          'content.read',
-        )
+        expect(await blocks.want(peer, cid, { take: async () => undefined, signal })).to.equal(undefined)
       }
       const rows = query(probe.libp2p, peer, { what: 'peers', params: {} }, { signal })
       expect(await failureOf(Array.fromAsync(rows))).to.include('status.read')
