@@ -53,7 +53,7 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
   it('are told by `doctor` which of them to upgrade', async () => {
     const doctor = async (): Promise<string> => (await stage.kairos('new', ['doctor'])).stdout
     await eventually('it names the old node', async () =>
-      /earlier release.*: old\n +upgrade old\n/.test(await doctor()),
+      /earlier release.*: old; other cells can read the data of this cell.*\n +upgrade old\n/.test(await doctor()),
     )
   })
 
