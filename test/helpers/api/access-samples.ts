@@ -9,6 +9,7 @@ const SAMPLES: Record<string, object> = {
   'GET /api/v1/kv/watch': { key: 'a' },
   'POST /api/v1/kv/put': { key: 'a', value: 'a' },
   'POST /api/v1/kv/delete': { key: 'a' },
+  'POST /api/v1/shared-pins': { cid: 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e', share: ['mesh'] },
   'POST /api/v1/tally/open': { name: 'a', counters: ['a'], trustees: ['a'] },
   'POST /api/v1/reminders/add': { glyph: 'a', at: '07:00', zone: 'UTC' },
   // The node refuses this token before it contacts any hub.

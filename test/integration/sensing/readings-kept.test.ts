@@ -51,7 +51,7 @@ describe('kept readings of a full and two light sites', function () {
     const test = async (node) => {
       const { stderr } = await stage.kairos(node, addArgs('own'))
       expect(stderr)
-        .to.match(/not limited can read the kept readings.* they take 169 KiB to/)
+        .to.match(/can read the kept readings only if the signal is shared.* they take 169 KiB to/)
         .and.not.to.contain('wait')
       await pushed(node, 'own', ...batches.slice(0, 4), batches[0])
       await handedIn(stage, node)
