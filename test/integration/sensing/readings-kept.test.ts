@@ -57,7 +57,8 @@ describe('kept readings of a full and two light sites', function () {
       await handedIn(stage, node)
       await pushed(node, 'own', ...batches)
       await handedIn(stage, node)
-      expect(await stored(`own/${node}`)).to.deep.equal(readings)
+      // A listing that runs beside a change may show a segment together with the one that replaces it.
+      await eventually('each is stored once', async () => expect(await stored(`own/${node}`)).to.deep.equal(readings))
     }
     await Promise.all(['full', 'light', 'limited'].map(test))
     // A root, a year, a month and a day, or two of each at midnight: the replaced blocks are not pinned.

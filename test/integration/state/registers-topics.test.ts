@@ -129,10 +129,13 @@ describe('registers, topics and schemas in a mesh', () => {
   })
 
   it('do not let a cell publish what another cell or a light node got from outside', async () => {
-    const secret = { cid: CID.parse(await did('alpha', 'add', '-Q', await file('secret', 'private'), '--pin')) }
+    const secret = {
+      cid: CID.parse(await did('alpha', 'add', '-Q', await file('secret', 'private'), '--share', 'beta')),
+    }
     const [fetched, imported] = [await directory({ fetched: secret }), await directory({ imported: secret })]
     source.offer(fetched)
     await did('beta', 'pin', 'add', `${fetched.cid}`, '--outside', '--wait')
+    await did('beta', 'pin', 'add', `${fetched.cid}`, '--share', 'alpha', '--confirm-share')
     await mesh.stage.kairos('guest', ['add', '--no-pin', '--car', '-'], { input: carOf([imported]) })
     expect(await refused('alpha', 'pin', 'add', `${fetched.cid}`, '--public')).to.include('no member of the cell that')
     for (const node of ['guest', 'alpha'])

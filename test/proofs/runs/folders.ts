@@ -39,7 +39,11 @@ class Cell {
 }
 
 function serverOf(cellState, { get, put }) {
-  const membership = { self: { peerId: PEERS[0], cell: 'home' }, limitOf() {} }
+  const membership = {
+    self: { peerId: PEERS[0], cell: 'home' },
+    member: () => ({ cell: 'home', role: 'light' }),
+    limitOf() {},
+  }
   const local = { hold: () => ({ add() {}, release() {} }), isStored: async (cid) => (await get(cid)) !== undefined }
   const stat = async () => ({ pins: { failed: 0, pinning: 0 } })
   const content = {
