@@ -195,7 +195,10 @@ function handlersOf(init: PinsInit, pins: NodePins, copyCheck: CopyCheckInit): H
   })
   const isDrained = async (cid: string, peer: PeerId, signal: AbortSignal): Promise<boolean> =>
     isOfCell(membership, peer, ['full']) && pins.isDrained(cid, signal)
-  return [handler, createCopiesHandler(copyCheck, isDrained)]
+  return [
+    handler,
+    createCopiesHandler(copyCheck, isDrained, (peer) => isOfCell(init.membership, peer, ['full', 'light'])),
+  ]
 }
 
 function guardOf({ content, log }: PinsInit, copyCheck: CopyCheckInit): CopyGuard {

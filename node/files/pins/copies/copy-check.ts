@@ -63,7 +63,7 @@ async function hashHere(
   init: CopyCheckInit,
   asked: readonly Uint8Array[],
   signal: AbortSignal,
-  peer?: PeerId,
+  outsider?: PeerId,
 ): Promise<CopiesAnswer> {
   const { content, libp2p } = init
   const read = readerOf((cid) => content.stored(cid))
@@ -71,7 +71,7 @@ async function hashHere(
   for (const multihash of asked) {
     signal.throwIfAborted()
     const cid = blockOf(multihash)
-    if (peer !== undefined && !(await content.mayServe(`${peer}`, cid))) {
+    if (outsider !== undefined && !(await content.mayServe(`${outsider}`, cid))) {
       blocks.push('missing')
       continue
     }
@@ -83,10 +83,11 @@ async function hashHere(
   return { blocks, sleeps: init.sleeps(libp2p.peerId.toString()) }
 }
 
-/** Answers the checks of other nodes. */
+/** Answers the checks of other nodes. A light node of the cell may ask about blocks that it may write but not read. */
 export function createCopiesHandler(
   init: CopyCheckInit,
   answerDrained: (cid: string, peer: PeerId, signal: AbortSignal) => Promise<boolean>,
+  isOfCell: (peer: PeerId) => boolean,
 ): Handler {
   const [each, all] = [new Semaphores(1), new Semaphore(READERS)]
   let stopped = new AbortController()
@@ -94,7 +95,9 @@ export function createCopiesHandler(
     if ('drained' in request) return drainedAnswerCodec.encode(await answerDrained(request.drained, peer, signal))
     const { blocks } = request
     const leave = await each.take(peer.toString(), signal)
-    return copiesAnswerCodec.encode(await all.run(() => hashHere(init, blocks, signal, peer), signal).finally(leave))
+    return copiesAnswerCodec.encode(
+      await all.run(() => hashHere(init, blocks, signal, isOfCell(peer) ? undefined : peer), signal).finally(leave),
+    )
   }
   return {
     start() {
