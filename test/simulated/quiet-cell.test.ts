@@ -74,14 +74,17 @@ describe('a quiet cell of three nodes', function () {
     expect(performance.now() - began).to.be.within(8000, 8700)
   })
 
-  it('takes a write within 3 s after its leader froze, and the thawed leader reads it', async () => {
+  it('takes a write within 3 s after its leader froze, unless votes split, and the thawed leader reads it', async () => {
+    const { term } = await cell.status(leader)
     signal('SIGSTOP', leader)
     const began = performance.now()
     await did(first, 'kv', 'set', 'key', 'after the frost')
     const tookMs = performance.now() - began
+    const elections = (await cell.status(first)).term - term
     signal('SIGCONT', leader)
     expect(await did(leader, 'kv', 'get', 'key')).to.include('after the frost')
-    expect(tookMs).to.be.below(3000)
+    // A split vote costs another election timeout.
+    expect(tookMs).to.be.below(3000 + 1600 * (elections - 1))
   })
 
   it('has no leader soon after both followers froze', async () => {
