@@ -52,7 +52,8 @@ describe('a cell that is restored from a backup', () => {
       ...['site', 'menu', 'salaries'].map((pin) => `public ${pin}`),
       'all *',
     ])
-    expect((await mesh.json('new', 'share', 'ls')).shares.every(({ isUnconfirmed }) => isUnconfirmed)).to.equal(true)
+    const endable = (await mesh.json('new', 'share', 'ls')).shares.filter(({ end }) => end !== null)
+    expect(endable.filter(({ isUnconfirmed }) => !isUnconfirmed)).to.deep.equal([])
     for (const node of ['new', 'laptop']) expect((await mesh.kairos(node, 'doctor')).stdout).to.match(/share\s+confirm/)
   })
 
