@@ -53,7 +53,7 @@ function problemOfKeys(
   operator: Operator,
   { isKey }: Signatures,
 ): string | undefined {
-  if (validators.length > draft.policy.maxValidators) return 'E_ATTESTATION_VALIDATORS'
+  if (validators.length > (operator.weight === 0 ? 0 : draft.policy.maxValidators)) return 'E_ATTESTATION_VALIDATORS'
   if (!validators.every((key) => includesKey(members, key))) return 'E_ATTESTATION_VALIDATORS'
   for (const key of members) {
     if (draft.isOut(key) || draft.isRevoked(key, cell) || includesKey(revoked, key)) return 'E_ATTESTATION_REVOKED'

@@ -35,6 +35,7 @@ const optionalFields = {
   frequencyBandPpm: whole(1, 1_000_000),
   events: onlyTrue,
   clocks: onlyTrue,
+  version: whole(9, 9) as Read<9>,
 }
 const policyFields = { ...requiredFields, ...optionalFields }
 
@@ -55,7 +56,7 @@ const operatorSet = record<Extract<Change, { type: 'operator-set' }>>({
   type: oneOf('operator-set'),
   name: personName,
   cell: cellName,
-  weight: whole(1, MAX_TOTAL_WEIGHT - 1),
+  weight: whole(0, MAX_TOTAL_WEIGHT - 1),
   members: keys(MAX_FIRST_MEMBERS),
 })
 const operatorRemove = record<Extract<Change, { type: 'operator-remove' }>>({

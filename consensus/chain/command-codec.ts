@@ -1,11 +1,23 @@
 import type { Codec } from '../../protocols/shared/codec.ts'
 import { equalBytes } from '../light/bytes.ts'
 import { readChange } from './change-codec.ts'
-import { bytes, cidBytes, defineCanonical, flag, key, oneOf, record, signature, tuple, whole } from './fields.ts'
-import { MAX_COMMAND_BYTES } from './limits.ts'
-import type { Ballot, GovernanceCommand, Move } from './types.ts'
+import {
+  bytes,
+  cidBytes,
+  defineCanonical,
+  flag,
+  key,
+  oneOf,
+  record,
+  signature,
+  tuple,
+  whole,
+  withOptional,
+} from './fields.ts'
+import { MAX_COMMAND_BYTES, MAX_TIME } from './limits.ts'
+import type { Ballot, GovernanceCommand, Move, Withdrawal } from './types.ts'
 
-const move = record<Move>({
+const firstMove = record<Omit<Move, 'deadline'>>({
   kind: oneOf('move'),
   mesh: cidBytes,
   by: key,
@@ -14,13 +26,18 @@ const move = record<Move>({
   expires: whole(1),
   effectiveAt: whole(),
 })
+const move = withOptional('deadline', whole(1, MAX_TIME), firstMove)
+const withdrawal = record<Withdrawal>({ kind: oneOf('withdraw'), mesh: cidBytes, by: key, motion: bytes(32) })
 const ballot = record<Ballot>({ kind: oneOf('vote'), mesh: cidBytes, by: key, motion: bytes(32), yes: flag })
 
 /** ≤ 4 KiB; what is signed under `kairos/bft/governance/1`. */
 export const commandCodec: Codec<GovernanceCommand> = defineCanonical(
   'governance command',
   MAX_COMMAND_BYTES - 128,
-  (value): GovernanceCommand => ((value as { kind?: unknown } | null)?.kind === 'vote' ? ballot(value) : move(value)),
+  (value): GovernanceCommand => {
+    const kind = (value as { kind?: unknown } | null)?.kind
+    return kind === 'vote' ? ballot(value) : kind === 'withdraw' ? withdrawal(value) : move(value)
+  },
 )
 
 const envelope = tuple<readonly [body: Uint8Array, signature: Uint8Array]>(bytes(1, MAX_COMMAND_BYTES), signature)

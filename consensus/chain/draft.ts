@@ -99,5 +99,5 @@ export function problemOf(operators: readonly Operator[], { last, full }: Operat
 }
 
 export function hasValidator(operators: readonly Operator[]): boolean {
-  return operators.length > 0 && powersOf(operators).length > 0
+  return operators.some(({ weight }) => weight > 0) && powersOf(operators).length > 0
 }

@@ -3,7 +3,7 @@ import { FOUNDING_VALIDATORS, foundingValidators, powersOf } from '../light/powe
 import { DEFAULT_TRUSTING_MS } from '../light/skip.ts'
 import { keyOfPeerId } from '../light/text.ts'
 import { IDLE_FACTOR } from './pace.ts'
-import { SWITCH_VERSION } from './sites.ts'
+import { OWNERS_VERSION } from './sites.ts'
 import type { MeshState, Operator, Policy } from './types.ts'
 import { inOrder } from './validators.ts'
 
@@ -53,7 +53,7 @@ export function genesisState(genesis: GenesisLike, mesh: Uint8Array): MeshState 
     reporters: [],
     policy: firstPolicy(genesis),
     ...(genesis.reference === 'mesh' && { reference: { used: 'mesh', next: 'mesh' } }),
-    ...(genesis.version >= 4 && { version: SWITCH_VERSION }),
+    ...(genesis.version >= 4 && { version: OWNERS_VERSION }),
     motions: [],
     revoked: [],
     out: [],
@@ -70,7 +70,7 @@ function firstPolicy({ version, reference = 'auto', epochMs, idleEpochMs, collap
     doubleVote: 'remove',
     ...(version >= 2 && { arithmetic: 'sites' }),
     ...(version >= 3 && { summaries: true }),
-    ...(version >= 4 && { reference, events: true, clocks: true }),
+    ...(version >= 4 && { reference, events: true, clocks: true, version: OWNERS_VERSION }),
   }
 }
 

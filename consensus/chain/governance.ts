@@ -1,6 +1,5 @@
 import { sha256 } from '../../protocols/shared/sha256.ts'
 import { equalBytes } from '../light/bytes.ts'
-import type { Validator } from '../../wasm/bft/types.ts'
 import { openCommand } from './command-codec.ts'
 import { Draft, problemOf, withOperator } from './draft.ts'
 import {
@@ -18,11 +17,14 @@ import {
   countsSites,
   EVENTS_VERSION,
   hasSummaries,
+  isVersion9,
   MEMBERS_VERSION,
   namesReference,
+  OWNERS_VERSION,
   REFERENCE_VERSION,
+  withWeight,
 } from './sites.ts'
-import type { Ballot, Change, Motion, Move, Operator, Policy, Resolution } from './types.ts'
+import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy, Resolution, Withdrawal } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
 
 /** One signed command of a validator that decides this epoch. @returns a code when it is not taken */
@@ -33,29 +35,42 @@ export function applyCommand(draft: Draft, bytes: Uint8Array, signatures: Signat
   // Power before signature: otherwise anybody could make this node verify signatures of made-up keys.
   if (powerOf(draft.before.validators, command.by) === 0) return 'E_GOVERNANCE_STRANGER'
   if (!signatures.verify(command.by, DOMAIN.governance, body, signature)) return 'E_GOVERNANCE_SIGNATURE'
+  if (command.kind === 'withdraw') return withdraw(draft, command)
   return command.kind === 'move' ? move(draft, command, sha256(body), signatures) : vote(draft, command)
 }
 
-function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: Uint8Array, signatures: Signatures) {
-  const { height, motions } = draft
+function move(draft: Draft, command: Move, id: Uint8Array, signatures: Signatures): string | undefined {
+  const { by, at, change, expires, effectiveAt, deadline } = command
+  const { height, motions, before } = draft
+  const isOfVersion9 = deadline !== undefined || (change.type === 'operator-set' && change.weight === 0)
+  if (isOfVersion9 && !isVersion9(before.policy)) return 'E_GOVERNANCE_VERSION'
   if (at >= height || height > at + MOVE_WINDOW) return 'E_GOVERNANCE_WINDOW'
   if (motions.some((motion) => equalBytes(motion.id, id))) return 'E_GOVERNANCE_KNOWN'
   const last = height + MAX_MOTION_HEIGHTS
-  if (expires <= height || expires > last || effectiveAt > last) return 'E_GOVERNANCE_HEIGHT'
+  const isInTime = deadline === undefined ? expires <= last : deadline > before.time
+  if (expires <= height || !isInTime || effectiveAt > last) return 'E_GOVERNANCE_HEIGHT'
   const cell = draft.ownerOf(by)?.cell
   const ofCell = limitedMotions(motions).filter((motion) => draft.ownerOf(motion.by)?.cell === cell)
-  if (motions.length >= MAX_MOTIONS || ofCell.length >= MAX_MOTIONS_OF_CELL) return 'E_GOVERNANCE_MOTIONS'
+  if (motions.length >= MAX_MOTIONS || ofCell.length >= roomOfCell(before)) return 'E_GOVERNANCE_MOTIONS'
   const result = changed(draft, change, signatures)
   if (typeof result === 'string') return result
   const motion = { id, change, by, opened: height, expires, effectiveAt, yes: [by], no: [], carried: undefined }
-  draft.motions = [...motions, motion]
+  draft.motions = [...motions, { ...motion, ...(deadline !== undefined && { deadline }) }]
   if (change.type === 'resolution') draft.resolutions ??= []
   if (change.type === 'cell-members') draft.version ??= MEMBERS_VERSION
   if (change.type === 'policy-set' && namesReference(change.policy))
     draft.version = Math.max(draft.version ?? 0, REFERENCE_VERSION)
   if (change.type === 'policy-set' && change.policy.events) draft.version = Math.max(draft.version ?? 0, EVENTS_VERSION)
   if (change.type === 'policy-set' && change.policy.clocks) draft.version = Math.max(draft.version ?? 0, CLOCKS_VERSION)
+  if (change.type === 'policy-set' && change.policy.version) draft.version = OWNERS_VERSION
   return undefined
+}
+
+/** How many motions of one operator the state keeps at once. Those that have ended stay for a while, and count too. */
+export function roomOfCell({ policy, operators }: Pick<MeshState, 'policy' | 'operators'>): number {
+  // One part stays free for an operator who joins.
+  const share = Math.floor(MAX_MOTIONS / (withWeight(operators).length + 1))
+  return isVersion9(policy) ? Math.max(MAX_MOTIONS_OF_CELL, share) : MAX_MOTIONS_OF_CELL
 }
 
 /** Validators pass the motion for the clocks by themselves, so that one does not use up the room of its mover. */
@@ -74,9 +89,19 @@ function vote(draft: Draft, { by, motion: id, yes }: Ballot): string | undefined
   return undefined
 }
 
+function withdraw(draft: Draft, { by, motion: id }: Withdrawal): string | undefined {
+  if (!isVersion9(draft.before.policy)) return 'E_GOVERNANCE_VERSION'
+  const motion = draft.motions.find((each) => equalBytes(each.id, id))
+  if (motion === undefined) return 'E_GOVERNANCE_MOTION'
+  if (!isOpen(motion, draft.height)) return 'E_GOVERNANCE_CLOSED'
+  if (draft.ownerOf(by)?.cell !== draft.ownerOf(motion.by)?.cell) return 'E_GOVERNANCE_MOVER'
+  draft.motions = draft.motions.map((each) => (each === motion ? { ...motion, withdrawn: true } : each))
+  return undefined
+}
+
 /** Whether votes on it are taken in a block of this height. */
-export function isOpen({ carried, expires }: Motion, height: number): boolean {
-  return carried === undefined && height <= expires
+export function isOpen({ carried, expires, withdrawn }: Motion, height: number): boolean {
+  return carried === undefined && withdrawn === undefined && height <= expires
 }
 
 /** @returns height from which a carried motion holds; undefined while it is not carried */
@@ -86,20 +111,21 @@ export function holdsFrom({ carried, effectiveAt }: Motion): number | undefined 
 
 /** Counts the votes by the power that decides this epoch, and does what is due. */
 export function tally(draft: Draft, signatures: Signatures): void {
-  const { validators } = draft.before
-  draft.motions = draft.motions.map((motion) => counted(motion, draft.height, validators))
+  draft.motions = draft.motions.map((motion) => counted(motion, draft.height, draft.before))
   for (const motion of draft.motions) if (isDue(motion, draft.height)) carryOut(draft, motion, signatures)
   draft.motions = draft.motions.filter((motion) => isKept(motion, draft.height))
 }
 
-function counted(motion: Motion, height: number, validators: readonly Validator[]): Motion {
+function counted(motion: Motion, height: number, { validators, policy, time }: MeshState): Motion {
   if (!isOpen(motion, height)) return motion
   const current = (keys: readonly Uint8Array[]) => keys.filter((key) => powerOf(validators, key) > 0)
   const [yes, no] = [current(motion.yes), current(motion.no)]
   const power = (keys: readonly Uint8Array[]) => keys.reduce((sum, key) => sum + powerOf(validators, key), 0)
   const total = totalPower(validators)
   if (isQuorum(power(yes), total)) return { ...motion, yes, no, carried: height }
-  return { ...motion, yes, no, expires: isOneHonest(power(no), total) ? height : motion.expires }
+  const isDefeated = isVersion9(policy) ? !isQuorum(total - power(no), total) : isOneHonest(power(no), total)
+  const isLate = motion.deadline !== undefined && motion.deadline <= time
+  return { ...motion, yes, no, expires: isDefeated || isLate ? height : motion.expires }
 }
 
 /** A set made in this epoch decides two later. A policy or a resolution holds in the next. */
@@ -160,7 +186,7 @@ function changedPolicy({ operators, policy }: Draft, some: Partial<Policy>): Cha
   if (next.idleEpochMs < next.epochMs) return 'E_GOVERNANCE_POLICY'
   const needsSites = next.rhythm !== undefined || hasSummaries(next) || namesReference(next) || next.events
   if (needsSites && !countsSites(next)) return 'E_GOVERNANCE_POLICY'
-  if (next.clocks && !hasSummaries(next)) return 'E_GOVERNANCE_POLICY'
+  if ((next.clocks && !hasSummaries(next)) || (isVersion9(next) && !next.clocks)) return 'E_GOVERNANCE_POLICY'
   const fit = (operator: Operator): Operator =>
     operator.validators.length <= next.maxValidators
       ? operator
@@ -197,9 +223,13 @@ function withMembers(draft: Draft, operator: Operator, { isKey }: Signatures): C
   const { cell, members } = operator
   if (members.length === 0) return 'E_GOVERNANCE_MEMBERS'
   if (!members.every((key) => draft.mayBeMember(key, cell) && isKey(key))) return 'E_GOVERNANCE_KEY'
-  const validators = members.slice(0, draft.policy.maxValidators)
-  const operators = withOperator(draft.operators, { ...operator, validators })
+  const operators = withOperator(draft.operators, { ...operator, validators: firstValidators(draft, operator) })
   return problemOf(operators, SET_CODES) ?? { operators, policy: draft.policy }
+}
+
+/** The validators of an operator until its cell attests others. */
+function firstValidators({ policy }: Draft, { weight, members }: Pick<Operator, 'weight' | 'members'>): Uint8Array[] {
+  return members.slice(0, weight === 0 ? 0 : policy.maxValidators)
 }
 
 function setOperator(
@@ -212,13 +242,14 @@ function setOperator(
   if (known !== undefined) {
     // An existing cell declares its own members, in attestations.
     if (members.length > 0) return 'E_GOVERNANCE_MEMBERS'
-    return withOperator(draft.operators, { ...known, name, weight })
+    const validators = weight > 0 && known.weight > 0 ? known.validators : firstValidators(draft, { ...known, weight })
+    return withOperator(draft.operators, { ...known, name, weight, validators })
   }
   if (members.length === 0) return 'E_GOVERNANCE_MEMBERS'
   if (draft.operators.length >= MAX_OPERATORS) return 'E_GOVERNANCE_FULL'
   const isFree = (key: Uint8Array): boolean => draft.ownerOf(key) === undefined && !draft.isOut(key) && isKey(key)
   if (!members.every((key) => isFree(key) && !draft.isRevoked(key, cell))) return 'E_GOVERNANCE_KEY'
-  const validators = members.slice(0, draft.policy.maxValidators)
+  const validators = firstValidators(draft, { weight, members })
   return withOperator(draft.operators, { name, cell, weight, members, validators, attested: undefined })
 }
 
@@ -230,6 +261,6 @@ function removeOperator(draft: Draft, cell: string): readonly Operator[] | strin
 function problemOfWeights(operators: readonly Operator[]): string | undefined {
   const total = operators.reduce((sum, { weight }) => sum + weight, 0)
   if (total >= MAX_TOTAL_WEIGHT) return 'E_GOVERNANCE_WEIGHT'
-  if (operators.length < OPERATORS_TO_TOLERATE_ONE) return undefined
+  if (withWeight(operators).length < OPERATORS_TO_TOLERATE_ONE) return undefined
   return operators.some(({ weight }) => weight * 3 >= total) ? 'E_GOVERNANCE_THIRD' : undefined
 }

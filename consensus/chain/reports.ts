@@ -6,7 +6,7 @@ import { hex } from './cid.ts'
 import { judgeEvents, knowsEvents } from './events.ts'
 import { MAX_MEMBERS, MAX_REPORTS } from './limits.ts'
 import { countedAmong, knowsReferences, usedReference, siteValueOf, verdictOf } from './reference.ts'
-import { agreementOf, countsSites, hasSummaries, sitesOf, type WeightedT } from './sites.ts'
+import { agreementOf, countsSites, hasSummaries, sitesOf, withWeight, type WeightedT } from './sites.ts'
 import { countSites, sweptAgreement } from './summaries/summary-count.ts'
 import { isCertified, namesReferences, type SignedSummary } from './summaries/summary.ts'
 import type { ComplexQ30, EpochDecision, EpochHeader, MeshState, Operator, Reporter, SiteValue } from './types.ts'
@@ -70,7 +70,7 @@ function inTurns({ operators, validators, policy }: Weighing): Reporter[] {
   // An extension names one summary for each cell, so there is room for all members.
   const room = hasSummaries(policy) ? MAX_MEMBERS : Math.min(MAX_REPORTS, maxNames(validators.length))
   const inTurn: Reporter[] = []
-  const queues = operators.map((operator) => ({ cell: operator.cell, members: sitesFirst(operator) }))
+  const queues = withWeight(operators).map((operator) => ({ cell: operator.cell, members: sitesFirst(operator) }))
   const turns = Math.max(0, ...operators.map(({ members }) => members.length))
   for (let turn = 0; turn < turns && inTurn.length < room; turn++) {
     for (const { cell, members } of queues) {
@@ -198,7 +198,7 @@ export type Recomputed = Pick<
 
 /** Aggregates an epoch's reports, with the weights of the state before the block that carries them. */
 export function recompute(state: Weighing, included: readonly OpenedReport[], agree: Agree): Recomputed {
-  const { policy, operators } = state
+  const [{ policy }, operators] = [state, withWeight(state.operators)]
   const summaries = included.flatMap(({ summary }) => summary ?? [])
   const { all, counted } = state.summarised ? countSites(state, summaries) : countReports(state, included)
   const weighted = counted.map(({ weight, t }) => ({ weight, re: t[0], im: t[1] }))

@@ -29,8 +29,20 @@ export const REFERENCE_VERSION = 5
 export const EVENTS_VERSION = 6
 /** The version of the chain that has the policy key `clocks`. */
 export const CLOCKS_VERSION = 7
-/** The version of the chain that has the genesis of version 4, and whose validators vote for the switch. */
+/** A validator that announces this version votes for the keys above. Release 0.8.0 can follow the result. */
 export const SWITCH_VERSION = 8
+/** The version of the chain that has the policy key `version`. A genesis of version 4 starts with it. */
+export const OWNERS_VERSION = 9
+
+/** Whether the epoch after a state with this policy follows the rules of version 9 (docs/internals/chain.md, "The switch"). */
+export function isVersion9({ version }: Pick<Policy, 'version'>): boolean {
+  return version === OWNERS_VERSION
+}
+
+/** The operators that have a vote. An operator without weight has no validators, and its reports and clocks do not count. */
+export function withWeight<One extends Pick<Operator, 'weight'>>(operators: readonly One[]): One[] {
+  return operators.filter(({ weight }) => weight > 0)
+}
 
 /** Whether a policy, or a change of it, needs version 5 of the chain. */
 export function namesReference(policy: Pick<Policy, 'reference' | 'frequencyBandPpm'>): boolean {

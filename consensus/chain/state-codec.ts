@@ -33,6 +33,7 @@ import {
   MAX_PRECOMMITTED,
   MAX_REVOKED,
   MAX_STATE_BYTES,
+  MAX_TIME,
   MAX_TOTAL_WEIGHT,
   MAX_VALIDATORS,
 } from './limits.ts'
@@ -45,7 +46,7 @@ const attested = record<Attested>({ epoch: whole(), index: whole(), root: bytes(
 const firstOperator = record<Omit<Operator, 'generation' | 'sites'>>({
   name: personName,
   cell: cellName,
-  weight: whole(1, MAX_TOTAL_WEIGHT - 1),
+  weight: whole(0, MAX_TOTAL_WEIGHT - 1),
   members: keys(MAX_CELL_MEMBERS),
   validators: keys(MAX_CELL_VALIDATORS),
   attested: orUndefined(attested),
@@ -53,7 +54,7 @@ const firstOperator = record<Omit<Operator, 'generation' | 'sites'>>({
 
 const operator = withOptional('generation', whole(1), withOptional('sites', keys(MAX_CELL_MEMBERS), firstOperator))
 
-const motion = record<Motion>({
+const firstMotion = record<Omit<Motion, 'deadline' | 'withdrawn'>>({
   id: bytes(32),
   change: readChange,
   by: key,
@@ -64,6 +65,7 @@ const motion = record<Motion>({
   no: keys(MAX_VALIDATORS),
   carried: orUndefined(whole(1)),
 })
+const motion = withOptionals({ deadline: whole(1, MAX_TIME), withdrawn: onlyTrue }, firstMotion)
 
 const reporterPair = tuple<readonly [Uint8Array, string]>(key, cellName)
 const reporter = (value: unknown): Reporter => {

@@ -7,7 +7,7 @@ export type ComplexQ30 = readonly [re: number, im: number]
 export interface Operator {
   readonly name: string
   readonly cell: string
-  /** whole, ≥ 1; Σ < 2³³ */
+  /** A whole number, which may be 0 from version 9 on. The sum of all is below 2³³. */
   readonly weight: number
   /** The operator's full nodes. */
   readonly members: readonly Uint8Array[]
@@ -60,6 +60,8 @@ export interface Policy {
   readonly events?: true
   /** With this key, epochs sign the T_global of the machines' clocks. It needs summaries. */
   readonly clocks?: true
+  /** With this key, the rules of version 9 hold, which release 0.8.0 cannot follow. It needs the key `clocks`. */
+  readonly version?: 9
 }
 
 /** What a site compares its signal with: a fixed oscillator, or the other sites. */
@@ -205,6 +207,9 @@ export interface Motion {
   readonly no: readonly Uint8Array[]
   /** height in which it was carried; it holds from `max(effectiveAt, carried + 2)` */
   readonly carried: number | undefined
+  /** The motion lapses once an epoch has this time, in Unix milliseconds. */
+  readonly deadline?: number
+  readonly withdrawn?: true
 }
 
 export interface Revocation {
@@ -337,7 +342,7 @@ export interface EpochBlock {
 }
 
 /** What a validator says about the set and the policy; carried signed. */
-export type GovernanceCommand = Move | Ballot
+export type GovernanceCommand = Move | Ballot | Withdrawal
 
 export interface Move {
   readonly kind: 'move'
@@ -352,6 +357,16 @@ export interface Move {
   readonly expires: number
   /** 0 for as soon as possible */
   readonly effectiveAt: number
+  /** In Unix milliseconds. It needs version 9, and lifts the limit on `expires`. */
+  readonly deadline?: number
+}
+
+/** Ends an open motion. It needs version 9, and the key of a validator of the mover's operator. */
+export interface Withdrawal {
+  readonly kind: 'withdraw'
+  readonly mesh: Uint8Array
+  readonly by: Uint8Array
+  readonly motion: Uint8Array
 }
 
 /** A key's single vote on a motion. It cannot be withdrawn. */

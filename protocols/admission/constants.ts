@@ -17,7 +17,7 @@ export const NOISE_ADMISSION_PROLOGUE = fromString(NOISE_ADMISSION_PROTOCOL)
 export const ADMISSION_VERSION = 1
 export const MIN_ADMISSION_VERSION = 1
 /** The newest version of the chain that this release follows. spec.md, "Exchange", says what each one has added. */
-export const CHAIN_VERSION = 8
+export const CHAIN_VERSION = 9
 /** Release 0.8.0 brought this version. A node that announces an earlier one is not admitted. */
 export const MIN_CHAIN_VERSION = 7
 

@@ -40,7 +40,7 @@ export function countSites(
   const parts = partsOf(total)
   const all = summaries.flatMap((summary) => {
     const operator = operators.find(({ cell }) => cell === summary.cell)
-    if (operator === undefined) return []
+    if (!operator?.weight) return []
     const weight = Math.floor((operator.weight * parts) / summary.sites)
     return sitesIn(summary).map((site) => ({
       ...site,

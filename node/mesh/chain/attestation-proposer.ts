@@ -12,7 +12,7 @@ import {
   type OpenReport,
 } from '../../../consensus/chain/index.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
-import { countsSites } from '../../../consensus/chain/sites.ts'
+import { countsSites, withWeight } from '../../../consensus/chain/sites.ts'
 import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import {
@@ -223,14 +223,13 @@ export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts |
   const kept = byRaftId(members).slice(0, MAX_MEMBERS - taken.length)
   if (kept.length === 0) return undefined
   const room = MAX_VALIDATORS - others.reduce((sum, { validators }) => sum + validators.length, 0)
+  const voters = operator.weight === 0 ? 0 : validatorLimit(kept.length, withWeight(others).length)
   const sites = kept.filter(({ key }) => countsSites(state.policy) && signalSites.get(tree, peerIdFromKey(key)))
   return {
     ...(generation === undefined ? {} : { generation }),
     ...(sites.length === 0 ? {} : { sites: keysOf(sites) }),
     members: keysOf(kept),
-    validators: keysOf(
-      kept.slice(0, Math.min(room, state.policy.maxValidators, validatorLimit(kept.length, others.length))),
-    ),
+    validators: keysOf(kept.slice(0, Math.min(room, state.policy.maxValidators, voters))),
     revoked: revokedOf(tree, new Set(known), Math.floor(MAX_REVOKED / state.operators.length)),
   }
 }

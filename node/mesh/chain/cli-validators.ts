@@ -99,8 +99,8 @@ function registerOperator(move: Command, io: Io): void {
       .requiredOption('--cell <cell>', 'its cell')
       .requiredOption(
         '--weight <n>',
-        'a positive integer; with four or more operators, each must have less than a third of the total',
-        countArgument(1, 2 ** 33 - 1),
+        '0 gives no vote; with four or more operators that vote, each must have less than a third of the total',
+        countArgument(0, 2 ** 33 - 1),
       )
       .option('--member <peers...>', 'peer ids of its first full nodes, or names where they are known'),
   ).action(({ name, cell, weight, member = [], ...when }: OperatorFlags) =>
@@ -199,6 +199,7 @@ const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | 
   summaries: (text) => (text === 'on' || text === 'true' ? true : undefined),
   events: (text) => (text === 'on' || text === 'true' ? true : undefined),
   clocks: (text) => (text === 'on' || text === 'true' ? true : undefined),
+  version: (text) => (text === '9' ? 9 : undefined),
   reference: (text) => (['oscillator', 'mesh', 'auto'].includes(text) ? text : undefined),
   frequencyBandPpm(text) {
     const ppm = text.endsWith('%') ? Math.round(Number(text.slice(0, -1)) * 1e4) : Number(text)
@@ -212,6 +213,7 @@ const FORMS: Partial<Record<string, string>> = {
   summaries: ' The only value is on: a mesh cannot switch back.',
   events: ' The only value is on: a mesh cannot switch back.',
   clocks: ' The only value is on: a mesh cannot switch back.',
+  version: ' The only value is 9: a mesh cannot switch back.',
   reference: ' Give auto, mesh or oscillator.',
   frequencyBandPpm: ' Give a share of the rhythm, in percent (0.1%) or in millionths (1000).',
 }

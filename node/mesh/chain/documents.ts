@@ -258,8 +258,8 @@ export function changeText(change: Change): string {
   }
 }
 
-function ballotText({ motion, yes }: { motion: Uint8Array; yes: boolean }): string {
-  return `${yes ? 'for' : 'against'} motion ${Buffer.from(motion).toString('hex').slice(0, 12)}`
+function ballotText({ motion, yes }: { motion: Uint8Array; yes?: boolean }): string {
+  return `${yes === undefined ? 'the' : yes ? 'for' : 'against'} motion ${Buffer.from(motion).toString('hex').slice(0, 12)}`
 }
 
 export function complexOf([re, im]: ComplexQ30): [re: number, im: number] {

@@ -153,7 +153,11 @@ export const ERRORS: ErrorTable = {
     'The limit of motions, in total or for one operator, is reached. A motion counts for 256 epochs, even after it has ended. Wait, or let another operator move this one.',
   ),
   E_GOVERNANCE_MOTION: refused('There is no such motion.', 404),
-  E_GOVERNANCE_CLOSED: refused('The motion has passed or expired and accepts no more votes.'),
+  E_GOVERNANCE_CLOSED: refused('The motion has ended and accepts no more votes.'),
+  E_GOVERNANCE_MOVER: denied('Only the operator who has made a motion can withdraw it.'),
+  E_GOVERNANCE_VERSION: refused(
+    'The chain has not switched to the rules of this release yet. `kairos doctor` says why.',
+  ),
   E_GOVERNANCE_VOTED: refused('This validator has already voted on the motion; a vote cannot be changed.'),
   E_GOVERNANCE_GENERATION: refused('The chain already has this generation of the cell, or a later one.'),
   E_GOVERNANCE_CELL: refused('No operator of the chain has such a cell.', 404),

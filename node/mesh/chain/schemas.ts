@@ -225,7 +225,7 @@ export const epochDocument = epochRow
       .exactOptional()
       .describe('The summaries of the cells. `reportRows` omits the reports of a summary that has more than 32'),
     attestations: z.array(attested.extend({ cell: z.string(), revoked: z.array(z.string()) })),
-    governanceRows: z.array(z.object({ by: z.string(), kind: z.enum(['move', 'vote']), text: z.string() })),
+    governanceRows: z.array(z.object({ by: z.string(), kind: z.enum(['move', 'vote', 'withdraw']), text: z.string() })),
     evidenceRows: z.array(z.object({ key: z.string(), height: count, kind: z.string() })),
   })
   .meta({ id: 'EpochDocument' })
@@ -262,6 +262,7 @@ const policy = z.strictObject({
     .describe('What the sites compare their signals with; without this key, the oscillator'),
   events: z.literal(true).exactOptional().describe('Epochs sign events and splits'),
   clocks: z.literal(true).exactOptional().describe('Epochs sign the T_global of the machines’ clocks'),
+  version: z.literal(9).exactOptional().describe('The chain follows the rules of this version'),
   frequencyBandPpm: z
     .number()
     .int()
@@ -327,6 +328,7 @@ const policyChange = z.strictObject({
   reference: policy.shape.reference,
   events: policy.shape.events,
   clocks: policy.shape.clocks,
+  version: policy.shape.version,
   frequencyBandPpm: policy.shape.frequencyBandPpm,
 })
 
@@ -341,8 +343,9 @@ export const changeDocument = z
       weight: z
         .number()
         .int()
-        .min(1)
-        .max(2 ** 33 - 1),
+        .min(0)
+        .max(2 ** 33 - 1)
+        .describe('An operator with the weight 0 has no vote, and the chain never waits for it'),
       members: z
         .array(peer)
         .max(64)

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
+import { roster } from '../../../consensus/cell-state/index.ts'
 import { isOpen, isPending } from '../../../consensus/chain/governance.ts'
 import { IDLE_FACTOR } from '../../../consensus/chain/pace.ts'
-import { hasSummaries, SWITCH_VERSION } from '../../../consensus/chain/sites.ts'
+import { hasSummaries, isVersion9, OWNERS_VERSION, SWITCH_VERSION } from '../../../consensus/chain/sites.ts'
 import type { MeshState, Motion, Policy } from '../../../consensus/chain/types.ts'
 import { includesKey, isQuorum, totalPower } from '../../../consensus/chain/validators.ts'
 import { defaultIdleEpochMs, foundingReference, type Genesis } from '../../../protocols/admission/index.ts'
@@ -12,9 +13,11 @@ import { advice, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ticker } from '../../base/host/task.ts'
 import { afterTrial } from '../../base/host/trial.ts'
+import { originOf } from '../cell/index.ts'
 
-// A chain that an earlier release founded lacks some of today's rules. Its validators pass them as one ordinary motion, which
-// release 0.8.0 can follow. Installing this release is an operator's consent (docs/internals/chain.md, "The switch").
+// A chain that an earlier release founded lacks some of today's rules. Its validators pass them in two ordinary motions. Release
+// 0.8.0 can follow the first, and the second shuts it out. Installing this release is an operator's consent
+// (docs/internals/chain.md, "The switch").
 
 /** The head of the status in which a node agrees. The handshake cannot say it, because a trial ends on open connections. */
 const HEAD = 'switch'
@@ -24,9 +27,9 @@ const TURN_MS = 3000
 /** The validators vote at once, so the motion need not keep a quiet chain awake for long. */
 const EXPIRES_IN_EPOCHS = 64
 
-type Node = Pick<NodeContext, 'chain' | 'membership' | 'network' | 'privateKey' | 'scheduler' | 'log'>
+type Node = Pick<NodeContext, 'cellState' | 'chain' | 'membership' | 'network' | 'privateKey' | 'scheduler' | 'log'>
 
-/** @returns the policy keys that the switch sets; undefined if the chain has all of today's rules */
+/** @returns the policy keys that the next motion of the switch sets; undefined if the chain has all of today's rules */
 export function missingRules(policy: Policy, genesis: Genesis): Partial<Policy> | undefined {
   const rules: Partial<Policy> = {
     ...(policy.arithmetic === undefined && { arithmetic: 'sites' }),
@@ -35,7 +38,7 @@ export function missingRules(policy: Policy, genesis: Genesis): Partial<Policy> 
     ...(!policy.events && { events: true }),
     ...(!policy.clocks && { clocks: true }),
   }
-  if (Object.keys(rules).length === 0) return undefined
+  if (Object.keys(rules).length === 0) return isVersion9(policy) ? undefined : { version: OWNERS_VERSION }
   const hasOldDefault = genesis.idleEpochMs === undefined && policy.idleEpochMs === IDLE_FACTOR * genesis.epochMs
   return hasOldDefault ? { ...rules, idleEpochMs: defaultIdleEpochMs(policy.epochMs) } : rules
 }
@@ -53,10 +56,28 @@ export function chooseStep(
   return unanswered ?? (pending.length === 0 ? 'move' : 'wait')
 }
 
-function hasAgreed({ membership, network }: Node, key: Uint8Array): boolean {
-  const peerId = peerIdOf(key)
-  const head = peerId === membership.self.peerId ? network.ownHeads.get(HEAD) : network.status(peerId)?.heads[HEAD]
-  return Number(head) >= SWITCH_VERSION
+function announcedBy({ membership, network }: Node, peerId: string): number {
+  return Number(peerId === membership.self.peerId ? network.ownHeads.get(HEAD) : network.status(peerId)?.heads[HEAD])
+}
+
+function listAgreed(node: Node, rules: Partial<Policy>): MeshState['validators'] {
+  return node.chain.state.validators.filter(
+    ({ key }) => announcedBy(node, peerIdOf(key)) >= (rules.version ?? SWITCH_VERSION),
+  )
+}
+
+/** The nodes of each running node's cell that it has seen with this release, after their trial. */
+const upgraded = new WeakMap<Node, Set<string>>()
+
+/** Version 9 would shut these nodes of this cell out, and they could no longer fetch the update. */
+function listUnheard(node: Node): string[] {
+  const { cellState, membership } = node
+  const heard = upgraded.get(node) ?? new Set()
+  upgraded.set(node, heard)
+  const entries = cellState === undefined ? [] : roster(cellState.tree, originOf(membership))
+  const peerIds = [...entries].filter(({ status }) => status === 'active').map(({ peerId }) => peerId)
+  for (const peerId of peerIds) if (announcedBy(node, peerId) >= SWITCH_VERSION) heard.add(peerId)
+  return peerIds.filter((peerId) => !heard.has(peerId))
 }
 
 /** Moves the switch when it can pass, and votes for it. @returns a function that stops this */
@@ -64,20 +85,27 @@ export function startSwitch(node: Node): () => void {
   const { chain, membership, network } = node
   const self = node.privateKey.publicKey.raw
   const findRules = () => missingRules(chain.state.policy, membership.genesis)
-  if (membership.self.role !== 'full' || findRules() === undefined) return () => undefined
+  if (findRules() === undefined) return () => undefined
   let dueSince: number | undefined
-  // A release on trial may be rolled back, so its operator has not agreed yet.
-  void afterTrial(async () => {
-    network.ownHeads.set(HEAD, String(SWITCH_VERSION))
+  function announce(version: number): void {
+    network.ownHeads.set(HEAD, String(version))
     network.refreshStatus()
-  })
+  }
+  // A release on trial may be rolled back, so its operator has not agreed yet.
+  void afterTrial(async () => announce(SWITCH_VERSION))
+  if (membership.self.role !== 'full') return () => undefined
 
   async function look(): Promise<void> {
     const [rules, { validators }] = [findRules(), chain.state]
-    const agreed = validators.filter(({ key }) => hasAgreed(node, key))
+    if (announcedBy(node, membership.self.peerId) === SWITCH_VERSION && listUnheard(node).length === 0)
+      announce(OWNERS_VERSION)
+    const agreed = rules === undefined ? [] : listAgreed(node, rules)
     const turn = agreed.findIndex(({ key }) => peerIdOf(key) === membership.self.peerId)
     const step = rules === undefined || turn < 0 || !chain.isCurrent ? 'wait' : chooseStep(chain.state, rules, self)
-    const isDue = step === 'move' && isQuorum(totalPower(agreed), totalPower(validators))
+    const isEnough = rules?.version
+      ? agreed.length === validators.length
+      : isQuorum(totalPower(agreed), totalPower(validators))
+    const isDue = step === 'move' && isEnough
     dueSince = isDue ? (dueSince ?? performance.now()) : undefined
     const hasTurn = dueSince !== undefined && performance.now() - dueSince >= turn * TURN_MS
     if (typeof step === 'object') await chain.vote(Buffer.from(step.id).toString('hex'), true)
@@ -103,13 +131,21 @@ export function startSwitch(node: Node): () => void {
 /** Says what the switch waits for. A chain that has today's rules gives no finding. */
 export function checkSwitch(node: Node): Finding[] {
   const { policy, validators } = node.chain.state
-  if (missingRules(policy, node.membership.genesis) === undefined) return []
-  const awaited = validators.flatMap(({ key }) => (hasAgreed(node, key) ? [] : peerIdOf(key)))
+  const rules = missingRules(policy, node.membership.genesis)
+  if (rules === undefined) return []
+  const agreed = listAgreed(node, rules)
+  const unheard = rules.version ? listUnheard(node) : []
+  const awaited =
+    unheard.length > 0 ? unheard : validators.filter((one) => !agreed.includes(one)).map(({ key }) => peerIdOf(key))
   const names = someOf(awaited.map((peerId) => node.membership.recall(peerId)?.name ?? peerId))
+  const who = rules.version ? 'all nodes' : 'validators with over two thirds of the power'
+  const shortcut = rules.version
+    ? '. `kairos validator move policy version=9` does not wait, and shuts out nodes of 0.8.0'
+    : ''
   const remedy =
     awaited.length === 0
       ? 'wait a few epochs, because the validators switch it by themselves'
-      : `it switches by itself once validators with over two thirds of the power have upgraded and ended their trial; this node has not heard that from ${names}`
+      : `it switches by itself once ${who} have upgraded and ended their trial; this node has not heard that from ${names}${shortcut}`
   const message = 'the chain still has the rules of an earlier release'
   if (hasSummaries(policy)) return [advice('chain rules', message, remedy)]
   return [warning('chain rules', `${message}, under which the signals of upgraded nodes do not count`, remedy)]

@@ -21,6 +21,7 @@ type Pair = [label: string, value: string]
 /** A line names at most this many dissenters. */
 const MAX_IN_LINE = 4
 const LOW_POWER = 0.9
+const PAST_TENSE = { move: 'moved', vote: 'voted', withdraw: 'withdrawn' }
 
 /**
  * The chain in one line of `status`.
@@ -280,7 +281,7 @@ function factPairs({ attestations, governanceRows, evidenceRows }: EpochDocument
       const gone = revoked.length === 0 ? '' : `; revokes ${revoked.join(', ')}`
       return ['attested', `cell ${cell}, epoch ${epoch}, state ${root}, ${own}${gone}`]
     }),
-    ...governanceRows.map(({ by, kind, text }): Pair => [kind === 'move' ? 'moved' : 'voted', `${text}, by ${by}`]),
+    ...governanceRows.map(({ by, kind, text }): Pair => [PAST_TENSE[kind], `${text}, by ${by}`]),
     ...evidenceRows.map(({ key, height, kind }): Pair => [
       'evidence',
       `${key} contradicted itself at ${height} (${kind})`,
@@ -385,7 +386,7 @@ function policyPairs(policy: Policy): [string, string][] {
     ['phase lock', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
-    ...(policy.clocks ? [] : [['rules', 'those of an earlier release; see `kairos doctor`'] as Pair]),
+    ...(policy.version ? [] : [['rules', 'those of an earlier release; see `kairos doctor`'] as Pair]),
   ]
 }
 

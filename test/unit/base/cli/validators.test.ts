@@ -23,7 +23,7 @@ describe('validators in text', () => {
     expect(text).to.match(/^two votes: +put a validator out for good$/m)
     expect(text).to.match(/^signal sites: +alpha-1;/m)
     expect(text).to.match(/^rules: +those of an earlier release/m)
-    expect(validatorsText({ ...VALIDATORS, policy: { ...fast, clocks: true } })).not.to.match(/^rules:/m)
+    expect(validatorsText({ ...VALIDATORS, policy: { ...fast, version: 9 } })).not.to.match(/^rules:/m)
   })
 
   it('name those that are out or revoked', () => {

@@ -33,13 +33,16 @@ describe('the rules that a stored chain lacks', () => {
   })
 
   for (const version of [1, 2, 3] as const)
-    it(`pass as one motion in a chain of genesis ${version}, and hold two heights after it is carried`, () => {
+    it(`pass as two motions in a chain of genesis ${version}, of which release 0.8.0 can follow the first`, () => {
       const mesh = new TestMesh(FOUR, {}, version)
       mesh.carry({ type: 'policy-set', policy: rulesOf(mesh) })
       expect(rulesOf(mesh)).to.not.equal(undefined)
       mesh.advance()
-      expect(rulesOf(mesh)).to.equal(undefined)
       expect(mesh.state.version, 'release 0.8.0 can follow').to.equal(7)
+      expect(rulesOf(mesh)).to.deep.equal({ version: 9 })
+      mesh.carry({ type: 'policy-set', policy: rulesOf(mesh) })
+      mesh.advance()
+      expect([rulesOf(mesh), mesh.state.version]).to.deep.equal([undefined, 9])
     })
 })
 
@@ -111,15 +114,26 @@ describe('a validator of a stored chain', () => {
   it('moves the switch only when over two thirds of the power have agreed, and names the others', async () => {
     const mesh = new TestMesh(FOUR, {}, 2)
     const { node, heads, look } = start(mesh, 0, [1])
-    expect(await look()).to.deep.equal(['told'])
+    expect(await look()).to.deep.equal(['told', 'told'])
     const [{ remedy }] = checkSwitch(node as never)
     expect(mesh.validators.map(({ peerId }) => remedy.includes(peerId))).to.deep.equal([false, false, true, true])
     heads.set(mesh.validators[2]!.peerId, { switch: '8' })
     expect(await look()).to.deep.equal(['moved'])
   })
 
+  it('moves version 9 only when every validator has agreed to it', async () => {
+    const mesh = new TestMesh(FOUR, {}, 3)
+    mesh.carry({ type: 'policy-set', policy: rulesOf(mesh) })
+    mesh.advance()
+    const { heads, look } = start(mesh, 0, [1, 2, 3])
+    for (const at of [1, 2]) heads.set(mesh.validators[at]!.peerId, { switch: '9' })
+    expect(await look()).not.to.include('moved')
+    heads.set(mesh.validators[3]!.peerId, { switch: '9' })
+    expect(await look()).to.deep.equal(['moved'])
+  })
+
   it('lets the validators before it move first', async () => {
-    expect(await start(new TestMesh(FOUR, {}, 2), 1, [0, 2, 3]).look()).to.deep.equal(['told'])
+    expect(await start(new TestMesh(FOUR, {}, 2), 1, [0, 2, 3]).look()).to.deep.equal(['told', 'told'])
   })
 
   it('neither moves nor votes on trial, and tells its peers when the trial ends', async () => {
@@ -131,8 +145,8 @@ describe('a validator of a stored chain', () => {
     expect([await mover.look(), await voter.look()]).to.deep.equal([[], []])
     await endTrial()
     expect([await mover.look(), await voter.look()]).to.deep.equal([
-      ['told', 'moved'],
-      ['told', 'voted'],
+      ['told', 'told', 'moved'],
+      ['told', 'told', 'voted'],
     ])
   })
 

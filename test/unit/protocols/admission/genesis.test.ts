@@ -52,7 +52,7 @@ describe('admission: genesis', () => {
 
   it('starts a new chain with all of today’s rules, and with the reference that the founders chose', () => {
     const stateOf = (reference?: string) => genesisState(four([1, 1, 1, 1], { reference }), new Uint8Array(36))
-    const rules = { arithmetic: 'sites', summaries: true, events: true, clocks: true }
+    const rules = { arithmetic: 'sites', summaries: true, events: true, clocks: true, version: 9 }
     expect(stateOf().policy).to.include({ ...rules, reference: 'auto' })
     expect(stateOf().version).to.equal(CHAIN_VERSION)
     const states = ['auto', 'mesh', 'oscillator'].map(stateOf)
