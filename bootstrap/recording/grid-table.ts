@@ -1,7 +1,7 @@
-import { lineBytes } from '../../node/sensing/coherence/ingest/lines.ts'
-import { bytes, FILE_AHEAD } from '../../node/sensing/coherence/ingest/sources.ts'
-import { TableReader } from '../../node/sensing/coherence/ingest/table.ts'
-import { GIVE_RATE, SKIP_BAD } from '../../node/sensing/coherence/ingest/remedies.ts'
+import { lineBytes } from '../../node/sensing/inputs/ingest/lines.ts'
+import { bytes, FILE_AHEAD } from '../../node/sensing/inputs/ingest/sources.ts'
+import { TableReader } from '../../node/sensing/inputs/ingest/table.ts'
+import { GIVE_RATE, SKIP_BAD } from '../../node/sensing/inputs/ingest/remedies.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { findExtreme, formatTime, STEP_S, type GridCurve } from './grid-curve.ts'
 

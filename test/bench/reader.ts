@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { inferSchema, initParser } from 'udsv'
-import { lineBytes } from '../../node/sensing/coherence/ingest/lines.ts'
-import { TableReader } from '../../node/sensing/coherence/ingest/table.ts'
+import { lineBytes } from '../../node/sensing/inputs/ingest/lines.ts'
+import { TableReader } from '../../node/sensing/inputs/ingest/table.ts'
 import type { Figure } from './figure.ts'
 
 const ROWS = 200_000

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { gaussian, mulberry32 } from '../../node/sensing/coherence/index.ts'
+import { gaussian, mulberry32 } from '../../node/sensing/inputs/ingest/index.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 import { Receiver } from '../helpers/servers/receiver.ts'
 import { alertsOnNoise, virtualSeries } from '../helpers/network/watched-noise.ts'

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
-import { mulberry32 } from '../../node/sensing/coherence/index.ts'
-import { fieldValue, parsePoints } from '../../node/sensing/signals/line-protocol.ts'
+import { mulberry32 } from '../../node/sensing/inputs/ingest/index.ts'
+import { fieldValue, parsePoints } from '../../node/sensing/signals/inputs/line-protocol.ts'
 import { GO_ENV } from './go.ts'
 
 /** Reads a list of batches, and writes what the parser of InfluxDB's server makes of each. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { gaussian, mulberry32 } from '../../node/sensing/coherence/index.ts'
+import { gaussian, mulberry32 } from '../../node/sensing/inputs/ingest/index.ts'
 import { decodeProof } from '../../node/sensing/readings/proof/file.ts'
 import { readFile } from 'node:fs/promises'
 import { LONGEST_START_MS, Stage } from '../helpers/processes.ts'

@@ -1,5 +1,4 @@
-import type { Random } from '../../node/sensing/coherence/ingest/random.ts'
-import { mulberry32 } from '../../node/sensing/coherence/ingest/random.ts'
+import { type Random, mulberry32 } from '../../node/sensing/inputs/ingest/random.ts'
 
 /** A seeded source of decisions; every part of a schedule has its own, so that one more throw here moves nothing there. */
 export class Dice {

@@ -9,6 +9,8 @@ const never = (name, from, to, comment) => ({
 
 /** The groups of node/, from the lowest to the highest (docs/internals/architecture.md, "Groups"). */
 const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', 'app']
+/** The folders between a sensor and T, from the lowest to the highest (docs/internals/architecture.md, "The path of a report"). */
+const LINE = ['phase', 'inputs', 'coherence', 'signals']
 /** The files directly in node/ and the steps of the start assemble the program. */
 const PROGRAM = '^node/([^/]+$|app/start/)'
 /** These entry points pick the parts of features. If the indexes exported those parts, each would load its whole feature. */
@@ -18,7 +20,7 @@ const CORE = [
   'base/[^/]+',
   'mesh/(calls|cell|chain|clock|membership|network|shares)',
   'files/(content|names|pins|shared-content)',
-  'sensing/(clocks|coherence|journal|signals|witness)',
+  'sensing/(clocks|coherence|inputs|journal|phase|signals|witness)',
   'ops/(admin|query|status|tasks)',
   'app/start',
 ].join('|')
@@ -73,6 +75,14 @@ module.exports = {
       from: { path: '^node/([^/]+/[^/]+)/', pathNot: ASSEMBLIES },
       to: { path: `^node/(?!($1|base)/)[^/]+/[^/]+/`, pathNot: '^node/[^/]+/[^/]+/index\\.ts$' },
     },
+    ...LINE.slice(0, -1).map((step, at) =>
+      never(
+        `${step}-imports-no-later-step`,
+        `^node/sensing/${step}/`,
+        `^node/sensing/(${LINE.slice(at + 1).join('|')})/`,
+        'the way from a sensor to T is a line, so move the shared code to the earlier folder',
+      ),
+    ),
     never('protocols-look-down', '^protocols/', '^(node|bootstrap|wasm|test)/', 'protocols know no node'),
     never(
       'protocols-are-independent',

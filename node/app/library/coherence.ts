@@ -19,14 +19,14 @@
  * @packageDocumentation
  */
 export { CodedError } from '../../../protocols/shared/errors.ts'
-export { inner, magnitude, magnitudeSquared, unit, ZERO, type Complex } from '../../sensing/coherence/complex.ts'
+export { inner, magnitude, magnitudeSquared, unit, ZERO, type Complex } from '../../sensing/phase/complex.ts'
 export {
   COLLAPSE_THRESHOLD,
   EMISSARY_TAU_MAX_S,
   MIN_EFFECTIVE_SAMPLES,
   PHASE_THRESHOLD,
   RELEASE_THRESHOLD,
-} from '../../sensing/coherence/constants.ts'
+} from '../../sensing/phase/constants.ts'
 
 // From a signal to samples
 export {
@@ -37,28 +37,28 @@ export {
   type BlockParams,
   type BlockState,
   type Reading,
-} from '../../sensing/coherence/goertzel.ts'
-export { UnitPhasors } from '../../sensing/coherence/kernels.ts'
-export { phasorFromComplex, phasorFromPhase } from '../../sensing/coherence/phasor.ts'
+} from '../../sensing/phase/goertzel.ts'
+export { UnitPhasors } from '../../sensing/phase/kernels.ts'
+export { phasorFromComplex, phasorFromPhase } from '../../sensing/phase/phasor.ts'
 
 // From samples to T
-export type { Boxcar, Integrator, Leaky } from '../../sensing/coherence/integrator.ts'
-export type { Reference } from '../../sensing/coherence/keyed.ts'
-export { latch, latchParams, type LatchParams } from '../../sensing/coherence/latch.ts'
-export type { Form, PhasorRing } from '../../sensing/coherence/product.ts'
+export type { Boxcar, Integrator, Leaky } from '../../sensing/phase/oscillator/integrator.ts'
+export type { Reference } from '../../sensing/phase/oscillator/keyed.ts'
+export { latch, latchParams, type LatchParams } from '../../sensing/phase/latch.ts'
+export type { Form, PhasorRing } from '../../sensing/phase/oscillator/product.ts'
 export {
   transducerParams,
   type TransducerConfig,
   type TransducerParams,
   type Window,
-} from '../../sensing/coherence/transducer-params.ts'
+} from '../../sensing/phase/oscillator/transducer-params.ts'
 export {
   createTransducer,
   restart,
   step,
   type Sample,
   type TransducerState,
-} from '../../sensing/coherence/transducer.ts'
+} from '../../sensing/phase/oscillator/transducer.ts'
 
 // Two transducers as one
 export {
@@ -69,7 +69,7 @@ export {
   type SyncParams,
   type SyncReadout,
   type SyncState,
-} from '../../sensing/coherence/sync-layer.ts'
+} from '../../sensing/phase/oscillator/sync-layer.ts'
 
 // How much a T is worth
 export {
@@ -81,11 +81,11 @@ export {
   syncGreatestAngle,
   syncLeastMagnitude,
   tauOf,
-} from '../../sensing/coherence/statistics.ts'
+} from '../../sensing/phase/statistics.ts'
 
 // From the T of many to one value, the same bits everywhere
-export { decide, type Decision, type DecisionOptions } from '../../sensing/coherence/global/decision.ts'
-export { geometricMedian } from '../../sensing/coherence/global/median.ts'
+export { decide, type Decision, type DecisionOptions } from '../../sensing/phase/global/decision.ts'
+export { geometricMedian } from '../../sensing/phase/global/median.ts'
 export {
   dequantise,
   dequantiseT,
@@ -93,9 +93,9 @@ export {
   quantise,
   quantiseT,
   type QuantisedT,
-} from '../../sensing/coherence/global/quantise.ts'
-export type { WeightedReport } from '../../sensing/coherence/global/reports.ts'
-export { weightedSum } from '../../sensing/coherence/global/weighted-sum.ts'
+} from '../../sensing/phase/global/quantise.ts'
+export type { WeightedReport } from '../../sensing/phase/global/reports.ts'
+export { weightedSum } from '../../sensing/phase/global/weighted-sum.ts'
 
 // Many streams at once
 export {

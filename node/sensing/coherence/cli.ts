@@ -2,15 +2,13 @@ import type { Command } from 'commander'
 import { formatOverview } from './overview/screen.ts'
 import { showCoherence, showOverview } from './routes.ts'
 import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
-import { codeOf } from '../../../protocols/shared/errors.ts'
-import { createClient, type Client } from '../../base/cli/client.ts'
+import { createClient } from '../../base/cli/client.ts'
 import { chance, coherenceText, globalText, outlookText, lockStatusText } from './text.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { defaultVerb, examples, limitArgument, longFlag, type Register } from '../../base/cli/program.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { humanDuration, list } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
-import { showSignal, togetherText, type SignalComparison } from '../signals/index.ts'
 import { registerCoherenceAnalyze } from './analyze/cli.ts'
 import { registerHistory } from './cli-history.ts'
 
@@ -38,27 +36,17 @@ function registerLive(coherence: Command, io: Io): void {
       const client = createClient(io)
       await watch(io, flags, async () => {
         const document = await client.ask(showCoherence)
-        const signal = document.reports.length === 0 ? undefined : await comparisonOf(client, document.signalName)
-        const together = signal?.together ?? null
         const overview = await client.ask(showOverview, flags.clocks ? { source: 'clocks' } : {})
         const hasDetails = io.isLong && overview.source === 'sensors'
         const text = (width: number | undefined): string =>
-          formatOverview(overview, width) + (hasDetails ? `\n${describe(document, signal, width)}` : '')
-        return { document: { ...document, together, overview }, text }
+          formatOverview(overview, width) + (hasDetails ? `\n${describe(document, width)}` : '')
+        return { document: { ...document, overview }, text }
       })
     })
   examples(command, 'kairos coherence', 'kairos coherence --clocks', 'kairos coherence --json')
 }
 
-/** @returns undefined if no site sends slots, or the node or the token cannot show them */
-async function comparisonOf(client: Client, name = 'default'): Promise<SignalComparison | undefined> {
-  return client.ask(showSignal, { name }).catch((error: unknown) => {
-    if (codeOf(error) === 'E_TIMEOUT' || codeOf(error) === 'E_INTERRUPTED') throw error
-    return undefined
-  })
-}
-
-function describe(document: CoherenceDocument, signal: SignalComparison | undefined, width?: number): string {
+function describe(document: CoherenceDocument, width?: number): string {
   const { emissary, master, sync, standing, global, outlook, reports, cells } = document
   const own = (value: CoherenceValue | null) =>
     value === null ? (emissary ? 'does not run in this role' : 'has no sensor on this node') : coherenceText(value)
@@ -73,7 +61,7 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
       ...(standing ? [['this node', lockStatusText(standing, document.reference)] as [string, string]] : []),
       ['mesh', globalText(global)],
       ...(outlook && global.weightReporting > 0 ? [['sites', outlookText(outlook)] as [string, string]] : []),
-      ['together', signal === undefined ? 'unknown (this node has no slots of two sites)' : togetherText(signal)],
+      ['together', document.togetherText ?? 'unknown (this node has no slots of two sites)'],
     ],
     width,
   )

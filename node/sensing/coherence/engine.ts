@@ -1,10 +1,23 @@
 import type { CoherenceDocument, CoherenceValue, LockStatus } from './schemas.ts'
-import { magnitudeSquared, ZERO, type Complex } from './complex.ts'
+import {
+  magnitudeSquared,
+  ZERO,
+  type Complex,
+  falseAlarm,
+  syncFalseAlarm,
+  createSync,
+  readSync,
+  syncStep,
+  createTransducer,
+  resumed,
+  step,
+  sumsOf,
+  type Sample,
+  type Sums,
+  type TransducerState,
+  type TransducerConfig,
+} from '../phase/index.ts'
 import { LockStatusWatch } from './lock-status.ts'
-import { falseAlarm, syncFalseAlarm } from './statistics.ts'
-import { createSync, readSync, syncStep } from './sync-layer.ts'
-import { createTransducer, resumed, step, sumsOf, type Sample, type Sums, type TransducerState } from './transducer.ts'
-import type { TransducerConfig } from './transducer-params.ts'
 
 export interface EngineInit {
   /** Either transducer is absent if it is switched off, but at least one is present. */

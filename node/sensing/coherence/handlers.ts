@@ -31,7 +31,7 @@ export function create(node: NodeContext): RunningFeature {
       },
     },
     serveRoutes: (route: typeof routes) => [
-      serve(route.showCoherence, () => operations.coherence()),
+      serve(route.showCoherence, () => ({ ...operations.coherence(), ...node.describeTogether() })),
       serve(route.showOverview, ({ params }) => node.overviewNow(params.source)),
       serve(route.coherenceHistory, ({ params }) => ({ points: operations.coherenceHistory(params) })),
     ],

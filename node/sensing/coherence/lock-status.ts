@@ -1,7 +1,13 @@
-import { inner, magnitude, ZERO, type Complex } from './complex.ts'
+import {
+  inner,
+  magnitude,
+  ZERO,
+  type Complex,
+  syncGreatestAngle,
+  type Sample,
+  type TransducerState,
+} from '../phase/index.ts'
 import type { LockStatus } from './schemas.ts'
-import { syncGreatestAngle } from './statistics.ts'
-import type { Sample, TransducerState } from './transducer.ts'
 
 /** The frequency is measured over this many time constants of the quick transducer. */
 const FREQUENCY_TAUS = 10

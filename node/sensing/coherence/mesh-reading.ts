@@ -26,15 +26,3 @@ export interface MeshReading {
   readonly slip?: Slip | undefined
   readonly event?: SiteEvent | undefined
 }
-
-/** The feature `signals` compares this site with the others. */
-export interface MeshComparison {
-  /**
-   * It is called several times a second, so it must be cheap between two slots.
-   *
-   * @returns undefined unless a rhythm of `signal add --chain` feeds the chain at this node
-   */
-  reading(): MeshReading | undefined
-  /** The number of sites that this node hears feeding the chain with such a rhythm, itself included. */
-  rhythmSites(): number
-}

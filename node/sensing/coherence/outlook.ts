@@ -1,19 +1,29 @@
 import type { Reference } from '../../../consensus/chain/types.ts'
 import { weightOf } from '../../../protocols/shared/weight.ts'
-import { RELEASE_THRESHOLD } from './constants.ts'
-import type { GlobalCoherence, Outlook, ReportRow, LockStatus } from './schemas.ts'
+import { RELEASE_THRESHOLD } from '../phase/index.ts'
+import type { CoherenceDocument, GlobalCoherence, Outlook, ReportRow, LockStatus } from './schemas.ts'
+import type { MeshReading } from './mesh-reading.ts'
 
 /** The share of the weight that a phase lock needs, less a margin for rounding. */
 const NEEDED = 2 / 3 - 1e-6
 
 /** What the feature `signals` hears from the sites that feed the chain. */
 export interface HeardSites {
+  /**
+   * This site against the others. It is called several times a second, so it must be cheap between two slots.
+   *
+   * @returns undefined unless a rhythm of `signal add --chain` feeds the chain at this node
+   */
+  reading(): MeshReading | undefined
+  /** The number of sites that this node hears feeding the chain with such a rhythm, itself included. */
+  rhythmSites(): number
   /** The peer ids of the sites that have a signal, this node included. */
   sitesOf(signal: string): string[]
   lockStatusOf(peerId: string): LockStatus | undefined
   /** The signal that feeds the chain here, or else at most sites. */
   signal(): string | undefined
   together(): number | null
+  describeTogether(): Pick<CoherenceDocument, 'together' | 'togetherText'>
   /** Compares the sites of that signal. */
   compare(): SiteLags | undefined
   /** Whether any node has a signal, even one that does not feed the chain. */

@@ -1,7 +1,7 @@
 import type { LoadedConfig } from '../../base/config/load.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { ROLES } from '../../base/host/roles.ts'
-import { JOURNAL_PACE_S } from './constants.ts'
+import { JOURNAL_PACE_S } from '../phase/index.ts'
 import { sampleShapeOf, shortestWindow, signalConfig } from './settings.ts'
 
 /**

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import type { Engine } from './engine.ts'
 import type { SavedState } from './saved-state.ts'
-import type { Sample } from './transducer.ts'
+import type { Sample } from '../phase/index.ts'
 
 /** Samples whose times are this near to the time of day, or nearer than two steps, are dated by a clock. */
 const DATED_WITHIN_S = 3600

@@ -135,6 +135,8 @@ export const coherenceDocument = z
     reference: z.enum(['oscillator', 'mesh']).exactOptional().describe('What the sites compare their signals with'),
     outlook: outlook.exactOptional(),
     signalName: z.string().exactOptional().describe('The signal that feeds the chain here, or else at most sites'),
+    together: z.number().nullable().exactOptional().describe('The median of |T|² over the pairs of its sites'),
+    togetherText: z.string().exactOptional().describe('The same in words, with the number of sites'),
     reports: z.array(reportRow),
     cells: z.array(cellRow).describe('The fresh summaries'),
   })

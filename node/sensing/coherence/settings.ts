@@ -1,12 +1,9 @@
 import type { Role } from '../../../protocols/admission/index.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { ROLES } from '../../base/host/roles.ts'
-import { MIN_EFFECTIVE_SAMPLES } from './constants.ts'
+import { MIN_EFFECTIVE_SAMPLES, type Reference, collapseTaus, decayFor, type TransducerConfig } from '../phase/index.ts'
 import type { EngineInit } from './engine.ts'
-import { signalOmega, signalStep, type SignalConfig } from './ingest/config.ts'
-import type { Reference } from './keyed.ts'
-import { collapseTaus, decayFor } from './statistics.ts'
-import type { TransducerConfig } from './transducer-params.ts'
+import { signalOmega, signalStep, type SignalConfig } from '../inputs/index.ts'
 
 /** The configuration's `signal` section as the ingest takes it: ω from `period_s`, else from `kairos.omega`. */
 export function signalConfig(config: Config): SignalConfig {

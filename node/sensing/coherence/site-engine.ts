@@ -4,9 +4,9 @@ import type { Reference, SiteValue } from '../../../consensus/chain/types.ts'
 import { MAX_OFFSET_PPB, roundedOmega } from '../../../protocols/phase/index.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'
 import { coherenceValue, SILENT, type Engine } from './engine.ts'
-import type { MeasuredFrequency, MeshComparison, MeshReading } from './mesh-reading.ts'
+import type { MeasuredFrequency, MeshReading } from './mesh-reading.ts'
 import type { LockStatus } from './schemas.ts'
-import { falseAlarm, syncFalseAlarm } from './statistics.ts'
+import { falseAlarm, syncFalseAlarm } from '../phase/index.ts'
 
 /** The mean of two such values is one that a summary keeps exactly. */
 const STEP = (2 * REAL_T_STEP) / Q30_ONE
@@ -17,12 +17,12 @@ const STEP = (2 * REAL_T_STEP) / Q30_ONE
  */
 export class SiteEngine {
   transducers: Engine = SILENT
-  /** It is present once the feature `signals` has started. */
-  comparison: MeshComparison | undefined
+  readonly #compare: (() => MeshReading | undefined) | undefined
   readonly #threshold: number
   readonly #reference: () => Reference
 
-  constructor(threshold: number, reference: () => Reference) {
+  constructor(threshold: number, reference: () => Reference, compare?: () => MeshReading | undefined) {
+    this.#compare = compare
     this.#threshold = threshold
     this.#reference = reference
   }
@@ -86,7 +86,7 @@ export class SiteEngine {
   }
 
   get #reading(): MeshReading | undefined {
-    return this.transducers === SILENT ? undefined : this.comparison?.reading()
+    return this.transducers === SILENT ? undefined : this.#compare?.()
   }
 
   get #decidingReading(): MeshReading | undefined {

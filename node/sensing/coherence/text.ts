@@ -1,8 +1,7 @@
 import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
 import { rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { CoherenceDocument, CoherenceValue, GlobalCoherence, Outlook, LockStatus } from './schemas.ts'
-import { explainUnknown } from './tracking/text.ts'
-import type { UnknownReason } from './tracking/unknown.ts'
+import { explainUnknown, type UnknownReason } from '../phase/index.ts'
 
 /** A lock beside a lower |T|² needs an explanation. */
 const LOW_POWER = 0.9

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { clocks } from '../clocks/index.ts'
-import { JOURNAL_PACE_S, magnitude } from '../coherence/index.ts'
+import { JOURNAL_PACE_S, magnitude } from '../phase/index.ts'
 import { callEntry } from './call-entry.ts'
 import type { Journal } from './journal.ts'
 import type { CallState } from './schemas.ts'

@@ -1,4 +1,4 @@
-import { JOURNAL_PACE_S, quantise } from '../coherence/index.ts'
+import { JOURNAL_PACE_S, quantise } from '../phase/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { watchCalls } from './calls.ts'
 import { LAYERS, type EntryKind, type UntimedEntry } from './entries.ts'

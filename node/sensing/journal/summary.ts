@@ -1,4 +1,4 @@
-import { falseAlarm, syncFalseAlarm } from '../coherence/index.ts'
+import { falseAlarm, syncFalseAlarm } from '../phase/index.ts'
 import type { Entry } from './entries.ts'
 
 /**

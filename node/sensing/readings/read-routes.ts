@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { SIGNAL_NAME } from '../../../protocols/signals/index.ts'
 import { BYTES_TYPE, defineRoute, NDJSON_TYPE } from '../../base/http/route.ts'
 import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
-import { UNKNOWN_REASONS } from '../coherence/index.ts'
+import { UNKNOWN_REASONS } from '../phase/index.ts'
 import { LAST_US } from '../../../protocols/readings/limits.ts'
 
 export const EXPORT_TYPES = {

@@ -1,16 +1,9 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
-import {
-  formatOffset,
-  SlotMaker,
-  MIN_READINGS,
-  shortestWindow,
-  type CoherenceService,
-  type Sample,
-  type Windows,
-} from '../coherence/index.ts'
+import { formatOffset } from '../../base/cli/span-text.ts'
+import { SlotMaker, MIN_READINGS, type Sample, INDEPENDENT } from '../phase/index.ts'
+import { shortestWindow, type CoherenceService, type Windows } from '../coherence/index.ts'
 import type { Consumer, NamedSignal } from './own-signal.ts'
-import { INDEPENDENT } from './pairs.ts'
 import type { SignalSettings } from './routes.ts'
 import { shapeOf } from './settings.ts'
 

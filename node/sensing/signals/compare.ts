@@ -1,8 +1,15 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL, isMeasured } from '../../../protocols/signals/index.ts'
-import { areClocksTooCoarse, hasSteadyAngle, type LockStatus } from '../coherence/index.ts'
+import {
+  areClocksTooCoarse,
+  hasSteadyAngle,
+  compareLevels,
+  compareRhythms,
+  type Pair,
+  type Series,
+} from '../phase/index.ts'
+import type { LockStatus } from '../coherence/index.ts'
 import { findUnknownReason, meanFrequency, presentFrequency } from './frequency.ts'
-import { compareLevels, compareRhythms, type Pair, type Series } from './pairs.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 import { showCommand } from './text.ts'
 import type { Shape } from './types.ts'

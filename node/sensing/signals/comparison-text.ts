@@ -1,6 +1,7 @@
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { humanDuration, printable, someOf } from '../../base/cli/text.ts'
-import { explainUnknown, lockStatusText, type LockStatus } from '../coherence/index.ts'
+import { explainUnknown } from '../phase/index.ts'
+import { lockStatusText, type LockStatus } from '../coherence/index.ts'
 import { rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
 import { formatDisturbance, frequencyText, gapText, lagText, togetherText } from './text.ts'

@@ -1,20 +1,11 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import {
-  ASSUMED_ERROR_MS,
-  doubt,
-  inner,
-  SlotMaker,
-  toTurns,
-  unit,
-  wrap,
-  signalConfig,
-  signalOmega,
-  signalStep,
-  type Sample,
-} from '../coherence/index.ts'
+import { ASSUMED_ERROR_MS, doubt, inner, SlotMaker, toTurns, unit, wrap, type Sample } from '../phase/index.ts'
+import { signalConfig } from '../coherence/index.ts'
+import { signalOmega, signalStep } from '../inputs/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { keepSlot, type OwnSignal } from './own-signal.ts'
 import { SlotSeries } from './sites.ts'
+import type { ConfiguredInput } from './inputs/configured.ts'
 
 /** A slot that is further than this from now belongs to a recording. */
 const LIVE_WITHIN_S = 3600
@@ -44,12 +35,14 @@ function holdsFrequency(
   return Math.hypot(sum.re, sum.im) >= (sum.weight * slot.value) / 2
 }
 
-/** Makes slots of the samples that feed the transducers. @returns undefined if the node has no such signal */
-export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): OwnSignal | undefined {
+/** Makes slots of the samples of the configured input, which `take` is given. */
+export function defaultSignal(
+  node: NodeContext,
+  input: Pick<ConfiguredInput, 'isAliased'>,
+  onSlot: (slot: Slot) => void,
+): { signal: OwnSignal; take: (samples: readonly Sample[]) => void } {
   const { coherence, meshTime } = node
   const config = signalConfig(node.config)
-  // The phases of a keyed signal differ from node to node by design.
-  if (coherence.signal.state === 'none' || node.config.signal.reference === 'keyed') return undefined
   const omega = Math.abs(signalOmega(config))
   const step = signalStep(config) ?? 0
   const cycle = Math.max(1, omega === 0 ? 1 : (2 * Math.PI) / omega)
@@ -79,7 +72,7 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
   const sign = signalOmega(config) < 0 ? -1 : 1
   const recent: Sample[] = []
   function addDoubt(slot: Slot): Slot {
-    if (coherence.isAliased) return { ...slot, ...doubt('outside-band') }
+    if (input.isAliased) return { ...slot, ...doubt('outside-band') }
     const last = series.slots.get(slot.number - 1)
     if (sign < 0 || !last?.value || slot.value === 0 || slot.value > AMBIGUOUS_LENGTH) return slot
     const nearHz = coherence.standing()?.frequencyHz ?? omega / (2 * Math.PI)
@@ -93,13 +86,13 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
     keepSlot(signal, slot)
     onSlot(slot)
   })
-  coherence.onSamples((samples: readonly Sample[]) => {
+  function take(samples: readonly Sample[]): void {
     if (samples[0] !== undefined) maker.startOverIfAfter(samples[0].time + step / 2)
     for (const sample of samples) {
       const { time, re, im, valid } = sample
       if (recent.push(sample) > 2 * MAX_KEPT_SAMPLES) recent.splice(0, MAX_KEPT_SAMPLES)
       if (Math.abs(time) < 1e12) maker.add(time, valid ? sign * Math.atan2(im, re) : NaN, time + step / 2)
     }
-  })
-  return signal
+  }
+  return { signal, take }
 }

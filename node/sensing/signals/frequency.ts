@@ -5,11 +5,12 @@ import {
   inner,
   isDoubtful,
   isSlow,
-  type MeasuredFrequency,
   type Shape,
   type UnknownReason,
-} from '../coherence/index.ts'
-import { WINDOW_SLOTS, type Series } from './pairs.ts'
+  WINDOW_SLOTS,
+  type Series,
+} from '../phase/index.ts'
+import type { MeasuredFrequency } from '../coherence/index.ts'
 
 const FREQUENCY_SLOTS = 20
 const PRESENT_SLOTS = 5

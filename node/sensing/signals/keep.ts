@@ -4,7 +4,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { LAST_US } from '../../../protocols/readings/limits.ts'
 import type { SignalSettings } from './routes.ts'
-import type { Admit } from './selection.ts'
+import type { Admit } from './inputs/selection.ts'
 import { shapeOf } from './settings.ts'
 import { readings, type Recorder } from './optional.ts'
 

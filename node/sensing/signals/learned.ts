@@ -1,6 +1,6 @@
-import type { Source } from './binding.ts'
+import type { Source } from './inputs/binding.ts'
 import type { Gap } from './routes.ts'
-import type { TextKind } from './text-fields.ts'
+import type { TextKind } from './inputs/text-fields.ts'
 
 /** The pace of a sensor is the longest of this many pauses. At most one pause a second counts, so that a burst is one. */
 const PAUSES = 16

@@ -4,22 +4,22 @@ import { MAX_SLOTS, STEPPED_BOUND_MS, type Clock, type Slot } from '../../../pro
 import {
   areClocksTooCoarse,
   ASSUMED_ERROR_MS,
-  CountedTimes,
-  formatOffset,
   Tracker,
   type Disturbance,
   type Finding,
   type TrackedSlot,
-} from '../coherence/index.ts'
+} from '../phase/index.ts'
+import { CountedTimes } from '../inputs/index.ts'
+import { formatOffset } from '../../base/cli/span-text.ts'
 import type { MeshTime } from '../../base/host/mesh-time.ts'
-import { sourceText } from './binding.ts'
-import { PushedTimes } from './clocks.ts'
+import { sourceText } from './inputs/binding.ts'
+import { PushedTimes } from './inputs/clocks.ts'
 import { isRhythm } from './frequency.ts'
 import type { ReadingWriter } from './keep.ts'
 import { FIRST_PACE_MS, Learned } from './learned.ts'
 import type { SignalInput, SignalSettings } from './routes.ts'
 import { brokerOf, shapeOf } from './settings.ts'
-import { TextFields } from './text-fields.ts'
+import { TextFields } from './inputs/text-fields.ts'
 import { SlotSeries } from './sites.ts'
 
 const STALLED_SLOTS = 3

@@ -6,18 +6,19 @@ import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signa
 import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import type { Disturbance, Finding } from '../coherence/index.ts'
+import type { Disturbance, Finding } from '../phase/index.ts'
 import { feedChain, requireFreeChain } from './chain.ts'
 import { defaultSignal } from './default-signal.ts'
 import { exportedSignal } from './exported.ts'
 import { checkHosts, readingWriterOf, type ReadingWriter } from './keep.ts'
 import { Learned, type Facts } from './learned.ts'
-import { endSession, subscribe } from './mqtt.ts'
+import { endSession, subscribe } from './inputs/mqtt.ts'
 import { NamedSignal, type OwnSignal } from './own-signal.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
 import { addImpliedSettings, brokerOf, changedSettings, checkSettings } from './settings.ts'
 import type { SlotEvent } from './types.ts'
 import { readings } from './optional.ts'
+import { ConfiguredInput } from './inputs/configured.ts'
 
 /** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
 export const SECRET_PREFIX = 'ksig_'
@@ -65,6 +66,7 @@ export class Registry {
     { secretHash: string | undefined; disconnect(): void; onRemoved?(): Promise<void> }
   >()
   readonly #changes = new Semaphore(1)
+  #configured: ConfiguredInput | undefined
 
   constructor(
     node: NodeContext,
@@ -80,16 +82,26 @@ export class Registry {
   }
 
   start(): Promise<void> {
-    const configured = defaultSignal(this.#node, (slot) => this.#announce(DEFAULT_SIGNAL, slot))
-    if (configured !== undefined) this.own.set(DEFAULT_SIGNAL, configured)
+    const { config, coherence } = this.#node
+    if (config.signal.source !== 'none' && coherence.hasTransducers) this.#runConfigured()
     return this.#changes.run(async () => {
-      if (configured !== undefined) await this.#attach({ name: DEFAULT_SIGNAL }, false)
+      if (this.own.has(DEFAULT_SIGNAL)) await this.#attach({ name: DEFAULT_SIGNAL }, false)
       for await (const [, value] of this.#store.entries())
         await this.#run(JSON.parse(Buffer.from(value).toString()) as Stored)
     })
   }
 
+  #runConfigured(): void {
+    const input = (this.#configured = new ConfiguredInput(this.#node))
+    // The phases of a keyed signal differ from node to node by design, so it makes no slots.
+    if (this.#node.config.signal.reference === 'keyed') return input.start(() => undefined)
+    const { signal, take } = defaultSignal(this.#node, input, (slot) => this.#announce(DEFAULT_SIGNAL, slot))
+    this.own.set(DEFAULT_SIGNAL, signal)
+    input.start(take)
+  }
+
   async stop(): Promise<void> {
+    await this.#configured?.stop()
     await this.#changes.run(async () => {
       for (const { disconnect } of this.#inputs.values()) disconnect()
       this.#inputs.clear()
@@ -101,7 +113,7 @@ export class Registry {
   async completeSettings(settings: SignalSettings, signal: AbortSignal): Promise<SignalSettings> {
     if (settings.pmu === undefined || settings.rhythmHz !== undefined) return settings
     this.#check({ ...settings, rhythmHz: 50 })
-    const { askNominalHz } = await import('./pmu/connection.ts')
+    const { askNominalHz } = await import('./inputs/pmu/connection.ts')
     return {
       ...settings,
       rhythmHz: await askNominalHz(settings, { stop: signal, now: () => this.#node.meshTime.now() }),
@@ -353,8 +365,8 @@ function sessionOf({ mqtt, keepS, timeField, times }: SignalSettings): unknown[]
 
 /** @returns a function that closes the signal's input, unless its readings are pushed */
 async function connect(signal: NamedSignal, owner: string): Promise<(() => void) | undefined> {
-  if (signal.settings.serial !== undefined) return (await import('./serial.ts')).readSerial(signal)
-  if (signal.settings.pmu !== undefined) return (await import('./pmu/connection.ts')).readPmu(signal)
+  if (signal.settings.serial !== undefined) return (await import('./inputs/serial.ts')).readSerial(signal)
+  if (signal.settings.pmu !== undefined) return (await import('./inputs/pmu/connection.ts')).readPmu(signal)
   return signal.settings.mqtt === undefined ? undefined : subscribe(signal, owner)
 }
 

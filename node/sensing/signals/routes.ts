@@ -6,7 +6,8 @@ import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
 import { cellName } from '../../files/pins/index.ts'
 import { signedEvent } from '../../mesh/chain/index.ts'
 import { shareParam, shareRights } from '../../mesh/shares/index.ts'
-import { DISTURBANCES, standing, UNKNOWN_REASONS } from '../coherence/index.ts'
+import { DISTURBANCES, UNKNOWN_REASONS } from '../phase/index.ts'
+import { standing } from '../coherence/index.ts'
 import { MAX_KEEP_S } from '../../../protocols/readings/limits.ts'
 
 /** The largest magnitude of a reading. */

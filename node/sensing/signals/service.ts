@@ -19,7 +19,7 @@ import { authorNames, hearSlots, hurrySlots, sendSlots, lockStatusOf, TICK_MS } 
 import { traceFrequency } from './frequency.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { NamedSignal } from './own-signal.ts'
-import { admitSecrets, pushHandlers } from './push.ts'
+import { admitSecrets, pushHandlers } from './inputs/push.ts'
 import { MeshReference } from './reference/reference.ts'
 import { WARM_UP_SLOTS } from './reference/rules.ts'
 import { Registry } from './registry.ts'
@@ -40,6 +40,8 @@ import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
 import type { Signals, SignalTransfer, SlotEvent } from './types.ts'
 import { readings, rollups } from './optional.ts'
+import { togetherText } from './text.ts'
+import type { HeardSites } from '../coherence/index.ts'
 
 /** Adding a kept signal waits this long for the cell. */
 const CELL_MS = 10_000
@@ -63,22 +65,13 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
   node.admit(admitSecrets(registry))
   const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
   const reference: MeshReference = new MeshReference(node, registry.own, peers)
-  node.compareWithMesh(reference)
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const signals = serviceOf(node, registry, peers, listeners)
   const acting: Acting = new Acting(node, signals)
   const parts = { acting, registry, reference, signals }
   const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
   registerMetrics(node.metrics, () => compared(signals.names()))
-  const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
-  node.hearSites({
-    sitesOf: (name) => signals.sitesOf(name).map(({ peerId }) => peerId),
-    lockStatusOf: (peerId) => peers.feedOf(peerId)?.standing,
-    signal: feed,
-    together: () => signals.compare(feed() ?? DEFAULT_SIGNAL)?.together ?? null,
-    compare: () => signals.compare(feed() ?? DEFAULT_SIGNAL),
-    hasSignals: () => signals.names().length > 0,
-  })
+  node.hearSites(describeSites(node, parts, peers))
   return {
     provides: { ...signals, ...createTransfer(registry) },
     async start() {
@@ -101,6 +94,25 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
       ...acting.findings(),
     ],
     warnings: () => listStalled(registry),
+  }
+}
+
+function describeSites(node: NodeContext, { reference, signals }: Parts, peers: PeerSites): HeardSites {
+  const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
+  const compare = (): SignalComparison | undefined => signals.compare(feed() ?? DEFAULT_SIGNAL)
+  return {
+    reading: () => reference.reading(),
+    rhythmSites: () => reference.rhythmSites(),
+    sitesOf: (name) => signals.sitesOf(name).map(({ peerId }) => peerId),
+    lockStatusOf: (peerId) => peers.feedOf(peerId)?.standing,
+    signal: feed,
+    together: () => compare()?.together ?? null,
+    describeTogether() {
+      const compared = compare()
+      return compared ? { together: compared.together, togetherText: togetherText(compared) } : { together: null }
+    },
+    compare,
+    hasSignals: () => signals.names().length > 0,
   }
 }
 

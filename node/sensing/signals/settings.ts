@@ -2,9 +2,9 @@ import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { Zone } from '../../base/host/time-zone.ts'
-import { isNarrow, MAX_SLOW_CYCLES, MIN_READINGS, WIDEST } from '../coherence/index.ts'
+import { isNarrow, MAX_SLOW_CYCLES, MIN_READINGS, WIDEST } from '../phase/index.ts'
 import type { SignalChange, SignalSettings } from './routes.ts'
-import { matchesTopic } from './series-names.ts'
+import { matchesTopic } from './inputs/series-names.ts'
 import type { Shape } from './types.ts'
 
 /** `kairos signal NAME` takes these for subcommands. Later subcommands are not reserved, because signals may have their names. */

@@ -8,7 +8,7 @@ import {
 } from '../../../protocols/signals/index.ts'
 import type { LockStatus } from '../coherence/index.ts'
 import { isSameShape, type Site } from './compare.ts'
-import { WINDOW_SLOTS } from './pairs.ts'
+import { WINDOW_SLOTS } from '../phase/index.ts'
 import type { Shape, SlotEvent } from './types.ts'
 
 /** The signals of all peers together. Beyond this, further ones are not kept. */

@@ -1,4 +1,6 @@
-import { referenceFrequencyText, spanText, tenths, withPoint, type Disturbance } from '../coherence/index.ts'
+import { referenceFrequencyText } from '../coherence/index.ts'
+import { spanText, tenths, withPoint } from '../../base/cli/span-text.ts'
+import type { Disturbance } from '../phase/index.ts'
 import { isSlowRhythm, rhythmText } from '../../base/cli/rhythm-text.ts'
 import type { Gap, SignalComparison, SignalSite } from './routes.ts'
 

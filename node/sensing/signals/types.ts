@@ -1,5 +1,5 @@
 import type { Slot } from '../../../protocols/signals/index.ts'
-import type { Finding, Shape } from '../coherence/index.ts'
+import type { Finding, Shape } from '../phase/index.ts'
 import type { SignalComparison } from './routes.ts'
 
 export type { Shape }

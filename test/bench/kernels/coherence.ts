@@ -1,11 +1,7 @@
 import { performance } from 'node:perf_hooks'
-import {
-  createIngest,
-  createSync,
-  createTransducer,
-  mulberry32,
-  syncStep,
-} from '../../../node/sensing/coherence/index.ts'
+import { createIngest, mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
+import { createSync, syncStep } from '../../../node/sensing/phase/oscillator/sync-layer.ts'
+import { createTransducer } from '../../../node/sensing/phase/oscillator/transducer.ts'
 import { loadCoherence } from '../../../wasm/index.ts'
 import type { Figure, Peer, Report } from '../figure.ts'
 import { timeRuns } from './kernels-timing.ts'

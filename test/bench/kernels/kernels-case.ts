@@ -1,4 +1,4 @@
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import type { CoherenceKernels, Floats, KernelArray, Precision } from '../../../wasm/index.ts'
 
 /** One way to do a case's work. */

@@ -1,4 +1,4 @@
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import type { Stage } from '../../helpers/processes.ts'
 import { NEVER, siteAndCell } from '../../helpers/sensing/site-and-cell.ts'
 import { heldAgainst, inTurns, median, type Figure } from '../figure.ts'

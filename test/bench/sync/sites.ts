@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { EpochRow } from '../../../node/app/start/operations.ts'
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { FourSites, LAGS, type SiteName } from '../../helpers/sensing/four-sites.ts'
 import { BACKLOG_S, type Wave } from '../../helpers/sensing/pushed-waves.ts'
 import { driftingMains, largeMesh as virtualMesh } from '../../helpers/sensing/virtual-grid.ts'

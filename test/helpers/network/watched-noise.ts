@@ -1,5 +1,5 @@
 import { SeriesSet } from '../../../node/ops/alerts/series.ts'
-import { gaussian, mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { gaussian, mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { MemorySublevel } from '../storage/memory-sublevel.ts'
 
 export const STEP_MS = 300_000

@@ -1,4 +1,4 @@
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { phaseAt, wrapped, type Motion } from '../../../node/sensing/signals/oscillators/motion.ts'
 import { Oscillator, weighBy, type Heard } from '../../../node/sensing/signals/oscillators/oscillator.ts'
 import { PeerOscillators } from '../../../node/sensing/signals/oscillators/peers.ts'

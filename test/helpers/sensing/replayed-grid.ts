@@ -3,7 +3,9 @@ import { judgeEvents } from '../../../consensus/chain/events.ts'
 import { bandPpm, isLocked, verdictOf } from '../../../consensus/chain/reference.ts'
 import type { MeshState, SiteEvent } from '../../../consensus/chain/types.ts'
 import { SILENT } from '../../../node/sensing/coherence/engine.ts'
-import { mulberry32, quantise, type Disturbance } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
+import { quantise } from '../../../node/sensing/phase/global/quantise.ts'
+import type { Disturbance } from '../../../node/sensing/phase/tracking/quick-emissary.ts'
 import { SiteEngine } from '../../../node/sensing/coherence/site-engine.ts'
 import type { Learned } from '../../../node/sensing/signals/learned.ts'
 import { NamedSignal } from '../../../node/sensing/signals/own-signal.ts'
@@ -118,7 +120,12 @@ export function replayGrid(waves: readonly (Curve | 'echo')[], seconds: number, 
   const { omega, slotUs } = sites[0]!.heard
   const policy = { collapseThreshold: quantise(0.95), reference: 'mesh', ...(signsEvents && { events: true }) }
   const state = { policy, reference: { used: 'mesh', next: 'mesh' } } as MeshState
-  const engine = new SiteEngine(0.95, () => 'mesh')
+  let reading
+  const engine = new SiteEngine(
+    0.95,
+    () => 'mesh',
+    () => reading,
+  )
   engine.transducers = { ...SILENT, document: () => ({ emissary: {}, master: {}, sync: null }) as never }
   const epochs = []
   for (let timeS = fromS; timeS <= seconds; timeS += slotUs / 1e6) {
@@ -129,8 +136,7 @@ export function replayGrid(waves: readonly (Curve | 'echo')[], seconds: number, 
     }))
     const counted = sites.map(({ signal: { series }, excursions: { event } }, at) => {
       const [others, compare] = [{ ownWeight: 1 / sites.length, others: all.toSpliced(at, 1) }, comparingOnce()]
-      const reading = { ...readingOf(series, others, compare), slip: findSlip(series, others, compare), event }
-      engine.comparison = { reading: () => reading, rhythmSites: () => sites.length }
+      reading = { ...readingOf(series, others, compare), slip: findSlip(series, others, compare), event }
       const t = [quantise(engine.own.t.re), 0] as const
       return {
         t,

@@ -1,4 +1,4 @@
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { compareSites } from '../../../node/sensing/signals/compare.ts'
 import { NamedSignal } from '../../../node/sensing/signals/own-signal.ts'
 

@@ -1,5 +1,6 @@
 import { agreementOf } from '../../../consensus/chain/sites.ts'
-import { quantise, type MeshReading } from '../../../node/sensing/coherence/index.ts'
+import { quantise } from '../../../node/sensing/phase/global/quantise.ts'
+import type { MeshReading } from '../../../node/sensing/coherence/index.ts'
 import { packOthers, unpackOthers } from '../../../node/sensing/signals/reference/packing.ts'
 import { readingOf } from '../../../node/sensing/signals/reference/rules.ts'
 import { MeshView } from '../../../node/sensing/signals/reference/view.ts'

@@ -1,5 +1,7 @@
 import { expect } from 'chai'
-import { blockStep, createBlocks, falseAlarm, gaussian, mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { blockStep, createBlocks } from '../../../node/sensing/phase/goertzel.ts'
+import { falseAlarm } from '../../../node/sensing/phase/statistics.ts'
+import { gaussian, mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { inFull } from '../../helpers/in-full.ts'
 import { newSeeds } from '../../helpers/seeds.ts'
 

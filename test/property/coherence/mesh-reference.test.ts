@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { START_S } from '../../helpers/sensing/signal-sites.ts'
 import { rounds, SEED } from '../../helpers/seeds.ts'
 import {

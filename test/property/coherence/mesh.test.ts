@@ -1,18 +1,11 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import type { Complex, WeightedReport } from '../../../node/sensing/coherence/index.ts'
-import {
-  decide,
-  dequantiseT,
-  geometricMedian,
-  magnitude,
-  magnitudeSquared,
-  Q30_ONE,
-  quantise,
-  quantiseT,
-  unit,
-  weightedSum,
-} from '../../../node/sensing/coherence/index.ts'
+import { type Complex, magnitude, magnitudeSquared, unit } from '../../../node/sensing/phase/complex.ts'
+import type { WeightedReport } from '../../../node/sensing/phase/global/reports.ts'
+import { decide } from '../../../node/sensing/phase/global/decision.ts'
+import { dequantiseT, Q30_ONE, quantise, quantiseT } from '../../../node/sensing/phase/global/quantise.ts'
+import { geometricMedian } from '../../../node/sensing/phase/global/median.ts'
+import { weightedSum } from '../../../node/sensing/phase/global/weighted-sum.ts'
 
 const insideDisc = fc
   .tuple(fc.double({ min: 0, max: 1, noNaN: true }), fc.double({ min: -4, max: 4, noNaN: true }))

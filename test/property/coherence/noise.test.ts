@@ -1,12 +1,8 @@
 import { expect } from 'chai'
-import {
-  createTransducer,
-  effectiveSamples,
-  falseAlarm,
-  keyedReference,
-  mulberry32,
-  step,
-} from '../../../node/sensing/coherence/index.ts'
+import { createTransducer, step } from '../../../node/sensing/phase/oscillator/transducer.ts'
+import { effectiveSamples, falseAlarm } from '../../../node/sensing/phase/statistics.ts'
+import { keyedReference } from '../../../node/sensing/phase/oscillator/keyed.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { phaseSample, power, run, samplesOf } from '../../unit/sensing/coherence/signals.ts'
 import { inFull } from '../../helpers/in-full.ts'
 

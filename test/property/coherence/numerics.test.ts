@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import type { CoherenceKernels, LeakyBankParams } from '../../../wasm/index.ts'
 import { farthest, loadAll } from '../../unit/wasm/engines.ts'
 import { inFull } from '../../helpers/in-full.ts'

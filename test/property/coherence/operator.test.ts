@@ -1,17 +1,9 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import type { Sample } from '../../../node/sensing/coherence/index.ts'
-import {
-  boxcarZero,
-  createTransducer,
-  gaussian,
-  leak,
-  LEAKY_ZERO,
-  magnitude,
-  mulberry32,
-  slide,
-  step,
-} from '../../../node/sensing/coherence/index.ts'
+import { type Sample, createTransducer, step } from '../../../node/sensing/phase/oscillator/transducer.ts'
+import { boxcarZero, leak, LEAKY_ZERO, slide } from '../../../node/sensing/phase/oscillator/integrator.ts'
+import { gaussian, mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
+import { magnitude } from '../../../node/sensing/phase/complex.ts'
 import { farthest, loadAll } from '../../unit/wasm/engines.ts'
 import { collapseIndex, phaseSample, power, run, samplesOf } from '../../unit/sensing/coherence/signals.ts'
 import { inFull } from '../../helpers/in-full.ts'

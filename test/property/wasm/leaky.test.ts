@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import { createTransducer, step } from '../../../node/sensing/coherence/index.ts'
+import { createTransducer, step } from '../../../node/sensing/phase/oscillator/transducer.ts'
 import type { CoherenceKernels, Form, LeakyBankParams, Precision } from '../../../wasm/index.ts'
 import { bitsOf, farthest, loadAll } from '../../unit/wasm/engines.ts'
 import { lost, phaseSample } from '../../unit/sensing/coherence/signals.ts'

@@ -1,16 +1,24 @@
 import { stat } from 'node:fs/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { magnitudeSquared } from '../complex.ts'
-import { MIN_EFFECTIVE_SAMPLES } from '../constants.ts'
-import type { SignalConfig } from '../ingest/config.ts'
-import type { IngestDeps, IngestEvent } from '../ingest/events.ts'
-import { createIngest, signalOmega } from '../ingest/index.ts'
-import { FILE_AHEAD } from '../ingest/sources.ts'
-import { until } from '../ingest/transforms.ts'
-import { falseAlarm } from '../statistics.ts'
-import { createTransducer, step, type TransducerState } from '../transducer.ts'
-import type { Wav } from '../wav/wav.ts'
-import type { Reading } from '../goertzel.ts'
+import {
+  magnitudeSquared,
+  MIN_EFFECTIVE_SAMPLES,
+  falseAlarm,
+  createTransducer,
+  step,
+  type TransducerState,
+  type Reading,
+} from '../../phase/index.ts'
+import {
+  type SignalConfig,
+  type IngestDeps,
+  type IngestEvent,
+  createIngest,
+  signalOmega,
+  FILE_AHEAD,
+  until,
+  type Wav,
+} from '../../inputs/index.ts'
 import { chooseForReadings, chooseForTable, isIncomplete, lacksRhythm, lacksWindow, type Chosen } from './choose.ts'
 import { readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'

@@ -1,8 +1,7 @@
 // Chooses what a call of `coherence analyze` leaves open, from the beginning of its recording.
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import type { Reading } from '../goertzel.ts'
-import { TableReader } from '../ingest/table.ts'
-import { median, TURN, wrap } from '../tracking/turns.ts'
+import { type Reading, median, TURN, wrap } from '../../phase/index.ts'
+import { TableReader } from '../../inputs/index.ts'
 import { readHeadTable, type Head } from './even.ts'
 import { FrequencyMeter } from './frequency.ts'
 import { need, type AnalyzeOptions } from './options.ts'

@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import type { IngestEvent } from '../ingest/events.ts'
+import type { IngestEvent } from '../../inputs/index.ts'
 import { omegaText, rhythmText } from '../../../base/cli/rhythm-text.ts'
 import { namingFlags } from './flag-words.ts'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'

@@ -1,6 +1,4 @@
-import { lineBytes, type LineBytes } from '../ingest/lines.ts'
-import { bytes } from '../ingest/sources.ts'
-import { TableReader } from '../ingest/table.ts'
+import { lineBytes, type LineBytes, bytes, TableReader } from '../../inputs/index.ts'
 import type { AnalyzeOptions } from './options.ts'
 
 /** This many bytes of an input are read to see whether its times are evenly spaced. */

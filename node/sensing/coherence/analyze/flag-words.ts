@@ -1,5 +1,5 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { GIVE_RATE, SKIP_BAD } from '../ingest/remedies.ts'
+import { GIVE_RATE, SKIP_BAD } from '../../inputs/index.ts'
 
 /** The keys of a node's `signal` as the flags of `coherence analyze`. */
 const FLAGS: Readonly<Record<string, string>> = {

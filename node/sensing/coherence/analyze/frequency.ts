@@ -1,8 +1,5 @@
 import { isMeasured } from '../../../../protocols/signals/tracks.ts'
-import type { Reading } from '../goertzel.ts'
-import { isSlow } from '../tracking/band.ts'
-import { Tracker } from '../tracking/tracker.ts'
-import { countTurns, isDoubtful, TURN, type TrackedSlot } from '../tracking/turns.ts'
+import { type Reading, isSlow, Tracker, countTurns, isDoubtful, TURN, type TrackedSlot } from '../../phase/index.ts'
 
 /** A slot of a fast rhythm has so many cycles, which is half a second of mains. */
 const FAST_CYCLES = 25

@@ -1,16 +1,16 @@
 import { pipe } from 'it-pipe'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { magnitudeSquared } from '../complex.ts'
-import { MIN_EFFECTIVE_SAMPLES } from '../constants.ts'
-import { type BlockState, blockStep, createBlocks } from '../goertzel.ts'
-import type { IngestDeps } from '../ingest/events.ts'
-import { lineBytes } from '../ingest/lines.ts'
-import { bytes, FILE_AHEAD } from '../ingest/sources.ts'
-import { TableReader } from '../ingest/table.ts'
-import { until } from '../ingest/transforms.ts'
-import { kernelSource, UnitPhasors } from '../kernels.ts'
-import { falseAlarm } from '../statistics.ts'
-import type { Wav } from '../wav/wav.ts'
+import {
+  magnitudeSquared,
+  MIN_EFFECTIVE_SAMPLES,
+  type BlockState,
+  blockStep,
+  createBlocks,
+  kernelSource,
+  UnitPhasors,
+  falseAlarm,
+} from '../../phase/index.ts'
+import { type IngestDeps, lineBytes, bytes, FILE_AHEAD, TableReader, until, type Wav } from '../../inputs/index.ts'
 import { readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
 import { type AnalyzeOptions, isOne, need } from './options.ts'

@@ -1,7 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { signalStep, type SignalConfig } from '../ingest/config.ts'
-import type { Form } from '../product.ts'
-import type { TransducerConfig, Window } from '../transducer-params.ts'
+import { signalStep, type SignalConfig } from '../../inputs/index.ts'
+import type { Form, TransducerConfig, Window } from '../../phase/index.ts'
 
 /** What to analyse and how; the flags of `coherence analyze`. */
 export interface AnalyzeOptions {

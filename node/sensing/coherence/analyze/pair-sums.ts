@@ -1,6 +1,5 @@
 import { pairSum } from '../../../../wasm/index.ts'
-import { type Complex, magnitude } from '../complex.ts'
-import type { UnitPhasors } from '../kernels.ts'
+import { type Complex, magnitude, type UnitPhasors } from '../../phase/index.ts'
 
 // So many rows at a time stay in the processor's cache while every pair of columns goes over them.
 const ROWS = 256

@@ -1,4 +1,4 @@
-import { median, TURN } from '../tracking/turns.ts'
+import { median, TURN } from '../../phase/index.ts'
 
 /** A rhythm needs this many cycles in one segment of the recording. */
 const MIN_CYCLES = 4

@@ -1,5 +1,4 @@
-import type { TransducerState } from '../transducer.ts'
-import { magnitudeSquared } from '../complex.ts'
+import { type TransducerState, magnitudeSquared } from '../../phase/index.ts'
 
 /** T after one sample. */
 export interface SeriesPoint {

@@ -1,12 +1,8 @@
 import { stat } from 'node:fs/promises'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { untilAborted } from '../../../../protocols/shared/until-aborted.ts'
-import type { Reading } from '../goertzel.ts'
-import { refuseNoText } from '../ingest/encoding.ts'
-import type { IngestDeps } from '../ingest/events.ts'
-import { bytes } from '../ingest/sources.ts'
-import { ByteReader } from '../wav/byte-reader.ts'
-import { Wav } from '../wav/wav.ts'
+import type { Reading } from '../../phase/index.ts'
+import { refuseNoText, type IngestDeps, bytes, ByteReader, Wav } from '../../inputs/index.ts'
 import { need, type AnalyzeOptions } from './options.ts'
 
 /** Looks at the first bytes of a recording, and runs the analysis for WAV or that for the other formats. */

@@ -2,7 +2,7 @@ import { agreementOf, dot, type WeightedT } from '../../../../consensus/chain/si
 import { sweptAgreement } from '../../../../consensus/chain/summaries/summary-count.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { ROLES } from '../../../base/host/roles.ts'
-import { Q30_ONE } from '../global/quantise.ts'
+import { Q30_ONE } from '../../phase/index.ts'
 import type { SiteLags } from '../outlook.ts'
 import type { ReportRow } from '../schemas.ts'
 import type { OverviewInit } from './overview.ts'

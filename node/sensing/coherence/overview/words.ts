@@ -1,6 +1,6 @@
 // The words for an overview. The command line, `status` and the page all use them, so this file must run in a browser.
 import { rhythmText } from '../../../base/cli/rhythm-text.ts'
-import { spanText, tenths, withPoint } from '../slots/text.ts'
+import { spanText, tenths, withPoint } from '../../../base/cli/span-text.ts'
 import type { SignedSync, SyncOverview, SyncRow, UnsignedSync } from './schema.ts'
 
 const SENTENCES = {

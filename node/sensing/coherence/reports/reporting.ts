@@ -10,7 +10,6 @@ import { ReportProofs } from '../../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../../mesh/network/index.ts'
 import type { Contact } from '../cut-off.ts'
 import { createHistory, type History } from '../history.ts'
-import type { MeshComparison } from '../mesh-reading.ts'
 import { outlookOf, type HeardSites } from '../outlook.ts'
 import { overviewOf } from '../overview/overview.ts'
 import type { SyncOverview } from '../overview/schema.ts'
@@ -20,7 +19,7 @@ import { ReportPool } from './reports.ts'
 import { Resumption } from '../resumption.ts'
 import { SavedState } from '../saved-state.ts'
 import type { CoherenceDocument } from '../schemas.ts'
-import { CoherenceService } from '../service.ts'
+import { CoherenceService, type CoherenceInit } from '../service.ts'
 import { SignedEvents } from '../signed-events.ts'
 import { SiteEvents } from '../site-events.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from '../summaries/exchange.ts'
@@ -44,14 +43,15 @@ export interface Reporting {
   coherenceNow(): CoherenceDocument
   /** What people are shown. It is made from the sensors if any feeds the chain, and otherwise from the clocks. */
   overviewNow(source?: SyncOverview['source']): SyncOverview
-  /** Lets `coherenceNow` say why other sites are not phase-locked. */
+  /** The feature `signals` hands over what it hears of the sites, once it has loaded. */
   hearSites(sites: HeardSites): void
-  /** Gives the reports their values for the time in which the mesh is the reference. */
-  compareWithMesh(comparison: MeshComparison): void
   /** The reference that the chain asks the sites to use now. */
   reference(): Reference
   /** What `doctor` needs to explain the reference. */
   referenceFacts(): { rhythmSites: number; isComparable: boolean }
+  /** How far the sites of the signal that feeds the chain move together. */
+  describeTogether: HeardSites['describeTogether']
+  countKernelFault(kind: string): void
   /** The peer ids of the sites that this node knows to have a signal. */
   sitesOfSignal(name: string): string[]
   /** Proves that a report is in a cell's summary. */
@@ -68,7 +68,7 @@ export interface Reporting {
 export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
   const { config, events, chain } = node
   const pool = createPool(node)
-  const coherence = createCoherence(node, () => publisher.resume())
+  const coherence = createCoherence(node, { onAttached: () => publisher.resume(), compare: () => sites?.reading() })
   const heads: Head[] = []
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const proofs = new ReportProofs(node)
@@ -90,8 +90,11 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
           source,
         ),
       hearSites: (heard) => void (sites = heard),
-      ...provideReference(node, coherence),
+      reference: () => nextReference(chain.state),
+      referenceFacts: () => ({ rhythmSites: sites?.rhythmSites() ?? 0, isComparable: sites?.reading() !== undefined }),
       ...lists,
+      describeTogether: () => sites?.describeTogether() ?? { together: null },
+      countKernelFault: createFaultCounter(node),
       sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
       proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
@@ -123,6 +126,11 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   }
 }
 
+function createFaultCounter({ metrics: { counter } }: EarlyContext): (kind: string) => void {
+  const faults = counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', ['kind'])
+  return (kind) => faults.inc({ kind })
+}
+
 function createLists(node: EarlyContext, proofs: ReportProofs, nameSignal: () => string | undefined) {
   return { signedEvents: new SignedEvents(node, nameSignal), siteEvents: new SiteEvents(node, proofs, nameSignal) }
 }
@@ -151,37 +159,13 @@ function createPool(node: EarlyContext): ReportPool {
   return pool
 }
 
-function provideReference(
-  { chain }: EarlyContext,
-  { engine }: CoherenceService,
-): Pick<Reporting, 'compareWithMesh' | 'reference' | 'referenceFacts'> {
-  return {
-    compareWithMesh: (comparison) => void (engine.comparison = comparison),
-    reference: () => nextReference(chain.state),
-    referenceFacts: () => ({
-      rhythmSites: engine.comparison?.rhythmSites() ?? 0,
-      isComparable: engine.comparison?.reading() !== undefined,
-    }),
-  }
-}
-
-function createCoherence(node: EarlyContext, onAttached: () => void): CoherenceService {
-  const { config, membership, events, metrics } = node
-  const faults = metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
-    'kind',
-  ])
-  const log = node.log.forComponent('kairos:coherence')
+function createCoherence(node: EarlyContext, init: Pick<CoherenceInit, 'onAttached' | 'compare'>): CoherenceService {
+  const saved = new SavedState(node.store('transducers'), 'sums', node.log.forComponent('kairos:coherence'))
   return new CoherenceService({
-    config,
-    role: membership.self.role,
-    peerId: membership.self.peerId,
-    root: node.paths.root,
-    meshTime: node.meshTime,
-    resumption: new Resumption(new SavedState(node.store('transducers'), 'sums', log), node.clock.now),
-    log,
-    onEvent: (event) => events.publish('signal', { ...event }),
-    onKernelFault: ({ kind }) => faults.inc({ kind }),
-    onAttached,
+    ...init,
+    config: node.config,
+    role: node.membership.self.role,
+    resumption: new Resumption(saved, node.clock.now),
     reference: () => nextReference(node.chain.state),
   })
 }
@@ -252,7 +236,7 @@ function createPublisher(
     meshId: membership.meshId,
     config: node.config,
     coherence: parts.coherence,
-    hasSignal: parts.coherence.feed !== undefined,
+    hasSignal: false,
     pool: parts.pool,
     store: node.store('phase'),
     now: () => reportTime(node),

@@ -2,8 +2,7 @@ import type { Member } from '../../../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../../../protocols/phase/index.ts'
 import type { GlobalCoherence, ReportRow } from '../schemas.ts'
 import { CutOff, type Contact } from '../cut-off.ts'
-import { dequantise } from '../global/quantise.ts'
-import { falseAlarm, syncFalseAlarm } from '../statistics.ts'
+import { dequantise, falseAlarm, syncFalseAlarm } from '../../phase/index.ts'
 import { SummaryView, type NamedSite, type SummaryViewInit } from '../summaries/view.ts'
 
 /** The limit on authors. Beyond it, the least recently heard author is dropped. */

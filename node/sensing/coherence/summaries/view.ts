@@ -3,11 +3,8 @@ import { countSites, sweptAgreement, type WeightedSite } from '../../../../conse
 import { sitesIn, type SignedSummary, type SiteName } from '../../../../consensus/chain/summaries/summary.ts'
 import type { ComplexQ30, EpochHeader, MeshState, Reference } from '../../../../consensus/chain/types.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
-import { decide } from '../global/decision.ts'
-import { dequantise } from '../global/quantise.ts'
-import { weightedSum } from '../global/weighted-sum.ts'
+import { decide, dequantise, weightedSum, globalFalseAlarm } from '../../phase/index.ts'
 import type { CellRow, GlobalCoherence } from '../schemas.ts'
-import { globalFalseAlarm } from '../statistics.ts'
 
 /** The limit on remembered sites that summaries have named. The one that was named longest ago is dropped. */
 const MAX_NAMED = 4096

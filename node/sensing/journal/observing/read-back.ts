@@ -1,5 +1,5 @@
 import { isIncluded, leafHash, TILE_WIDTH, type Checkpoint } from '../../../../consensus/tlog/index.ts'
-import { JOURNAL_PACE_S } from '../../coherence/index.ts'
+import { JOURNAL_PACE_S } from '../../phase/index.ts'
 import { LAYERS, readEntry, type Entry } from '../entries.ts'
 import { isGap, isStop, LONGEST_SILENCE_MS } from '../memory.ts'
 import type { JournalStore } from '../store.ts'

@@ -1,7 +1,8 @@
 // Finds when each site was phase-locked. The lock is computed anew from the kept readings, so every node gives the same export.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { LockReplay, WINDOW_SLOTS } from '../../signals/index.ts'
+import { WINDOW_SLOTS } from '../../phase/index.ts'
+import { LockReplay } from '../../signals/index.ts'
 import { within, type Span } from '../format/columns.ts'
 import type { SeriesRun } from '../format/merge.ts'
 import { Lane, readAlong } from '../past/compare.ts'

@@ -4,7 +4,7 @@ import { isSeriesKey, MAX_SERIES_BYTES, seriesKey, tagsOf } from '../../../../pr
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isReading, type Columns } from '../format/columns.ts'
 import { PLAIN, tableOf, united, type Table } from '../format/table.ts'
-import { formatOffset } from '../../coherence/index.ts'
+import { formatOffset } from '../../../base/cli/span-text.ts'
 
 const PAIR_BYTES = 16
 const NAME_MARK = -1

@@ -1,5 +1,7 @@
 // Compares the sites of a signal over a past span. The offline verifier runs this too, so it must not need a node.
 import {
+  INDEPENDENT,
+  MIN_COMMON_SLOTS,
   areClocksTooCoarse,
   ASSUMED_ERROR_MS,
   chooseBand,
@@ -9,15 +11,12 @@ import {
   multiplySlots,
   Tracker,
   type TrackedSlot as Slot,
-} from '../../coherence/index.ts'
+} from '../../phase/index.ts'
 import type { Columns } from '../format/columns.ts'
 import type { PastComparison } from './comparison.ts'
 import { PastFrequency } from './frequency.ts'
 import { Statistics } from './statistics.ts'
 
-/** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
-const INDEPENDENT = 2 / 3
-const MIN_COMMON_SLOTS = 4
 /** With more sites than this, each is compared only with the reference. */
 const MAX_ALL_PAIRS = 16
 

@@ -1,5 +1,5 @@
 import { isMeasured, type Track } from '../../../../protocols/signals/tracks.ts'
-import { countTurns, findCommonDoubt, isSlow, type TrackedSlot, type UnknownReason } from '../../coherence/index.ts'
+import { countTurns, findCommonDoubt, isSlow, type TrackedSlot, type UnknownReason } from '../../phase/index.ts'
 
 /** The turns must be known for this share of the slots. A slow wave, such as the warmth of a day, often blurs for a while. */
 const MIN_KNOWN = { fast: 0.9, slow: 0.5 }

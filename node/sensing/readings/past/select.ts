@@ -1,7 +1,7 @@
 // Finds the sites of a span, and says what is missing from it.
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../coherence/index.ts'
+import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../phase/index.ts'
 import { matcherOf } from '../../../../protocols/readings/series.ts'
 import type { Span } from '../format/columns.ts'
 import { rootCodec } from '../format/root.ts'

@@ -1,6 +1,8 @@
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { counted, printable } from '../../../base/cli/text.ts'
-import { ASSUMED_ERROR_MS, referenceFrequencyText, spanText, tenths, withPoint } from '../../coherence/index.ts'
+import { ASSUMED_ERROR_MS } from '../../phase/index.ts'
+import { referenceFrequencyText } from '../../coherence/index.ts'
+import { spanText, tenths, withPoint } from '../../../base/cli/span-text.ts'
 import type { ComparedSite, PastComparison } from './comparison.ts'
 
 /** Above this chance, a value may well be noise, and the text says so. */

@@ -1,4 +1,5 @@
-import { LockChanges, type Disturbance, type UnknownReason } from '../../coherence/index.ts'
+import { LockChanges } from '../../coherence/index.ts'
+import type { Disturbance, UnknownReason } from '../../phase/index.ts'
 import type { WatchRow } from '../routes.ts'
 import { Beats, type Rhythm } from './beats.ts'
 

@@ -1,4 +1,4 @@
-import type { Shape, TrackedSlot } from '../../coherence/index.ts'
+import type { Shape, TrackedSlot } from '../../phase/index.ts'
 import { weighBy, type Weigh } from '../oscillators/oscillator.ts'
 import { SlotSeries } from '../sites.ts'
 import { isSensorLocked, type Sensor } from './sensors.ts'

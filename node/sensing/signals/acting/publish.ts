@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { MqttClient } from 'mqtt'
-import { keepConnected } from '../mqtt.ts'
+import { keepConnected } from '../inputs/mqtt.ts'
 import type { WatchRow } from '../routes.ts'
 import { brokerOf } from '../settings.ts'
 import type { Listener } from './follower.ts'

@@ -1,7 +1,7 @@
 import { isSameShape, type Site } from '../compare.ts'
 import { reachedBy } from '../oscillators/motion.ts'
 import { isLockedAt, type Weigh } from '../oscillators/oscillator.ts'
-import { compareLevels } from '../pairs.ts'
+import { compareLevels } from '../../phase/index.ts'
 import { computeT } from '../reference/rules.ts'
 
 /** The lock of sensors is judged among this many, or one of each operator, because each is compared with all others. */

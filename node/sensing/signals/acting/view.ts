@@ -1,5 +1,5 @@
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { UnknownReason } from '../../coherence/index.ts'
+import type { UnknownReason } from '../../phase/index.ts'
 import type { Site } from '../compare.ts'
 import { authorIdentities } from '../exchange.ts'
 import { findUnknownReason, presentFrequency } from '../frequency.ts'

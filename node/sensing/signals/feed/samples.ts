@@ -1,4 +1,4 @@
-import type { Clock } from '../../coherence/index.ts'
+import type { Clock } from '../../inputs/index.ts'
 
 const BATCH_S = 0.05
 /** A source that gets this far ahead of the clock is a recording. A sound card is ahead only by what its pipe held. */

@@ -1,4 +1,4 @@
-import { areClocksTooCoarse } from '../../coherence/index.ts'
+import { areClocksTooCoarse } from '../../phase/index.ts'
 import type { SignalComparison, SignalSite } from '../routes.ts'
 import { isSameRhythm, phaseAt, reachedBy, wrapped, type Motion } from './motion.ts'
 import { agree, type Oscillator, type Weigh } from './oscillator.ts'

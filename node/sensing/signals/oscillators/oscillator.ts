@@ -1,5 +1,5 @@
 // One oscillator (protocols/oscillators/spec.md). It has no clock and no network: its driver calls `step` once a slot.
-import { latch, latchParams } from '../../coherence/index.ts'
+import { latch, latchParams } from '../../phase/index.ts'
 import { midpointOf, phaseAt, reachedBy, trimmedMidpoint, wrapped, type Motion, type WeightedMotion } from './motion.ts'
 import type { Tracked } from './tracking.ts'
 

@@ -1,6 +1,6 @@
 import { isMeasured, type Slot } from '../../../../protocols/signals/index.ts'
-import { toTurns, type LockStatus } from '../../coherence/index.ts'
-import type { Series } from '../pairs.ts'
+import { toTurns, type Series } from '../../phase/index.ts'
+import type { LockStatus } from '../../coherence/index.ts'
 import type { Shape } from '../types.ts'
 import { phaseAt, wrapped, type Motion } from './motion.ts'
 

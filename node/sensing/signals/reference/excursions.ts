@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { BILLION } from '../../../../consensus/chain/reference.ts'
 import type { SiteEvent } from '../../../../consensus/chain/types.ts'
-import type { Finding, Shape } from '../../coherence/index.ts'
+import type { Finding, Shape, Series } from '../../phase/index.ts'
 import { isRhythm } from '../frequency.ts'
-import type { Series } from '../pairs.ts'
 
 /** An event has ended when the signal has been normal for this long. */
 const CALM_MS = 10_000

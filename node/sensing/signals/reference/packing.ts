@@ -9,8 +9,7 @@ import {
   type Phases,
   type Slot,
 } from '../../../../protocols/signals/index.ts'
-import { toTurns, wrap } from '../../coherence/index.ts'
-import type { Series } from '../pairs.ts'
+import { toTurns, wrap, type Series } from '../../phase/index.ts'
 import type { OtherSites } from './rules.ts'
 
 const [LOST, NO_RHYTHM, FIRST_PHASE] = [0, 1, 2]

@@ -5,7 +5,8 @@ import { PHASES, type SteadySite } from '../../../../protocols/signals/index.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { describeEvent } from '../../../mesh/chain/index.ts'
-import { mayBeSite, SavedState, type Finding, type MeshComparison, type MeshReading } from '../../coherence/index.ts'
+import { mayBeSite, SavedState, type MeshReading } from '../../coherence/index.ts'
+import type { Finding } from '../../phase/index.ts'
 import { isSameShape } from '../compare.ts'
 import { NamedSignal, type OwnSignal } from '../own-signal.ts'
 import type { SignalComparison } from '../routes.ts'
@@ -39,7 +40,7 @@ function waiting(reading: MeshReading, { series }: NamedSignal): MeshReading {
 }
 
 /** Applies the rules to what this node hears. Its windows are made anew from the slots. */
-export class MeshReference implements MeshComparison {
+export class MeshReference {
   readonly view: MeshView
   readonly #node: NodeContext
   readonly #own: ReadonlyMap<string, OwnSignal>

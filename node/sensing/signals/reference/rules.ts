@@ -1,7 +1,16 @@
 // The rules by which a site computes its T against the other sites (docs/features/signals.md, "The mesh as the reference").
-import { latchParams, MIN_EFFECTIVE_SAMPLES, type MeshReading, type Shape } from '../../coherence/index.ts'
+import {
+  latchParams,
+  MIN_EFFECTIVE_SAMPLES,
+  type Shape,
+  NO_WINDOWS,
+  pairWindows,
+  slotsWorth,
+  type PairWindows,
+  type Series,
+} from '../../phase/index.ts'
+import type { MeshReading } from '../../coherence/index.ts'
 import { isRhythm, meanFrequency, oncePerSlot, presentFrequency } from '../frequency.ts'
-import { NO_WINDOWS, pairWindows, slotsWorth, type PairWindows, type Series } from '../pairs.ts'
 
 /** Two thirds are inclusive, so rounding must not decide. */
 export const NEEDED_WEIGHT = 2 / 3 - 1e-9

@@ -1,9 +1,8 @@
 // An island slips, and a jump does not (docs/features/events.md, "Islands and splits").
 import type { Slip } from '../../../../consensus/chain/types.ts'
 import { isMeasured, type Slot } from '../../../../protocols/signals/index.ts'
-import { DEGREE, inner, toTurns, wrap, type Shape } from '../../coherence/index.ts'
+import { DEGREE, inner, toTurns, wrap, type Shape, commonSlots, pairWindows, type Series } from '../../phase/index.ts'
 import { isRhythm } from '../frequency.ts'
-import { commonSlots, pairWindows, type Series } from '../pairs.ts'
 import { LEAST_T, type Compare, type OtherSites } from './rules.ts'
 
 /** How far the rate of each kind of clock is assumed to be off. */

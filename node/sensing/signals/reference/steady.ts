@@ -1,7 +1,6 @@
 // In a large mesh, one steady site stands for its cell. A mean of the sites would cancel across the phases of a supply.
-import { MIN_EFFECTIVE_SAMPLES } from '../../coherence/index.ts'
+import { MIN_EFFECTIVE_SAMPLES, pairWindows, type Series } from '../../phase/index.ts'
 import { isRhythm } from '../frequency.ts'
-import { pairWindows, type Series } from '../pairs.ts'
 import type { Feed } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
 import { LEAST_T } from './rules.ts'

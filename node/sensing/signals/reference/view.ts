@@ -1,7 +1,6 @@
 import { MAX_OFFERS, type SteadySite } from '../../../../protocols/signals/index.ts'
-import type { Shape } from '../../coherence/index.ts'
+import { type Shape, pairWindows, type Series } from '../../phase/index.ts'
 import { isSameShape } from '../compare.ts'
-import { pairWindows, type Series } from '../pairs.ts'
 import { staleAfterMs, type Feed } from '../sites.ts'
 import { pack, unpack } from './packing.ts'
 import { LEAST_T, type OtherSite, type OtherSites } from './rules.ts'

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { emptyHash, isConsistent, isIncluded, leafHash, TreeTail } from '../../../../consensus/tlog/index.ts'
 import { foldHashes } from '../../../../consensus/tlog/hashes.ts'
-import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/random.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 import { hexOf, MemoryLog } from '../../../helpers/cell/memory-log.ts'
 import { inFull } from '../../../helpers/in-full.ts'

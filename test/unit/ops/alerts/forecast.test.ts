@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { expect } from 'chai'
-import { gaussian, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { gaussian, mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { forecastOf } from '../../../../node/ops/forecast/document.ts'
 import { fillingOf, forecastSeries, readRecording } from '../../../../node/ops/forecast/index.ts'
 import { inFull } from '../../../helpers/in-full.ts'

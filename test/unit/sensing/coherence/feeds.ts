@@ -1,5 +1,10 @@
-import type { Clock, IngestEvent, Sample, SignalConfig } from '../../../../node/sensing/coherence/index.ts'
-import { createIngest } from '../../../../node/sensing/coherence/index.ts'
+import {
+  type Clock,
+  type IngestEvent,
+  type SignalConfig,
+  createIngest,
+} from '../../../../node/sensing/inputs/ingest/index.ts'
+import type { Sample } from '../../../../node/sensing/phase/oscillator/transducer.ts'
 
 /** The text as a live stream, in chunks of `size` bytes. */
 export async function* bytesOf(text: string, size = 7): AsyncGenerator<Uint8Array> {

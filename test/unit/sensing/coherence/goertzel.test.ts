@@ -1,6 +1,5 @@
 import { expect } from 'chai'
-import type { Reading } from '../../../../node/sensing/coherence/index.ts'
-import { blockStep, checkBlocks, createBlocks } from '../../../../node/sensing/coherence/index.ts'
+import { type Reading, blockStep, checkBlocks, createBlocks } from '../../../../node/sensing/phase/goertzel.ts'
 
 const omega = 2 * Math.PI
 const wave = (k: number, h = 0.05): Reading => ({

@@ -2,8 +2,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import type { SignalConfig } from '../../../../node/sensing/coherence/index.ts'
-import { createIngest, createTransducer, mulberry32, signalStep } from '../../../../node/sensing/coherence/index.ts'
+import {
+  type SignalConfig,
+  createIngest,
+  mulberry32,
+  signalStep,
+} from '../../../../node/sensing/inputs/ingest/index.ts'
+import { createTransducer } from '../../../../node/sensing/phase/oscillator/transducer.ts'
 import { heldBytes } from '../../../helpers/content/held-bytes.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { bytesOf, collect, failure, sleepingClock } from './feeds.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { createIngest } from '../../../../node/sensing/coherence/ingest/index.ts'
-import { liveTimes } from '../../../../node/sensing/coherence/ingest/live-times.ts'
+import { createIngest } from '../../../../node/sensing/inputs/ingest/index.ts'
+import { liveTimes } from '../../../../node/sensing/inputs/ingest/live-times.ts'
 
 const NOW_S = 1_800_000_000
 

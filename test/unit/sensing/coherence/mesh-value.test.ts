@@ -1,15 +1,10 @@
 import { expect } from 'chai'
-import type { Complex, WeightedReport } from '../../../../node/sensing/coherence/index.ts'
-import {
-  decide,
-  dequantiseT,
-  geometricMedian,
-  orderedReports,
-  quantise,
-  quantiseT,
-  unit,
-  weightedSum,
-} from '../../../../node/sensing/coherence/index.ts'
+import { type Complex, unit } from '../../../../node/sensing/phase/complex.ts'
+import { type WeightedReport, orderedReports } from '../../../../node/sensing/phase/global/reports.ts'
+import { decide } from '../../../../node/sensing/phase/global/decision.ts'
+import { dequantiseT, quantise, quantiseT } from '../../../../node/sensing/phase/global/quantise.ts'
+import { geometricMedian } from '../../../../node/sensing/phase/global/median.ts'
+import { weightedSum } from '../../../../node/sensing/phase/global/weighted-sum.ts'
 
 const report = (peer: string, t: Complex, weight = 1): WeightedReport => ({ peer, weight, t: quantiseT(t) })
 const pointing = (angle: number, size = 0.99) => ({ re: size * unit(angle).re, im: size * unit(angle).im })

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { createIngest, type SignalConfig } from '../../../../node/sensing/coherence/index.ts'
-import { pipeHeader } from '../../../../node/sensing/coherence/pipe-header.ts'
+import { createIngest, type SignalConfig } from '../../../../node/sensing/inputs/ingest/index.ts'
+import { pipeHeader } from '../../../../node/sensing/inputs/pipe-header.ts'
 import { bytesOf } from './feeds.ts'
 
 const CONFIG: SignalConfig = { source: 'stdin', period_s: 1, phase_column: 'angle', time_column: 'time' }

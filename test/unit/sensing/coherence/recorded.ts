@@ -1,4 +1,4 @@
-import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 
 /** How to save the recording. All that is left out is as in plain CSV. */
 export interface Saved {

@@ -1,5 +1,5 @@
-import type { Sample, TransducerState } from '../../../../node/sensing/coherence/index.ts'
-import { magnitudeSquared, step, unit } from '../../../../node/sensing/coherence/index.ts'
+import { type Sample, type TransducerState, step } from '../../../../node/sensing/phase/oscillator/transducer.ts'
+import { magnitudeSquared, unit } from '../../../../node/sensing/phase/complex.ts'
 
 export function phaseSample(time: number, phase: number): Sample {
   return { time, ...unit(phase), valid: true }

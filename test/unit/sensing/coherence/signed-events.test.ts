@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { chooseNominalHz } from '../../../../node/sensing/coherence/index.ts'
+import { chooseNominalHz } from '../../../../node/sensing/phase/tracking/band.ts'
 import { SignedEvents } from '../../../../node/sensing/coherence/signed-events.ts'
 import { DeepMaster } from '../../../../node/sensing/signals/reference/deep-master.ts'
 import { changedSettings, checkSettings } from '../../../../node/sensing/signals/settings.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import type { Sample, SyncState } from '../../../../node/sensing/coherence/index.ts'
-import { createSync, createTransducer, readSync, syncStep } from '../../../../node/sensing/coherence/index.ts'
+import { type Sample, createTransducer } from '../../../../node/sensing/phase/oscillator/transducer.ts'
+import { type SyncState, createSync, readSync, syncStep } from '../../../../node/sensing/phase/oscillator/sync-layer.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { samplesOf } from './signals.ts'
 

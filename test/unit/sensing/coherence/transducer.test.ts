@@ -1,18 +1,11 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import {
-  createTransducer,
-  effectiveSamples,
-  falseAlarm,
-  keyedReference,
-  latch,
-  latchParams,
-  phasorFromComplex,
-  phasorFromPhase,
-  step,
-  tauOf,
-  transducerParams,
-} from '../../../../node/sensing/coherence/index.ts'
+import { createTransducer, step } from '../../../../node/sensing/phase/oscillator/transducer.ts'
+import { effectiveSamples, falseAlarm, tauOf } from '../../../../node/sensing/phase/statistics.ts'
+import { keyedReference } from '../../../../node/sensing/phase/oscillator/keyed.ts'
+import { latch, latchParams } from '../../../../node/sensing/phase/latch.ts'
+import { phasorFromComplex, phasorFromPhase } from '../../../../node/sensing/phase/phasor.ts'
+import { transducerParams } from '../../../../node/sensing/phase/oscillator/transducer-params.ts'
 import { lost, phaseSample, power, run, samplesOf } from './signals.ts'
 
 const tone = (n: number, from = 0) => samplesOf((t) => 2 * t, 0.01, n, from)

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { until } from '../../../../node/sensing/coherence/ingest/transforms.ts'
+import { until } from '../../../../node/sensing/inputs/ingest/transforms.ts'
 import { untilAborted } from '../../../../protocols/shared/until-aborted.ts'
 import { Watched } from '../../../helpers/content/held-bytes.ts'
 import { inFull } from '../../../helpers/in-full.ts'

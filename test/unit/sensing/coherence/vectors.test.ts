@@ -1,19 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
-import type { Complex, TransducerConfig, WeightedReport } from '../../../../node/sensing/coherence/index.ts'
-import {
-  createSync,
-  createTransducer,
-  dequantiseT,
-  geometricMedian,
-  goertzel,
-  inner,
-  magnitudeSquared,
-  quantiseT,
-  unit,
-  weightedSum,
-} from '../../../../node/sensing/coherence/index.ts'
-import { syncStep } from '../../../../node/sensing/coherence/sync-layer.ts'
+import { type Complex, inner, magnitudeSquared, unit } from '../../../../node/sensing/phase/complex.ts'
+import type { TransducerConfig } from '../../../../node/sensing/phase/oscillator/transducer-params.ts'
+import type { WeightedReport } from '../../../../node/sensing/phase/global/reports.ts'
+import { createSync, syncStep } from '../../../../node/sensing/phase/oscillator/sync-layer.ts'
+import { createTransducer } from '../../../../node/sensing/phase/oscillator/transducer.ts'
+import { dequantiseT, quantiseT } from '../../../../node/sensing/phase/global/quantise.ts'
+import { geometricMedian } from '../../../../node/sensing/phase/global/median.ts'
+import { goertzel } from '../../../../node/sensing/phase/goertzel.ts'
+import { weightedSum } from '../../../../node/sensing/phase/global/weighted-sum.ts'
 import { collapseIndex, phaseSample, run, samplesOf } from './signals.ts'
 
 type Pair = [number, number]

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
-import type { AnalyzeOptions } from '../../../../node/sensing/coherence/index.ts'
-import { analyze } from '../../../../node/sensing/coherence/index.ts'
+import { type AnalyzeOptions, analyze } from '../../../../node/sensing/coherence/index.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 interface Figures {

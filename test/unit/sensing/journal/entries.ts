@@ -1,5 +1,5 @@
 import type { Entry } from '../../../../node/sensing/journal/entries.ts'
-import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/random.ts'
 
 const Q30_ONE = 2 ** 30
 

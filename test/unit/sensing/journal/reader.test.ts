@@ -1,6 +1,6 @@
 import { encode } from '@ipld/dag-cbor'
 import { expect } from 'chai'
-import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/random.ts'
 import { listEntries } from '../../../../node/sensing/journal/reader.ts'
 import { JournalStore, ready, readyAsIs } from '../../../../node/sensing/journal/store.ts'
 import { tailEntries } from '../../../../node/sensing/journal/tail.ts'

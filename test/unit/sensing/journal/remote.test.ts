@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../../node/sensing/coherence/ingest/random.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/random.ts'
 import { findAround, recall } from '../../../../node/sensing/journal/memory.ts'
 import { history, listEntries } from '../../../../node/sensing/journal/reader.ts'
 import { RemoteJournal } from '../../../../node/sensing/journal/remote.ts'

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
-import { DatedReader, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { DatedReader } from '../../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 async function read(file: string | Buffer, options = {}) {

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { configSchema } from '../../../../node/app/start/configuration.ts'
-import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { outlookOf } from '../../../../node/sensing/coherence/outlook.ts'
 import { CoherenceService } from '../../../../node/sensing/coherence/service.ts'
 import { feedChain } from '../../../../node/sensing/signals/chain.ts'

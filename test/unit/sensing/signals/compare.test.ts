@@ -1,5 +1,6 @@
 import { expect } from 'chai'
-import { CountedTimes, mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { CountedTimes } from '../../../../node/sensing/inputs/ingest/counted-times.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 import { readingOf } from '../../../../node/sensing/signals/reference/rules.ts'
 import { PeerSites } from '../../../../node/sensing/signals/sites.ts'

@@ -5,6 +5,7 @@ import { compareSites } from '../../../../node/sensing/signals/compare.ts'
 import { defaultSignal } from '../../../../node/sensing/signals/default-signal.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { makeNoise, type Curve } from '../../../helpers/sensing/replayed-grid.ts'
+import { ConfiguredInput } from '../../../../node/sensing/signals/inputs/configured.ts'
 
 const RATE_HZ = 400
 
@@ -19,13 +20,20 @@ async function play(wave: Curve, block: number, seconds = 28) {
   }
   const ended = Promise.withResolvers()
   const log = { info() {}, warn() {}, error() {} }
-  const coherence = new CoherenceService({ config, role: 'full', log, stdin: write(), onEvent: ended.resolve } as never)
-  coherence.signal.state = 'running'
-  const { series } = defaultSignal({ config, coherence, meshTime: { now: Date.now } } as never, () => undefined)!
-  await coherence.start()
+  const coherence = new CoherenceService({ config, role: 'full', onAttached() {} })
+  const node = {
+    config,
+    coherence,
+    meshTime: undefined,
+    log: { forComponent: () => log },
+    events: { publish: (_type, event) => ended.resolve(event) },
+  }
+  const input = new ConfiguredInput(node as never)
+  const { signal: own, take } = defaultSignal({ ...node, meshTime: { now: Date.now } } as never, input, () => undefined)
+  input.start(take, write())
   expect(await ended.promise).to.include({ type: 'end' })
   const standing = coherence.standing()!
-  const site = { ...series, peerId: 'a', name: 'a', isOwn: true, isStalled: false, standing }
+  const site = { ...own.series, peerId: 'a', name: 'a', isOwn: true, isStalled: false, standing }
   const { frequencyHz, sites } = compareSites('default', [site])
   const shown = [standing.frequencyHz, frequencyHz, sites[0]!.frequency?.hz]
   return [...shown.map((hz) => (hz ? Number(hz.toFixed(1)) : null)), sites[0]!.frequencyUnknown]

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { listEvents } from '../../../../node/sensing/signals/events/list.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 import { Excursions } from '../../../../node/sensing/signals/reference/excursions.ts'

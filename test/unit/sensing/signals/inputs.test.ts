@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { Zone } from '../../../../node/base/host/time-zone.ts'
-import { parseLines } from '../../../../node/sensing/signals/selection.ts'
-import { parsePayload } from '../../../../node/sensing/signals/payload.ts'
+import { parseLines } from '../../../../node/sensing/signals/inputs/selection.ts'
+import { parsePayload } from '../../../../node/sensing/signals/inputs/payload.ts'
 import { brokerOf, checkSettings } from '../../../../node/sensing/signals/settings.ts'
 
 describe('line protocol', () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { ReadingWriter } from '../../../../node/sensing/signals/keep.ts'
-import { parseLines } from '../../../../node/sensing/signals/selection.ts'
+import { parseLines } from '../../../../node/sensing/signals/inputs/selection.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 
 const START_MS = 1.8e12

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { lockedSensors } from '../../../../node/sensing/signals/acting/sensors.ts'
 import { groupOf, rowsOf } from '../../../../node/sensing/signals/oscillators/group.ts'
 import { wrapped } from '../../../../node/sensing/signals/oscillators/motion.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
-import { fieldValue, parsePoints } from '../../../../node/sensing/signals/line-protocol.ts'
+import { fieldValue, parsePoints } from '../../../../node/sensing/signals/inputs/line-protocol.ts'
 import { rounds } from '../../../helpers/seeds.ts'
 
 const RUNS = { seed: 7, numRuns: rounds(1000) }

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../../node/sensing/coherence/index.ts'
+import { mulberry32 } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { comparisonText } from '../../../../node/sensing/signals/comparison-text.ts'
 import { meanFrequency } from '../../../../node/sensing/signals/frequency.ts'
 import { readingOf } from '../../../../node/sensing/signals/reference/rules.ts'

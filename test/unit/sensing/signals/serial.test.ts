@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { parsePayload } from '../../../../node/sensing/signals/payload.ts'
-import { SerialLines } from '../../../../node/sensing/signals/serial-lines.ts'
+import { parsePayload } from '../../../../node/sensing/signals/inputs/payload.ts'
+import { SerialLines } from '../../../../node/sensing/signals/inputs/serial-lines.ts'
 
 function read(chunks: (string | Buffer)[], field?: string, isMidLine = false) {
   const result = { values: [] as number[], bad: 0 }

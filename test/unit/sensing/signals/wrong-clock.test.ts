@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { createEngine, restarting } from '../../../../node/sensing/coherence/engine.ts'
-import { createIngest } from '../../../../node/sensing/coherence/ingest/index.ts'
+import { createIngest } from '../../../../node/sensing/inputs/ingest/index.ts'
 import { NamedSignal } from '../../../../node/sensing/signals/own-signal.ts'
 import { START_S } from '../../../helpers/sensing/signal-sites.ts'
 
