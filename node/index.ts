@@ -1,22 +1,33 @@
 /**
- * A Kairos node as a library: what `kairos run` starts.
+ * A Kairos node as a library (docs/features/library.md).
  *
  * ```ts
- * const paths = resolvePaths({ path: '/var/lib/kairos' })
- * const { config } = await loadConfig({ path: paths.config })
- * const node = await startNode({ paths, config, log: createLog(config.logging) })
- * for await (const row of node.operations.query('status', { all: true }, signal)) console.log(row)
- * await node.stop()
+ * const north = await foundMesh({ path: 'north', name: 'north' })
+ * const south = await joinMesh(await north.invite(), { path: 'south', name: 'south' })
+ * for await (const tGlobal of north.watchTGlobal()) if (tGlobal?.isLocked) break
+ * await south.remember({ note: 'in step' })
+ * await Promise.all([south.stop(), north.stop()])
  * ```
  *
  * @packageDocumentation
  */
+// oxlint-disable-next-line import/no-unassigned-import -- it refuses to run from a bundle
+import './app/library/unbundled.ts'
+
+export { foundMesh, joinMesh, openNode, type FoundOptions, type JoinOptions, type OpenOptions } from './embed.ts'
+export type { KairosNode } from './app/library/node/kairos-node.ts'
+export type { EventType, KairosEvent } from './app/library/node/events.ts'
+export type * from './app/library/node/types.ts'
+export type { Methods } from './app/rpc/client/methods.ts'
+export type { CallOptions, Stream } from './app/rpc/client/types.ts'
+export type { GlyphDocument, GlyphRow } from './sensing/glyphs/routes.ts'
+export type { Glyph, GlyphDraft } from './sensing/glyphs/schema.ts'
 export { startNode, type HeliaOptions, type NodeHelia, type NodeInit, type RunningNode } from './node.ts'
 export type * from './app/start/operations.ts'
 export { ROLES, type RoleServices } from './base/host/roles.ts'
 export { version } from './base/host/version.ts'
 export { checkConfig } from './sensing/coherence/check-config.ts'
-export { loadConfig } from './app/start/configuration.ts'
+export { loadConfig } from './base/config/node-config.ts'
 export type { LoadedConfig, LoadOptions, Source } from './base/config/load.ts'
 export { resolvePaths, type Paths } from './base/config/paths.ts'
 export type { Config, ConfigInput } from './base/config/schema.ts'

@@ -28,6 +28,8 @@ export interface RunningNode {
    * @throws {CodedError} E_NOT_IN_ROLE on a node that keeps no content; E_INVALID_INPUT if `share` differs from the first call's
    */
   helia(options?: HeliaOptions): Promise<NodeHelia>
+  /** The routes and events within the process. @internal */
+  readonly local: Pick<NodeContext, 'api' | 'events'>
   /** Runs the node's background work. */
   readonly scheduler: Pick<Scheduler, 'schedule'>
   /** Stops the services in the reverse of their start order. It is safe to call this more than once. */
@@ -84,5 +86,6 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
         offerHelia(context, runtime.life),
       ))
     )(options)
-  return { operations, api: url, helia, scheduler: runtime.scheduler, stop: () => runtime.stop(), stopped }
+  const { scheduler } = runtime
+  return { operations, api: url, local: context, helia, scheduler, stop: () => runtime.stop(), stopped }
 }

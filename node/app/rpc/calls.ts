@@ -30,7 +30,7 @@ export type Answer = { document: unknown } | { items: AsyncIterable<Item> }
 
 /** Calls a method through the API's dispatcher. A stream that was cut short always throws, even if its handler just returns. */
 export async function callMethod(
-  { api, events }: Backend,
+  { api, events }: Pick<Backend, 'api' | 'events'>,
   { route, isUpload }: Method,
   given: Params,
   { caller, controller }: { caller: Caller; controller: { readonly signal: AbortSignal } },

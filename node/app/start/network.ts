@@ -68,7 +68,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
     if (kind === 'reject') network.penalise(peer.toString(), VIOLATION_POINTS)
   }
   for (const type of ['connected', 'disconnected', 'banned'] as const) {
-    network.events.on(type, (data: object) => events.publish(`peer.${type}`, { ...data }))
+    network.events.on(type, (data: { peerId: string }) => events.publish(`peer.${type}`, { ...data }))
   }
   network.events.on('banned', ({ peerId, until, score }) =>
     log.forComponent('kairos:network').warn('a peer is banned for floods or violations of a protocol', {

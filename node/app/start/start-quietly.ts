@@ -1,9 +1,12 @@
 import type { Io } from '../../base/cli/io.ts'
 import { becomeOwner } from '../../base/system/owner.ts'
-import type { RunningNode } from '../../node.ts'
+import type { NodeInit, RunningNode } from '../../node.ts'
 
 /** The node shares the terminal with the command, so it neither logs there nor reads a signal from it. */
-export async function startQuietly(io: Io): Promise<RunningNode> {
+export async function startQuietly(
+  io: Io,
+  own: Partial<Pick<NodeInit, 'log' | 'passphrase'>> = {},
+): Promise<RunningNode> {
   const [{ loadConfig }, { applyConfiguredPaths, resolvePaths }, { createLog }, { startNode }] = await Promise.all([
     import('../../base/config/node-config.ts'),
     import('../../base/config/paths.ts'),
@@ -18,7 +21,7 @@ export async function startQuietly(io: Io): Promise<RunningNode> {
   const { config } = raiseSourceValues(
     await loadConfig({ ...given, flags: isPiped ? { 'signal.source': 'none' } : {} }),
   )
-  const log = createLog({ ...config.logging, write: () => undefined })
+  const log = own.log ?? createLog({ ...config.logging, write: () => undefined })
   becomeOwner(applyConfiguredPaths(paths, config), io)
-  return startNode({ paths, config, log, passphrase: passphraseFrom(io) })
+  return startNode({ paths, config, log, passphrase: passphraseFrom(io), ...own })
 }

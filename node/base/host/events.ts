@@ -12,6 +12,9 @@ export interface NodeEvent {
   data: Record<string, unknown>
 }
 
+/** The data of each type of event. `app/library/node/events.ts` declares them. */
+export interface EventData {}
+
 export interface EventRight {
   action: string
   /** The field of the event's data that holds the resource. Without it, the token needs the action for all resources. */
@@ -68,11 +71,11 @@ export class EventLog {
   }
 
   /** @throws {RangeError} if no feature declares the type */
-  publish(type: string, data: Record<string, unknown>): void {
+  publish<Type extends string>(type: Type, data: Type extends keyof EventData ? EventData[Type] : object): void {
     if (this.#types?.includes(type) === false) throw new RangeError(`no feature declares the event type ${type}`)
     const kept = this.#kept.get(type) ?? []
     this.#kept.set(type, kept)
-    kept.push({ cursor: ++this.#cursor, time: this.#now(), type, data })
+    kept.push({ cursor: ++this.#cursor, time: this.#now(), type, data: data as NodeEvent['data'] })
     if (kept.length > MAX_KEPT) this.#dropped = Math.max(this.#dropped, kept.shift()!.cursor)
     for (const wake of this.#waiting) wake()
     this.#waiting.clear()

@@ -5,7 +5,11 @@ import type { EventLog } from '../../base/host/events.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
 type ObservedStatus = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'unidentified' | 'problem'>
-type Change = { change: string } & Record<string, unknown>
+export type CellChange =
+  | { change: 'leader'; peerId: string | null; term: number }
+  | { change: 'joined' | 'promoted' | 'removed'; peerId: string }
+  | ({ change: 'problem' } & NonNullable<CellStatusDocument['problem']>)
+  | { change: 'recovered' }
 
 /** Publishes events for changes of leader, changes of membership, and problems. */
 export function publishCellEvents(
@@ -18,15 +22,14 @@ export function publishCellEvents(
   cell.observe.onChange = () => {
     const now = cell.status
     for (const change of changesOf(last, now)) {
-      const { peerId } = change
-      const name = typeof peerId === 'string' ? { name: nameOf(peerId) } : {}
+      const name = 'peerId' in change && change.peerId !== null ? { name: nameOf(change.peerId) } : {}
       events.publish('cell', { cell: now.cell, ...change, ...name })
     }
     last = now
   }
 }
 
-function* changesOf(before: ObservedStatus, now: ObservedStatus): Generator<Change> {
+function* changesOf(before: ObservedStatus, now: ObservedStatus): Generator<CellChange> {
   if (now.leader !== before.leader) yield { change: 'leader', peerId: now.leader, term: now.term }
   const [was, is] = [membersOf(before), membersOf(now)]
   for (const peerId of is) if (!was.has(peerId)) yield { change: 'joined', peerId }

@@ -9,6 +9,7 @@ import type { ChainService } from './types.ts'
 /** 2³⁰: T of an epoch is in Q1.30. */
 const ONE = 2 ** 30
 
+export type MotionChange = 'opened' | 'carried' | 'holds' | 'closed'
 type Watched = Pick<ChainService, 'state' | 'onFinal' | 'epoch'>
 
 /** Publishes events for final epochs, equivocations and motions. */
@@ -21,6 +22,8 @@ export function publishChainEvents(chain: Watched, events: Pick<EventLog, 'publi
     if (final.block.evidence.length > 0) void publishEvidence(chain, events, state.height)
   })
 }
+
+export type EpochEvent = ReturnType<typeof epochOf>
 
 function epochOf({ block, certificate }: FinalEpoch, { height, head }: MeshState) {
   const { header } = block
@@ -48,7 +51,7 @@ async function publishEvidence(chain: Watched, events: Pick<EventLog, 'publish'>
   }
 }
 
-function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: string; id: string }> {
+function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: MotionChange; id: string }> {
   const was = byId(before.motions)
   const is = byId(now.motions)
   for (const [id, motion] of is) {
@@ -64,7 +67,7 @@ function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: 
   }
 }
 
-function endOf({ carried }: Motion): string {
+function endOf({ carried }: Motion): MotionChange {
   return carried === undefined ? 'closed' : 'holds'
 }
 

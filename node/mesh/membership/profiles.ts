@@ -15,7 +15,9 @@ const PROFILES = {
   },
 } satisfies Record<string, Record<string, string>>
 
-type Profile = keyof typeof PROFILES
+export type Profile = keyof typeof PROFILES
+
+export const PROFILE_NAMES = Object.keys(PROFILES).join(', ')
 
 export interface ProfileFlags {
   profile?: readonly Profile[]
@@ -27,9 +29,13 @@ export function profileOption(): Option {
     'local: loopback; server: all addresses; test: free ports; small: 512 MB of memory, and combines with the others, as in server,small'
   return new Option('--profile <profile>', purposes).argParser((text) => {
     const names = text.split(',')
-    if (names.every((name) => Object.hasOwn(PROFILES, name))) return names
-    throw new InvalidArgumentError(`Allowed choices are ${Object.keys(PROFILES).join(', ')}.`)
+    if (areProfiles(names)) return names
+    throw new InvalidArgumentError(`Allowed choices are ${PROFILE_NAMES}.`)
   })
+}
+
+export function areProfiles(names: readonly string[]): names is Profile[] {
+  return names.every((name) => Object.hasOwn(PROFILES, name))
 }
 
 /** Whether the flags say where the node listens. */

@@ -192,7 +192,8 @@ export async function signHead(
  * An event may hold anything. Values that JSON cannot express are dropped, and an oversized event loses its details.
  */
 function bounded(entry: Entry): Entry {
-  if (entry.kind !== 'event') return entry
+  // The route of a snapshot has limited its texts.
+  if (entry.kind !== 'event' || entry.type === 'snapshot') return entry
   const data = JSON.parse(JSON.stringify(entry.data)) as (typeof entry)['data']
   const isLong = Buffer.byteLength(JSON.stringify(data)) > MAX_ENTRY_BYTES / 2
   return { ...entry, data: isLong ? { cut: 'too long for the journal' } : data }

@@ -1,4 +1,4 @@
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { readEntry, type Entry, type PhaseEntry } from './entries.ts'
 import { valuesOf } from './entry-row.ts'
 import { entriesBefore, entriesFrom } from './reader.ts'
@@ -12,6 +12,8 @@ export const STOPPED = { state: 'stopped' }
 export const GAP = 'journal.gap'
 /** This event follows the phase entry of a snapshot. */
 export const SNAPSHOT = 'snapshot'
+/** This event names the block of an earlier snapshot, which can be signed only when its entry has been written. */
+export const SNAPSHOT_BLOCK = 'snapshot.block'
 /** The requester's clock may be this far ahead of the node's. */
 const SKEW_MS = 5000
 /** A running node notes its state much more often, so a longer silence shows that it slept or hung. */
@@ -30,13 +32,21 @@ export async function wasKilled(store: ReadableJournal): Promise<boolean> {
   return !isStop(readEntry(bytes!))
 }
 
-function noteOf(entry: Entry | undefined): string | undefined {
-  const data = entry?.kind === 'event' && entry.type === SNAPSHOT ? (entry.data as { note?: unknown } | null) : null
-  return typeof data?.note === 'string' ? data.note : undefined
+/** What the author of a snapshot adds. The record is JSON text, which the journal keeps exactly and within a known size. */
+export type Remark = { note: string; record?: string }
+
+export function remarkOf(entry: Entry | undefined): Remark | undefined {
+  const data = entry?.kind === 'event' && entry.type === SNAPSHOT ? (entry.data as Partial<Remark> | null) : null
+  if (typeof data?.note !== 'string') return undefined
+  return { note: data.note, ...(typeof data.record === 'string' && { record: data.record }) }
 }
 
-function documentOf(index: number, entry: PhaseEntry, note: string | undefined): MemoryDocument {
-  return { index, time: iso(entry.t), ...valuesOf(entry), ...(note !== undefined && { note }) }
+export function documentOf(index: number, entry: PhaseEntry, remark: Remark | undefined): MemoryDocument {
+  // Another node may have written the entry.
+  const record = orUndefined(() => JSON.parse(remark?.record ?? 'null'))
+  const isRecord = typeof record === 'object' && record !== null && !Array.isArray(record)
+  const said = { ...(remark && { note: remark.note }), ...(isRecord && { record }) }
+  return { index, time: iso(entry.t), ...valuesOf(entry), ...said }
 }
 
 /** An entry with its place. `origin` is absent for the current journal. */
@@ -97,8 +107,8 @@ export function recall(found: readonly Placed[], time: number, peer?: string): M
   if (phase?.entry.kind === 'phase' && (phase.origin === last!.origin || time - phase.entry.t <= LONGEST_SILENCE_MS)) {
     const { origin, index, entry } = phase
     const later = found.filter((one) => one.index === index + 1 && Math.abs(one.entry.t - entry.t) < SKEW_MS)
-    const note = later.map((one) => noteOf(one.entry)).find((text) => text !== undefined)
-    return { ...documentOf(index, entry, note), ...(origin !== undefined && { origin }) }
+    const remark = later.map((one) => remarkOf(one.entry)).find(Boolean)
+    return { ...documentOf(index, entry, remark), ...(origin !== undefined && { origin }) }
   }
   const isTooEarly = last === undefined && next !== undefined
   throw new CodedError('E_JOURNAL_EMPTY', `the journal has no T_sync or T_global from ${iso(time)} or before`, {
@@ -131,14 +141,15 @@ function requireRunning(time: number, last: Entry, next: Entry | undefined, peer
 }
 
 /**
- * Returns the snapshot with this note that was recorded from `begin` on.
+ * Returns the snapshot with this remark that was recorded from `begin` on.
  *
  * @throws {CodedError} E_JOURNAL_EMPTY if the journal did not take it
  */
-export async function snapshotFrom(store: ReadableJournal, begin: number, note: string): Promise<MemoryDocument> {
+export async function snapshotFrom(store: ReadableJournal, begin: number, remark: Remark): Promise<MemoryDocument> {
   let before: Entry | undefined
   for await (const [index, entry] of entriesFrom(store, begin)) {
-    if (before?.kind === 'phase' && noteOf(entry) === note) return documentOf(index - 1, before, note)
+    if (before?.kind === 'phase' && JSON.stringify(remarkOf(entry)) === JSON.stringify(remark))
+      return documentOf(index - 1, before, remark)
     before = entry
   }
   throw new CodedError(

@@ -14,6 +14,9 @@ import {
   witnessStatus,
 } from './schemas.ts'
 
+/** A record and the longest note fit into one entry. */
+const MAX_RECORD_BYTES = 2048
+
 /** The maximum is the latest time that a `Date` can hold. */
 const time = z.number().int().min(0).max(8.64e15)
 const index = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
@@ -99,8 +102,30 @@ export const takeSnapshot = defineRoute({
   params: z.strictObject({
     note: z.string().max(300).default('').describe('Text to keep with the state'),
     shareNote: z.boolean().default(false).describe('Put the note into the block too, which any member can fetch'),
+    record: z
+      .record(z.string(), z.unknown())
+      .refine(
+        (record) => new TextEncoder().encode(JSON.stringify(record)).length <= MAX_RECORD_BYTES,
+        `is over ${MAX_RECORD_BYTES} bytes as JSON; add the large part as content, and put its CID into the record`,
+      )
+      .exactOptional()
+      .describe('A JSON object of up to 2 KiB to keep with the state. It stays in the cell'),
   }),
   answers: { document: memoryDocument },
+})
+
+export const listSnapshots = defineRoute({
+  method: 'GET',
+  path: '/api/v1/journal/snapshots',
+  policy: 'read',
+  action: 'journal.read',
+  summary: 'Lists the snapshots that a node took in a range of time, with their notes and records, oldest first.',
+  params: z.strictObject({
+    from: time.default(0).describe('From this time on, Unix ms'),
+    to: time.exactOptional().describe('Up to this time, Unix ms'),
+    peer: whose,
+  }),
+  answers: { rows: memoryDocument },
 })
 
 export const journalHistory = defineRoute({

@@ -19,7 +19,7 @@ import { RestAnnouncer, restsAt } from './resting.ts'
 import { Journal, signHead } from './journal.ts'
 import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
-import { GAP, SNAPSHOT, snapshotFrom, STOPPED, wasKilled } from './memory.ts'
+import { GAP, SNAPSHOT, snapshotFrom, STOPPED, wasKilled, type Remark } from './memory.ts'
 import { keyOfOrigin, originOf } from './origin.ts'
 import { OutsideWitnesses } from './outside-witnesses.ts'
 import { prove } from './reader.ts'
@@ -264,14 +264,14 @@ export class RunningJournal {
     return this.head()
   }
 
-  /** Records the present state with a note, whichever layers the configuration selects. */
-  async snapshot(note: string): Promise<MemoryDocument> {
+  /** Records the present state with a remark, whichever layers the configuration selects. */
+  async snapshot(remark: Remark): Promise<MemoryDocument> {
     const journal = this.#journal
     const { size } = journal.store
     journal.say(phaseOf(this.#node))
-    journal.say({ kind: 'event', type: SNAPSHOT, data: { note } })
+    journal.say({ kind: 'event', type: SNAPSHOT, data: remark })
     await journal.settled()
-    return snapshotFrom(journal.store, size, note)
+    return snapshotFrom(journal.store, size, remark)
   }
 
   /** The times of a journal never go back, so a journal that has reached the future must give way to a new one. */
@@ -321,6 +321,15 @@ export class RunningJournal {
     if (peer === undefined || this.#copies?.copyOf(peerId) !== undefined || !isOfCell(membership, peer, MEMBERS))
       return undefined
     return openRemote(this.#node, peer, AbortSignal.timeout(REMOTE_MS))
+  }
+
+  /** Brings the copy of a connected node's journal up to date, which polling does only every few seconds. */
+  async refreshCopy(peerId: string): Promise<void> {
+    const peer = this.#node.network.libp2p.getPeers().find((one) => one.toString() === peerId)
+    if (peer === undefined || this.#copies?.copyOf(peerId) === undefined) return
+    // The first visit may only join one that had begun before the newest entry was written.
+    await this.#copies.visit(peer)
+    await this.#copies.visit(peer)
   }
 
   listFollowed(): WitnessRow[] {

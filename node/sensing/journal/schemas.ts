@@ -62,8 +62,9 @@ export const memoryDocument = z
     hasSensors: z.boolean().exactOptional().describe('With `clocks`: whether that epoch counts any sensor'),
     reporting: count.describe('Nodes whose coherence was known then'),
     note: z.string().exactOptional().describe('The note of a snapshot'),
+    record: z.record(z.string(), z.unknown()).exactOptional().describe('The record that was kept with a snapshot'),
     origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),
-    cid: z.string().exactOptional().describe('The block of a new snapshot'),
+    cid: z.string().exactOptional().describe('The block of a snapshot'),
     isPinned: z.boolean().exactOptional().describe('Whether a member of the cell holds a pinned copy of that block'),
     reason: z.string().exactOptional().describe('Why it is not pinned'),
   })

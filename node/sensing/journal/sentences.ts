@@ -84,6 +84,7 @@ const EVENTS = {
   'log signed': ({ origin }) => ['This node cosigned the log {0}', origin],
   'log rewritten': ({ origin }) => ['The log {0} was rewritten', origin],
   snapshot: ({ note }) => (note ? ['A memory snapshot was taken: {0}', note] : ['A memory snapshot was taken']),
+  'snapshot.block': ({ index, cid }) => ['The snapshot of entry {0} has the block {1}', index, shortCid(cid)],
   calls: ({ writes, reads, seconds }) => [
     'Calls without an entry of their own in {2} s: {0} to write, {1} to read',
     writes,

@@ -10,6 +10,7 @@ import type { JournalConfig } from './config.ts'
 import { withClocks } from './epoch-clocks.ts'
 import { epochOf } from './fixed-by.ts'
 import { HeldJournals } from './held.ts'
+import { SNAPSHOT_BLOCK } from './memory.ts'
 import { Observer } from './observing/observer.ts'
 import { orderOf } from './order.ts'
 import { listEntries, prove } from './reader.ts'
@@ -82,7 +83,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       ),
       ...ownHandlers(route, observer),
       serve(route.showMemory, async ({ params: { time, peer }, signal }) => (await ask()).recall(peer, time, signal)),
-      serve(route.takeSnapshot, (call) => snapshot(node, running, call)),
+      serve(route.listSnapshots, async ({ params, signal }) => (await ask()).snapshots(params, signal)),
       serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range }, signal }) =>
         (await ask()).history(peer, { ...range, to }, signal),
       ),
@@ -118,6 +119,7 @@ function ownHandlers(route: typeof routes, observer: Observer): Handler[] {
   return [
     serve(route.journalStatus, () => readStatus(observer.running)),
     serve(route.showWitnessStatus, () => observer.observe()),
+    serve(route.takeSnapshot, (call) => snapshot(observer.node, observer.running, call)),
     serve(route.renewJournal, () => observer.running.renew()),
   ]
 }
@@ -165,12 +167,17 @@ async function snapshot(
   running: RunningJournal,
   { params, signal }: Call<ParamsOf<typeof routes.takeSnapshot>>,
 ) {
-  const { origin, store } = running.journal
-  const state = await withClocks(node, await running.snapshot(params.note))
+  const [{ journal }, { note, record }] = [running, params]
+  const { origin, store } = journal
+  const remark = { note, ...(record && { record: JSON.stringify(record) }) }
+  const state = await withClocks(node, await running.snapshot(remark))
   const [entry] = await store.read(state.index)
   const taken = { origin, index: state.index, entry: entry!, note: params.shareNote ? params.note : '' }
   try {
-    return { ...state, ...(await (await node.load(pinnedMemory)).pinSnapshot(taken, signal)) }
+    const pinned = await (await node.load(pinnedMemory)).pinSnapshot(taken, signal)
+    journal.say({ kind: 'event', type: SNAPSHOT_BLOCK, data: { index: state.index, cid: pinned.cid ?? null } })
+    await journal.settled()
+    return { ...state, ...pinned }
   } catch (error) {
     return { ...state, isPinned: false, reason: messageOf(error) }
   }

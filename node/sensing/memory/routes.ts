@@ -7,7 +7,15 @@ import { memoryDocument } from '../journal/index.ts'
 /** A light node that floods its journal must not push the memory of others out at once. Its rest waits for later rounds. */
 export const SITE_ROUND_BYTES = 16_777_216
 
-const state = memoryDocument.omit({ index: true, note: true, origin: true, cid: true, isPinned: true, reason: true })
+const state = memoryDocument.omit({
+  index: true,
+  note: true,
+  record: true,
+  origin: true,
+  cid: true,
+  isPinned: true,
+  reason: true,
+})
 const key = z.string().max(4096).describe('A recovery key')
 const verified = z
   .enum(['all', 'checkpoint', 'nothing'])

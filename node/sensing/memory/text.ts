@@ -44,6 +44,7 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
     ['entry', index !== undefined && `${index} of the journal`],
     ['journal', origin],
     ['note', note],
+    ['record', 'record' in state && printable(JSON.stringify(state.record))],
   ]
 }
 

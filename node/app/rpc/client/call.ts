@@ -4,6 +4,7 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { Lost, WINDOW, type Connection, type Inbox, type Item } from './connection.ts'
 import type { Session } from './session.ts'
+import { collect, streamOf, unpack, type AnswerKind } from './stream.ts'
 import type { CallOptions, Dial, MethodInfo, Stream } from './types.ts'
 
 /** A call is given up when this many attempts in a row have brought nothing. */
@@ -21,7 +22,7 @@ export class Call {
   readonly #stop = new AbortController()
   readonly #signal: AbortSignal
   #params: object
-  #answer: 'document' | 'rows' | 'bytes' = 'document'
+  #answer: AnswerKind = 'document'
   /** A read can be repeated until it has delivered something, and afterwards if the node has said where to resume. */
   #isRepeatable: boolean
   #attempts = 0
@@ -40,37 +41,8 @@ export class Call {
   /** Sends the call at once, whether or not the program reads the answer. */
   start(): Promise<unknown> | Stream<unknown, unknown> {
     const values = this.#values()
-    if (this.#method.kind === 'document') return this.#collect({ [Symbol.asyncIterator]: () => values })
-    let first: Promise<IteratorResult<unknown>> | undefined = values.next()
-    first.catch(() => undefined)
-    const iterator: AsyncIterator<unknown> = {
-      next() {
-        const step = first ?? values.next()
-        first = undefined
-        return step
-      },
-      return: () => {
-        this.#stop.abort(new CodedError('E_ABORTED', 'the program has stopped reading'))
-        return values.return(undefined)
-      },
-    }
-    const iterable = { [Symbol.asyncIterator]: () => iterator }
-    let all: Promise<unknown> | undefined
-    const collected = (): Promise<unknown> => (all ??= this.#collect(iterable))
-    return {
-      ...iterable,
-      [Symbol.toStringTag]: 'Stream',
-      // oxlint-disable-next-line unicorn/no-thenable -- a finite stream can be awaited
-      then: (resolve, reject) => collected().then(resolve, reject),
-      catch: (reject) => collected().catch(reject),
-      finally: (run) => collected().finally(run),
-    }
-  }
-
-  async #collect(values: AsyncIterable<unknown>): Promise<unknown> {
-    const all: unknown[] = []
-    for await (const value of values) all.push(value)
-    return this.#answer === 'document' ? all[0] : this.#answer === 'rows' ? all : concat(all as Uint8Array[])
+    const kindOf = (): AnswerKind => this.#answer
+    return this.#method.kind === 'document' ? collect(values, kindOf) : streamOf(values, kindOf, this.#stop)
   }
 
   async *#values(): AsyncGenerator<unknown, void> {
@@ -112,9 +84,9 @@ export class Call {
     }
   }
 
-  #unpack({ rows, bytes = '', resume }: Item): unknown[] {
+  #unpack(item: Item): unknown[] {
+    const [{ rows, resume }, values] = [item, unpack(item)]
     this.#answer = rows === undefined ? 'bytes' : 'rows'
-    const values = rows ?? (bytes === '' ? [] : [Uint8Array.from(atob(bytes), (character) => character.charCodeAt(0))])
     if (values.length > 0 || resume !== undefined) this.#attempts = 0
     if (values.length > 0) this.#isRepeatable = false
     if (resume !== undefined) [this.#params, this.#isRepeatable] = [{ ...this.#params, ...resume }, true]
@@ -148,21 +120,11 @@ export class Call {
   }
 }
 
-function withEncodedBody(params: object): object {
+export function withEncodedBody(params: object): object {
   const { body } = params as { body?: unknown }
   const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : body
   if (!(bytes instanceof Uint8Array)) return params
   let binary = ''
   for (let at = 0; at < bytes.length; at += 8192) binary += String.fromCharCode(...bytes.subarray(at, at + 8192))
   return { ...params, body: btoa(binary) }
-}
-
-function concat(chunks: Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const chunk of chunks) {
-    all.set(chunk, at)
-    at += chunk.length
-  }
-  return all
 }

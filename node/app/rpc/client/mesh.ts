@@ -32,20 +32,29 @@ export async function openMesh(dials: readonly Dial[], options: SessionOptions):
   const session = new Session(dials, options)
   try {
     const { methods } = await (await session.open()).ask<{ methods: MethodInfo[] }>('rpc.methods', {})
-    return meshOf(session, methods)
+    return clientOf(session, methods)
   } catch (error) {
     session.close()
     throw error
   }
 }
 
-function meshOf(session: Session, methods: MethodInfo[]): Mesh {
+function clientOf(session: Session, methods: MethodInfo[]): Mesh {
   const byName = new Map(methods.map((method) => [method.name, method]))
   const call = (name: string, params: object = {}, options: CallOptions = {}) => {
     // The node answers an unknown name with its own error.
     const method = byName.get(name) ?? ({ name, kind: 'either', isWrite: !name.startsWith('rpc.') } as MethodInfo)
     return new Call(session, method, params, options).start()
   }
+  return Object.assign(meshOf(methods, call), { methods, call, close: () => session.close() }) as Mesh
+}
+
+/** Returns an object that has each method under its dotted name. */
+export function meshOf(
+  methods: readonly MethodInfo[],
+  call: (name: string, params?: object, options?: CallOptions) => unknown,
+): Methods {
+  const names = new Set(methods.map(({ name }) => name))
   const mesh = {}
   for (const { name } of methods) {
     let parent: object = mesh
@@ -53,11 +62,11 @@ function meshOf(session: Session, methods: MethodInfo[]): Mesh {
     for (const [at, word] of words.entries()) {
       const path = words.slice(0, at + 1).join('.')
       // A name such as `pins` is both a method and the parent of others.
-      const value = byName.has(path) ? (params?: object, options?: CallOptions) => call(path, params, options) : {}
+      const value = names.has(path) ? (params?: object, options?: CallOptions) => call(path, params, options) : {}
       if (!Object.prototype.propertyIsEnumerable.call(parent, word))
         Object.defineProperty(parent, word, { value, enumerable: true, writable: true, configurable: true })
       parent = Reflect.get(parent, word)
     }
   }
-  return Object.assign(mesh, { methods, call, close: () => session.close() }) as Mesh
+  return mesh
 }

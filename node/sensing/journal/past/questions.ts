@@ -13,6 +13,7 @@ import { LAST_DATE_MS } from '../store.ts'
 import { joined, type Summary } from '../summary.ts'
 import { asHolding, Coverage, cutJournal, findWriter, overlaps } from './parts.ts'
 import type { Part, StoredJournal, Times } from './parts.ts'
+import { findSnapshots } from './snapshots.ts'
 
 /** A history that needs more stretches than this is drawn from their sums. */
 const MAX_READ_PARTS = 32
@@ -109,6 +110,15 @@ export class Questions {
       rows = from === undefined ? rows.slice(-limit) : rows.slice(0, limit)
     }
     yield* rows
+  }
+
+  async *snapshots(
+    { peer, from, to = LAST_DATE_MS }: { peer?: string; from: number; to?: number },
+    signal: AbortSignal,
+  ): AsyncGenerator<MemoryDocument> {
+    await this.#running.refreshCopy(await this.#held.peerIdOf(peer).catch(() => ''))
+    const journals = (await this.#gather(peer, [from, to], signal)).flat()
+    for (const found of await findSnapshots(journals, [from, to], signal)) yield withClocks(this.#node, found)
   }
 
   async *history(peer: string | undefined, range: Range, signal: AbortSignal): AsyncGenerator<HistoryRow> {

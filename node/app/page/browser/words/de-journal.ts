@@ -102,6 +102,7 @@ export const deJournal = {
   'This node cosigned the log {0}': 'Dieser Knoten hat das Log {0} mitsigniert',
   'The log {0} was rewritten': 'Das Log {0} wurde umgeschrieben',
   'A memory snapshot was taken: {0}': 'Eine Momentaufnahme wurde gemacht: {0}',
+  'The snapshot of entry {0} has the block {1}': 'Die Momentaufnahme von Eintrag {0} hat den Block {1}',
   'A memory snapshot was taken': 'Eine Momentaufnahme wurde gemacht',
   'The journal of {0} contradicts this node’s copy of it':
     'Das Journal von {0} widerspricht der Kopie auf diesem Knoten',

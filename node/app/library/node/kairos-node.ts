@@ -1,0 +1,282 @@
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
+import type { Role } from '../../../../protocols/admission/index.ts'
+import type { Client } from '../../../base/cli/client.ts'
+import type { Operations } from '../../../base/host/node-context.ts'
+import { BYTES_TYPE } from '../../../base/http/route.ts'
+import { readContent } from '../../../files/content/routes.ts'
+import { contentMeant } from '../../../files/pins/index.ts'
+import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
+import type { PinDocument } from '../../../files/pins/schemas.ts'
+import { inviteMember } from '../../../mesh/membership/routes.ts'
+import { queryMesh } from '../../../ops/query/routes.ts'
+import { showStatus } from '../../../ops/status/routes.ts'
+import { glyphMeant } from '../../../sensing/glyphs/meant.ts'
+import { addGlyph, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from '../../../sensing/glyphs/routes.ts'
+import { tidied, type GlyphDraft } from '../../../sensing/glyphs/schema.ts'
+import { listSnapshots, showMemory, takeSnapshot } from '../../../sensing/journal/routes.ts'
+import { readMemory } from '../../../sensing/memory/routes.ts'
+import { addSignal, changeSignal, pushReadings, removeSignal } from '../../../sensing/signals/routes.ts'
+import type { Methods } from '../../rpc/client/methods.ts'
+import { streamOf } from '../../rpc/client/stream.ts'
+import type { CallOptions, Stream } from '../../rpc/client/types.ts'
+import type { HeliaOptions, NodeHelia } from '../helia/helia.ts'
+import { copyOf, createLocalClient, loadMethods, type Local } from './calls.ts'
+import type { EventType, KairosEvent } from './events.ts'
+import type * as types from './types.ts'
+
+const READY_POLL_MS = 100
+
+/** What this class needs of `startNode`. */
+interface Running {
+  readonly operations: Operations
+  readonly api: string
+  readonly local: Local
+  readonly stopped: Promise<void>
+  helia(options?: HeliaOptions): Promise<NodeHelia>
+  stop(): Promise<void>
+}
+
+type AnyRecord = Record<string, unknown>
+
+/**
+ * A node that runs in this process (docs/features/library.md). Each method calls routes with the owner's rights, so it is
+ * checked and journaled as a call over HTTP is.
+ */
+export class KairosNode implements AsyncDisposable {
+  readonly name: string
+  readonly peerId: string
+  readonly role: Role
+  readonly cell: string
+  readonly meshId: string
+  /** The URL of the node's API and of its page. */
+  readonly url: string
+  /** Resolves when the node has stopped. Rejects if the node had to stop, for example because its storage failed. */
+  readonly stopped: Promise<void>
+  readonly #node: Running
+  #methods: Promise<Methods> | undefined
+
+  /** @internal */
+  constructor(node: Running) {
+    const { name, peerId, role, cell, meshId } = node.operations.id()
+    this.name = name
+    this.peerId = peerId
+    this.role = role
+    this.cell = cell
+    this.meshId = meshId
+    this.url = node.api
+    this.stopped = node.stopped
+    this.#node = node
+  }
+
+  /** Stops the node and ends its subscriptions. Its directory stays. It is safe to call this more than once. */
+  stop(): Promise<void> {
+    return this.#node.stop()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
+  /** Resolves when `kairos status` would call the node ready. That needs a quorum of its cell. */
+  async ready(options: CallOptions = {}): Promise<void> {
+    const signal = this.#untilStop(options)
+    while ((await this.#client(options).ask(showStatus)).reasons.length > 0) await sleep(READY_POLL_MS, signal)
+  }
+
+  /** Returns a ticket for `joinMesh`. By default it admits one full node to this cell, within a day. */
+  async invite({ signal, role, ...params }: types.InviteOptions = {}): Promise<string> {
+    const usual = params.folder === undefined ? 'full' : 'light'
+    return (await this.#client({ signal }).ask(inviteMember, { ...params, role: role ?? usual })).ticket
+  }
+
+  /** Adds a signal that takes its readings from the program. A signal that has this name already gets these settings. */
+  async feed({ phases = false, level = false, chain = !level, ...more }: types.FeedOptions): Promise<types.Feed> {
+    const [client, { name }] = [this.#client(), more]
+    const settings = { ...more, phases, level, chain, push: true }
+    await client.ask(addSignal, settings).catch((error: unknown) => {
+      if (codeOf(error) !== 'E_SIGNAL_EXISTS') throw error
+      return client.ask(changeSignal, settings)
+    })
+    return {
+      name,
+      push: async (values, times) =>
+        client.ask(pushReadings, { name, values: listOf(values), times: times === undefined ? times : listOf(times) }),
+      remove: async () => void (await client.ask(removeSignal, { name })),
+    }
+  }
+
+  /** Yields the events from this call on, until the loop is left, the signal aborts or the node stops. */
+  events<Type extends EventType = EventType>(
+    options: types.EventOptions<Type> = {},
+  ): AsyncIterable<KairosEvent<Type | 'gap'>> {
+    const { events } = this.#node.local
+    const { types: wanted, cursor = events.cursor } = options
+    const signal = this.#untilStop(options)
+    return (async function* () {
+      for await (const event of events.watch(cursor, signal))
+        if (event.type === 'gap' || (wanted?.includes(event.type as Type) ?? true))
+          yield copyOf(event) as KairosEvent<Type | 'gap'>
+    })()
+  }
+
+  /** Adds a file and pins it, unless `pin` is false. @returns its CID */
+  async add(data: types.FileData, { signal, name, ...params }: types.AddFileOptions = {}): Promise<string> {
+    const body = { type: BYTES_TYPE, chunks: chunksOf(data) }
+    let cid: string | undefined
+    for await (const row of this.#client({ signal }).upload(addContent, { ...params, pinName: name }, body))
+      if ('cid' in row) cid = row.cid
+    return cid!
+  }
+
+  /** Has the cell keep content that a node of the mesh has. */
+  async pin(cid: string, { signal, wait = false, ...params }: types.PinningOptions = {}): Promise<PinDocument> {
+    const client = this.#client({ signal })
+    const path = await contentMeant(client, cid)
+    if (wait === false) return client.ask(addPin, { ...params, path })
+    await arrayOf(client.rows(addPin, { ...params, path, wait: wait === true ? {} : wait }))
+    return client.ask(getPin, { path })
+  }
+
+  async unpin(cid: string, options?: CallOptions): Promise<void> {
+    const client = this.#client(options)
+    await client.ask(removePin, { path: await contentMeant(client, cid) })
+  }
+
+  /** Reads a file by its CID, a path below a CID, or the name of its pin. Await all bytes, or iterate over the chunks. */
+  cat(
+    cid: string,
+    { signal, ...range }: { offset?: number; length?: number } & CallOptions = {},
+  ): Stream<Uint8Array, Uint8Array> {
+    const stop = new AbortController()
+    const client = this.#client({ signal: signal ? anySignal([signal, stop.signal]) : stop.signal })
+    async function* read(): AsyncGenerator<Uint8Array, void> {
+      yield* client.bytes(readContent, { ...range, path: await contentMeant(client, cid) })
+    }
+    return streamOf(read(), () => 'bytes', stop)
+  }
+
+  /** Asks the nodes about a topic of `kairos query`, such as `status`, `host` or `pins`. */
+  async query<Topic extends string>(
+    topic: Topic,
+    { signal, ...params }: types.QueryOptions = {},
+  ): Promise<types.PeerAnswer<Topic>[]> {
+    const rows = this.#client({ signal }).rows(queryMesh, { ...params, what: topic, all: params.peer === undefined })
+    return (await arrayOf(rows)) as types.PeerAnswer<Topic>[]
+  }
+
+  /** Signs a glyph and pins it. With `replaces`, it is the next version of that glyph. */
+  async addGlyph(draft: GlyphDraft, options: { replaces?: string } & CallOptions = {}): Promise<GlyphDocument> {
+    const client = this.#client(options)
+    const glyph = typeof draft.guidance === 'string' ? { ...draft, guidance: tidied(draft.guidance) } : draft
+    return client.ask(addGlyph, { glyph, replaces: options.replaces && (await glyphMeant(client, options.replaces)) })
+  }
+
+  /** Reads a glyph by its name or CID, and checks its signature. */
+  async readGlyph(glyph: string, options?: CallOptions): Promise<GlyphDocument> {
+    const client = this.#client(options)
+    return client.ask(getGlyph, { path: await glyphMeant(client, glyph) })
+  }
+
+  /** Lists the cell's glyphs, or those in which all words of `text` occur. */
+  glyphs({ signal, text }: { text?: string } & CallOptions = {}): Promise<GlyphRow[]> {
+    return arrayOf(this.#client({ signal }).rows(listGlyphs, { text }))
+  }
+
+  /** Stores the present T_sync and T_global as a memory, with a note and a record of the program's own. */
+  async remember<Own extends object = AnyRecord>({ signal, ...params }: types.RememberOptions<Own> = {}): Promise<
+    types.Memory<Own>
+  > {
+    return (await this.#client({ signal }).ask(takeSnapshot, params as object)) as types.Memory<Own>
+  }
+
+  /** Finds the memories that were stored between two times, including both, oldest first. */
+  async memories<Own extends object = AnyRecord>(options: types.MemoriesOptions = {}): Promise<types.Memory<Own>[]> {
+    const { from = 0, to, peer } = options
+    const range = { from: toUnixMs(from), to: to === undefined ? to : toUnixMs(to), peer }
+    return (await arrayOf(this.#client(options).rows(listSnapshots, range))) as types.Memory<Own>[]
+  }
+
+  /** Returns what a node knew at any past time, whether or not it stored a memory then. */
+  async recall<Own extends object = AnyRecord>(
+    time: types.Time,
+    options: types.PastOptions = {},
+  ): Promise<types.Memory<Own>> {
+    const params = { time: toUnixMs(time), peer: options.peer }
+    return (await this.#client(options).ask(showMemory, params)) as types.Memory<Own>
+  }
+
+  /** Reads a memory by its CID, and checks its signature. Only the nodes of its author's cell get the record. */
+  async readMemory<Own extends object = AnyRecord>(cid: string, options: CallOptions = {}): Promise<types.Memory<Own>> {
+    const {
+      kind,
+      signers,
+      name,
+      verified: _verified,
+      stretches: _stretches,
+      ...state
+    } = await this.#client(options).ask(readMemory, { cid })
+    if (kind !== 'snapshot')
+      throw new CodedError('E_INVALID_INPUT', `${cid} is a ${kind} of sealed journals, and not a single memory`, {
+        hint: 'read it with `kairos memory CID`, or with the method memory.read of `node.routes()`',
+      })
+    const [peer = name] = Object.keys(signers)
+    const kept = await this.memories<Own>({ ...options, peer, from: state.time, to: state.time }).catch(
+      (error: unknown) => (NOT_OF_CELL.includes(codeOf(error)) ? [] : Promise.reject(error)),
+    )
+    return { ...state, ...kept.find(({ index }) => index === state.index) } as types.Memory<Own>
+  }
+
+  /** Returns a method for every route, as `kairos-mesh/client` has them, such as `kv.put`. They use no connection. */
+  routes(): Promise<Methods> {
+    return (this.#methods ??= loadMethods(this.#node.local))
+  }
+
+  /** Returns the node's blocks, pins and libp2p as a Helia, for libraries such as `@helia/unixfs`. */
+  helia(options?: HeliaOptions): Promise<NodeHelia> {
+    return this.#node.helia(options)
+  }
+
+  #client(options?: CallOptions): Client {
+    return createLocalClient(this.#node.local, options)
+  }
+
+  #untilStop({ signal }: CallOptions): AbortSignal {
+    const { stopping } = this.#node.local.api
+    return signal === undefined ? stopping : anySignal([stopping, signal])
+  }
+}
+
+/** The journal of another cell cannot be read. */
+const NOT_OF_CELL = ['E_MEMBER_UNKNOWN', 'E_JOURNAL_NO_COPY']
+
+function listOf(values: number | Iterable<number>): number[] {
+  return typeof values === 'number' ? [values] : [...values]
+}
+
+async function arrayOf<Row>(rows: AsyncIterable<Row>): Promise<Row[]> {
+  const all: Row[] = []
+  for await (const row of rows) all.push(row)
+  return all
+}
+
+async function* chunksOf(data: types.FileData): AsyncGenerator<Uint8Array> {
+  const isStream = Symbol.asyncIterator in Object(data)
+  for await (const chunk of isStream ? (data as AsyncIterable<unknown>) : [data]) {
+    if (typeof chunk !== 'string' && !(chunk instanceof Uint8Array))
+      throw new CodedError('E_INVALID_INPUT', 'a file must be text, a Uint8Array or a stream of them', {
+        hint: 'turn an object into text with JSON.stringify',
+      })
+    // The copy lets the program reuse its buffer.
+    yield Buffer.from(chunk)
+  }
+}
+
+function toUnixMs(time: types.Time): number {
+  const ms = new Date(time).getTime()
+  if (!Number.isNaN(ms)) return ms
+  throw new CodedError('E_INVALID_INPUT', `${String(time)} is not a time`, {
+    hint: 'give a Date, Unix milliseconds, or a text such as 2026-03-01T12:00Z',
+  })
+}

@@ -1,0 +1,109 @@
+import type { z } from 'zod'
+import type { GivenParams } from '../../../base/http/route.ts'
+import type { addContent, addPin } from '../../../files/pins/routes.ts'
+import type { inviteMember } from '../../../mesh/membership/routes.ts'
+import type { queryMesh, QueryRow } from '../../../ops/query/routes.ts'
+import type { StatusDocument } from '../../../ops/status/schemas.ts'
+import type { CoherenceDocument } from '../../../sensing/coherence/schemas.ts'
+import type { MemoryDocument } from '../../../sensing/journal/schemas.ts'
+import type { addSignal, pushReadings } from '../../../sensing/signals/routes.ts'
+import type { CallOptions } from '../../rpc/client/types.ts'
+import type { EventType } from './events.ts'
+
+/** A `Date`, Unix milliseconds, or a text such as the `time` of a memory. */
+export type Time = Date | number | string
+
+export type InviteOptions = Partial<GivenParams<typeof inviteMember>> & CallOptions
+
+/** The settings of `kairos signal add`, without those of other inputs. A rhythm feeds T_sync unless `chain` is false. */
+export type FeedOptions = Pick<
+  GivenParams<typeof addSignal>,
+  | 'name'
+  | 'rhythmHz'
+  | 'bandHz'
+  | 'phases'
+  | 'level'
+  | 'rateHz'
+  | 'slotS'
+  | 'times'
+  | 'delayMs'
+  | 'chain'
+  | 'windowS'
+  | 'keepS'
+  | 'with'
+  | 'share'
+>
+
+/** A signal whose readings come from the program. */
+export interface Feed {
+  readonly name: string
+  /**
+   * Adds samples of a wave, or phases in rad if the feed has `phases`.
+   *
+   * @param times - Unix milliseconds, one for each value. Without them, the values are the newest readings.
+   */
+  push(
+    values: number | Iterable<number>,
+    times?: number | Iterable<number>,
+  ): Promise<Pick<z.output<typeof pushReadings.answers.document>, 'accepted' | 'dropped'>>
+  /** Removes the signal. Until then the node is a site, also after a restart, and counts as silent without readings. */
+  remove(): Promise<void>
+}
+
+export interface EventOptions<Type extends EventType> extends CallOptions {
+  /** Only these types, and `gap`. */
+  types?: readonly Type[] | undefined
+  /** Begins after the event with this cursor instead of now. 0 begins with the oldest event that the node still has. */
+  cursor?: number | undefined
+}
+
+/** Text, bytes, or a stream of them, such as that of `fs.createReadStream`. */
+export type FileData = string | Uint8Array | AsyncIterable<string | Uint8Array>
+
+export type AddFileOptions = Omit<GivenParams<typeof addContent>, 'name' | 'wrap' | 'pinName'> &
+  CallOptions & {
+    /** The name of the pin, by which `cat` finds it too. */
+    name?: string | undefined
+  }
+
+export type PinningOptions = Omit<GivenParams<typeof addPin>, 'path' | 'wait'> &
+  CallOptions & {
+    /** Resolves only when the copies are held. An object limits how many, and for how long. */
+    wait?: boolean | GivenParams<typeof addPin>['wait']
+  }
+
+/** Without `peer`, a query asks all nodes. */
+export type QueryOptions = Omit<GivenParams<typeof queryMesh>, 'what' | 'all'> & CallOptions
+
+/** A node of another cell leaves some fields out. */
+interface Topics {
+  status: Partial<StatusDocument>
+  coherence: Partial<CoherenceDocument>
+}
+
+/** A node that gives no answer has a row with `error` instead of `data`. */
+export type PeerAnswer<Topic extends string = string> = Omit<QueryRow, 'data'> & {
+  data?: Topic extends keyof Topics ? Topics[Topic] : Record<string, unknown>
+}
+
+/** The state of a node at one time. `Own` is the type of the program's records, which the library does not check. */
+export type Memory<Own extends object = Record<string, unknown>> = Omit<MemoryDocument, 'record'> & { record?: Own }
+
+export interface RememberOptions<Own extends object> extends CallOptions {
+  /** Up to 300 characters. */
+  note?: string | undefined
+  /** A JSON object of up to 2 KiB. It stays in the cell. */
+  record?: Own | undefined
+  /** Puts the note into the memory's block too, which any member can fetch. */
+  shareNote?: boolean | undefined
+}
+
+export interface PastOptions extends CallOptions {
+  /** The name or the peer id of another node of the cell. */
+  peer?: string | undefined
+}
+
+export interface MemoriesOptions extends PastOptions {
+  from?: Time | undefined
+  to?: Time | undefined
+}

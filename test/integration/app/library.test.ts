@@ -1,0 +1,135 @@
+import { expect } from 'chai'
+import { existsSync } from 'node:fs'
+import { Readable } from 'node:stream'
+import { foundMesh, joinMesh, openNode, type KairosNode } from '../../../node/index.ts'
+import { catchCode } from '../../helpers/embedded.ts'
+import { kairosHere } from '../../helpers/here.ts'
+import { Stage } from '../../helpers/processes.ts'
+import { until } from '../../helpers/until.ts'
+
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
+
+describe('the library of a node', () => {
+  let stage: Stage
+  let north: KairosNode
+  let south: KairosNode
+  const running: KairosNode[] = []
+  const optionsOf = (name: string) => ({ path: stage.path(name), name, profile: 'test' as const })
+  const keep = (node: KairosNode) => (running.push(node), node)
+  const join = async (name: string, invitation = {}) =>
+    keep(await joinMesh(await north.invite(invitation), optionsOf(name)))
+
+  before(async () => {
+    stage = await Stage.open()
+    north = keep(await foundMesh(optionsOf('north')))
+    south = await join('south')
+  })
+  after(async () => {
+    await Promise.all(running.map((node) => node.stop()))
+    await stage.close()
+  })
+
+  it('joins in every role, and a query reaches all nodes', async () => {
+    const roles = ['light', 'witness', 'relay']
+    const joined = await Promise.all(roles.map((role) => join(role, { role })))
+    expect(joined.map(({ role }) => role)).to.deep.equal(roles)
+    const answered = async () => (await north.query('status')).flatMap(({ data }) => data?.name ?? [])
+    await until(async () => (await answered()).length === 5)
+    expect(await north.query('status', { peer: 'south' })).to.have.length(1)
+    for (const node of joined) {
+      const { time } = await node.remember({ record: { role: node.role } })
+      expect((await node.memories({ from: time })).map(({ record }) => record)).to.deep.equal([{ role: node.role }])
+    }
+    await Promise.all(joined.map((node) => node.stop()))
+  })
+
+  it('adds, pins and reads content, and tells of it in events', async () => {
+    const events = north.events({ types: ['pin'] })
+    const cid = await north.add('Water the tomatoes.', { name: 'notes', wait: true })
+    for await (const event of events) if (event.type === 'pin' && event.data.cid === cid) break
+    expect(textOf(await south.cat(cid))).to.equal('Water the tomatoes.')
+    expect(textOf(await south.cat('notes', { offset: 10, length: 8 }))).to.equal('tomatoes')
+
+    const large = await north.add(Readable.from(Array.from({ length: 5 }, (_, k) => Buffer.alloc(2 ** 20, k))), {
+      pin: false,
+    })
+    expect(await south.pin(large, { wait: true, name: 'large' })).to.include({ cid: large, name: 'large' })
+    expect(await south.cat(large)).to.have.length(5 * 2 ** 20)
+    for await (const _ of south.cat(large)) break
+    await south.unpin('large')
+    expect(await south.cat(await south.add(''))).to.have.length(0)
+    expect(await catchCode(() => north.add({} as never))).to.equal('E_INVALID_INPUT')
+  })
+
+  it('stores a glyph, and reads it by its name on another node', async () => {
+    const { cid } = await north.addGlyph({ name: 'Evening', breath: [4, 0, 6, 0], guidance: '\nBreathe out slowly.\n' })
+    expect(await south.readGlyph('evening')).to.include({ cid, authorName: 'north' })
+    const next = await north.addGlyph({ name: 'Evening', guidance: 'Breathe.' }, { replaces: 'Evening' })
+    expect(next.glyph).to.include({ version: 2, previous: cid })
+    expect((await north.glyphs()).map((row) => row.cid)).to.deep.equal([next.cid])
+  })
+
+  it('finds memories by time and by CID, with their records', async () => {
+    const largest = { text: '"'.repeat(1018) }
+    const first = await north.remember({ note: '語'.repeat(300), record: largest })
+    const second = await north.remember({ note: 'second', record: { values: [0.1, null], '/': 'x' } })
+    const found = await north.memories({ from: first.time, to: new Date(second.time) })
+    expect(found.map(({ cid, record }) => [cid, record])).to.deep.equal([
+      [first.cid, largest],
+      [second.cid, second.record],
+    ])
+    expect(await north.memories({ to: Date.parse(first.time) - 1 })).to.deep.equal([])
+    expect((await north.recall(second.time)).record).to.deep.equal(second.record)
+    expect(await south.memories({ peer: 'north' })).to.have.length(2)
+    expect(await south.readMemory(second.cid!)).to.deep.include({ note: 'second', record: second.record })
+    expect(await catchCode(() => north.remember({ record: { text: 'x'.repeat(2048) } }))).to.equal('E_PARAMETER')
+    expect(await catchCode(() => north.memories({ from: 'soon' }))).to.equal('E_INVALID_INPUT')
+  })
+
+  it('keeps the note and the record of a memory from other cells', async () => {
+    const { cid, time } = await north.remember({ note: 'private', record: { secret: 1 } })
+    await kairosHere(['--path', stage.path('east'), 'join', await north.invite({ cell: 'east' }), '--profile', 'test'])
+    const east = keep(await openNode({ path: stage.path('east') }))
+    const seen = await east.readMemory(cid!)
+    expect(seen).to.include({ time }).and.not.have.any.keys('note', 'record')
+    await east.stop()
+  })
+
+  it('offers every route without a connection', async () => {
+    const { kv, cat, add } = await north.routes()
+    const watch = kv.watch({ prefix: 'seats/', present: true })
+    await kv.put({ key: 'seats/A1', value: 'Ada' })
+    for await (const { value } of watch) if (value === 'Ada') break
+    const [{ cid }] = await add({ body: 'text' })
+    expect(textOf(await cat({ path: cid }))).to.equal('text')
+    expect(await catchCode(() => kv.put({ key: 'seats/A1', value: 'Ben', was: null }))).to.equal('E_KV_CHANGED')
+  })
+
+  it('ends subscriptions when it stops, and starts again with its signal and its memories', async () => {
+    const options = { ...optionsOf('alone'), config: { 'phase.rate_s': 2 } }
+    const settings = { name: 'pulse', rhythmHz: 1, phases: true }
+    const first = keep(await foundMesh(options))
+    await first.feed(settings)
+    await first.remember({ note: 'before' })
+    expect(await catchCode(() => foundMesh(options))).to.equal('E_LOCKED')
+    await Promise.all([Array.fromAsync(first.events()), first.stop()])
+    expect(await catchCode(() => first.add('late'))).to.equal('E_STOPPING')
+
+    const again = keep(await foundMesh(options))
+    expect(again.peerId).to.equal(first.peerId)
+    const feed = await again.feed(settings)
+    expect(await feed.push(new Float64Array([0.5]), [Date.now()])).to.include({ accepted: 1 })
+    await feed.remove()
+    expect((await again.memories()).map(({ note }) => note)).to.deep.equal(['before'])
+  })
+
+  it('leaves no directory behind for a wrong ticket, profile or setting', async () => {
+    const options = optionsOf('wrong')
+    expect(await catchCode(() => joinMesh('no ticket', options))).to.match(/^E_TICKET/)
+    expect(await catchCode(() => foundMesh({ ...options, profile: 'tiny' as never }))).to.equal('E_USAGE')
+    expect(await catchCode(() => foundMesh({ ...options, config: { colour: 'red' } }))).to.match(/^E_CONFIG/)
+    expect(await catchCode(() => foundMesh(undefined as never))).to.equal('E_USAGE')
+    expect(existsSync(options.path)).to.equal(false)
+    expect(await catchCode(() => openNode(options))).to.match(/_MISSING$/)
+  })
+})
