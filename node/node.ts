@@ -6,6 +6,7 @@ import { optionalService, type Diagnosis } from './base/host/feature.ts'
 import type { Scheduler } from './base/host/scheduler.ts'
 import type { NodeContext } from './base/host/node-context.ts'
 import { requireNodeVersion } from './base/host/node-version.ts'
+import { loadCommands } from './mesh/cell/command-table.ts'
 import { createOperations, type Operations } from './app/start/operations.ts'
 import type { HeliaOptions, NodeHelia } from './app/library/helia/helia.ts'
 import { Api } from './app/start/api.ts'
@@ -47,7 +48,7 @@ export interface RunningNode {
 export async function startNode(init: NodeInit): Promise<RunningNode> {
   requireNodeVersion(process.versions.node)
   checkConfig(init.config)
-  const runtime = new Runtime({ ...init, paths: applyConfiguredPaths(init.paths, init.config) })
+  const runtime = new Runtime({ ...init, paths: applyConfiguredPaths(init.paths, init.config) }, await loadCommands())
   const { features } = runtime
 
   const stored = await openStorage(runtime, init.passphrase)

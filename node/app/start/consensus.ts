@@ -2,7 +2,6 @@ import { resolve } from 'node:path'
 import type { NodeCell } from '../../mesh/cell/service.ts'
 import type { NodeChain } from '../../mesh/chain/service.ts'
 import { readTicketCheckpoint } from '../../mesh/membership/files.ts'
-import { COMMANDS } from './agreed-commands.ts'
 import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import type { PinsetIndex } from '../../files/pins/pinset-index.ts'
@@ -43,7 +42,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       directory: resolve(runtime.paths.data, '../cell'),
       root: runtime.paths.root,
       store: database.sublevel('cell'),
-      commands: COMMANDS,
+      commands: runtime.commands,
       now: clock.earliest,
       system: clock.system,
       jumpMs: () => clock.jumpMs,

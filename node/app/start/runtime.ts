@@ -1,3 +1,4 @@
+import type { loadCommands } from '../../mesh/cell/command-table.ts'
 import type { NodeCell } from '../../mesh/cell/service.ts'
 import type { NodeChain } from '../../mesh/chain/service.ts'
 import type { Paths } from '../../base/config/paths.ts'
@@ -37,6 +38,8 @@ interface LateServices {
 export class Runtime {
   readonly paths: Paths
   readonly config: Config
+  /** The agreed commands of all features. */
+  readonly commands: Awaited<ReturnType<typeof loadCommands>>
   readonly log: NodeLog
   readonly main: Log
   readonly systemTime: () => number
@@ -54,7 +57,8 @@ export class Runtime {
   readonly #stopped = Promise.withResolvers<void>()
   #hasFailed = false
 
-  constructor({ paths, config, log, now = machineTime }: NodeInit) {
+  constructor({ paths, config, log, now = machineTime }: NodeInit, commands: Runtime['commands']) {
+    this.commands = commands
     const isLowPower = config.power === 'low'
     this.metrics = createMetrics({ isLowPower })
     this.pinCounts = pinCounters(this.metrics)
