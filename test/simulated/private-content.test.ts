@@ -69,10 +69,10 @@ describe('content beside other operators', function () {
     expect(await mesh.did('tablet', 'cat', entries[0], '--timeout', '1.5s')).to.equal('first')
     await reads('friend', `${root}/large`, large)
     await refused('third', entries[0])
-    expect(await mesh.did('desk', 'share', 'ls')).to.match(/^pin +survey +friend/m)
+    expect(await mesh.did('desk', 'share', 'ls')).to.match(/^name +survey +friend/m)
     expect(await mesh.did('desk', 'pin', 'status', root)).to.include('shared with friend')
 
-    await mesh.did('desk', 'share', 'rm', 'pin', 'survey')
+    await mesh.did('desk', 'share', 'rm', 'name', 'survey')
     await refused('friend', entries[1])
   })
 

@@ -60,7 +60,8 @@ async function serveAdding(node: NodeContext): Promise<Handler> {
   const { addContent: route } = await import('../pins/index.ts')
   return serve(route, (call) => {
     const add = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
-    const rows = call.params.public || call.params.share ? addOpenly(node, call, add) : add()
+    const { public: isPublic, share, sharedName, with: keepers } = call.params
+    const rows = isPublic || share || sharedName || keepers ? addOpenly(node, call, add) : add()
     return call.params.pin === undefined ? withoutPins(rows) : rows
   })
 }
@@ -89,10 +90,24 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 
 function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
   const { name, wrap, pin = true, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
-  const { cidVersion, rawLeaves, chunker, preserveMode, preserveMtime, share, ...given } = rest
+  const {
+    cidVersion,
+    rawLeaves,
+    chunker,
+    preserveMode,
+    preserveMtime,
+    share,
+    sharedName,
+    with: keepers,
+    ...given
+  } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime })
   const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()
-  const archive = { car: true as const, watchArchive, ...((isPublic || share) && { isSelfContained: true as const }) }
+  const archive = {
+    car: true as const,
+    watchArchive,
+    ...((isPublic || share || sharedName || keepers) && { isSelfContained: true as const }),
+  }
   // The one file of a request has one of these names if it has none.
   const notesNames = pin && (isOf(call, TAR_TYPE) || isOf(call, MULTIPART_TYPE) || !['file', 'stdin'].includes(name))
   const added = {

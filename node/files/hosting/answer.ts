@@ -22,7 +22,7 @@ export interface Parts {
 
 export function peerHandlers({ state, tenants, host, pinCopies }: Parts): Handler[] {
   const finds = new TokenBuckets(1024)
-  const requireTenant = (cell: string) => state.read().then(() => tenants.allowed(cell))
+  const requireTenant = (cell: string) => tenants.welcome(cell)
   return [
     servePeer(routes.showAllowance, async (_, { cell }) => {
       const { spaceBytes, usedBytes } = await requireTenant(cell)

@@ -3,9 +3,19 @@ import { command, phrase, suggest, type Action, type Advice } from '../../../pro
 import { reportsStaleHead } from '../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
-import { isFolder, isoOf, wantedCopies, type CopyRow } from '../pins/index.ts'
+import {
+  isFolder,
+  isoOf,
+  totalOf,
+  totalText,
+  wantedCopies,
+  type CopyRow,
+  type PinStatusDocument,
+} from '../pins/index.ts'
 import { tenants } from './commands.ts'
 
+/** `doctor` counts the copies of each pin if no more than so many have hosts. */
+const MAX_NAMED = 3
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
@@ -70,7 +80,11 @@ function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): HostProble
   return undefined
 }
 
-export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
+export async function checkCopies(
+  tree: Tree,
+  times: CheckTimes,
+  statusOf: (cid: string) => Promise<PinStatusDocument>,
+): Promise<Finding[]> {
   const check = 'hosted copies'
   const rows = wantedCopies(tree).toArray()
   if (rows.length === 0) return []
@@ -80,7 +94,12 @@ export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
   if (troubles.length > named.length) named.push(`and ${troubles.length - named.length} more`)
   if (worst !== undefined) return [(worst.isBad ? bad : warning)(check, named.join('; '), worst.remedy)]
   const held = rows.filter(({ state }) => state === 'held').length
-  return [good(check, `${held} of ${rows.length} held at ${[...new Set(rows.map(({ host }) => host))].join(', ')}`)]
+  const subjects = [...new Set(rows.map(({ subject }) => subject))]
+  const canName = subjects.length <= MAX_NAMED && !subjects.some(isFolder)
+  const statuses = canName ? await Promise.all(subjects.map(statusOf)).catch(() => []) : []
+  const counts = statuses.map((one) => `${one.name || one.fileName || one.cid} has ${totalText(totalOf(one))}`)
+  const atHosts = `${held} of ${rows.length} held at ${[...new Set(rows.map(({ host }) => host))].join(', ')}`
+  return [good(check, printable(counts.join('; ')) || atHosts)]
 }
 
 export const MORE_ROOM = suggest`Raise content.quota_bytes or free the disk, or lower an allowance with ${command('host allow', ['CELL', '--space', 'SIZE'], { if: 'chosen' })}.`

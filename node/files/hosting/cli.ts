@@ -4,6 +4,7 @@ import { durationArgument, examples, listArgument, sizeArgument, type Register }
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
+import { EVERY_OPERATOR } from './schemas.ts'
 import { allowedText, hostingText, removedText } from './text.ts'
 
 export const register: Register = (program, io) => {
@@ -11,7 +12,7 @@ export const register: Register = (program, io) => {
   examples(host, 'kairos host allow alpha --space 100GiB', 'kairos host ls')
   const allow = host
     .command('allow <cell>')
-    .description('let another cell keep pins and folders here, or change its allowance')
+    .description('let another cell keep pins and folders here, or change its allowance; `mesh` means each operator')
     .requiredOption('--space <size>', 'how much it may keep', sizeArgument)
     .option('--retain <time>', 'how long content stays after the tenant releases it; 30d by default', durationArgument)
     .option(
@@ -22,7 +23,7 @@ export const register: Register = (program, io) => {
     .action(async (cell: string, { space, retain, share }: { space: number; retain?: number; share?: string[] }) => {
       const tenant = await createClient(io).ask(allowTenant, { cell, spaceBytes: space, retainSeconds: retain, share })
       await io.document(tenant, () => allowedText(tenant))
-      if (io.flags.json !== undefined) return
+      if (io.flags.json !== undefined || cell === EVERY_OPERATOR) return
       for (const line of tenant.warnings ?? []) io.note(line)
       if (share?.some((word) => word !== 'none')) io.note(`${share.join(', ')} may read the pins of ${cell}`)
       advise(io, `${cell} can now use --with in \`pin add\`, \`folder add\` and \`memory keep\``)
@@ -31,6 +32,7 @@ export const register: Register = (program, io) => {
   examples(
     allow,
     'kairos host allow alpha --space 100GiB',
+    'kairos host allow mesh --space 10GiB',
     'kairos host allow alpha --space 1TiB --retain 90d',
     'kairos host allow alpha --space 100GiB --share rescue',
   )
@@ -45,7 +47,9 @@ export const register: Register = (program, io) => {
     arguments: ['cell'],
     description: 'stop hosting a cell; its content stays for the retention time',
     warning: ({ cell, now }) =>
-      `The copies of ${cell} will be unpinned ${now ? 'at once' : 'after the retention time'}.`,
+      cell === EVERY_OPERATOR
+        ? 'Only the present tenants will keep their space.'
+        : `The copies of ${cell} will be unpinned ${now ? 'at once' : 'after the retention time'}.`,
     examples: ['kairos host rm alpha', 'kairos host rm alpha --now'],
     text: removedText,
   })

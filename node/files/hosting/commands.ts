@@ -102,7 +102,18 @@ export const copySet = defineCommand({
   },
 })
 
-export const COMMANDS = [tenantSet, copySet]
+/** The space that a cell gets when it first asks. The key is `mesh`, or a cell that `host rm` has excluded with 0. */
+export const offers = defineFeatureMap('host-offers', count, { maxKeys: 1024, maxBytes: 131_072 })
+
+export const offerSet = defineCommand({
+  type: 'host-offer-set',
+  since: 11,
+  schema: { cell: z.string().max(32), spaceBytes: count },
+  grows: 1,
+  apply: (draft, { cell, spaceBytes }): Result => offers.set(draft, cell, spaceBytes),
+})
+
+export const COMMANDS = [tenantSet, copySet, offerSet]
 
 /** The copies of the cell's memory are left out: they are encrypted, and follow the settings of the memory. */
 export const listOpenings: ListOpenings = function* (tree) {

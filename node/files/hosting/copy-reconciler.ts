@@ -97,7 +97,7 @@ export class CopyReconciler {
 
   async #look(visit: Visit): Promise<[Report['state'], string]> {
     const { host, wanted, signal } = visit
-    const { subject, roots, head = null } = wanted
+    const { subject, roots, head = null, label } = wanted
     let holding = await askHost(this.#node, host, showHolding, { subject, roots }, signal)
     this.#compare(visit, holding)
     if (!isComplete(holding, wanted)) {
@@ -108,7 +108,7 @@ export class CopyReconciler {
           ? ['refused', `${host} ${STALE_HEAD}: it has a newer head`]
           : ['fetching', 'the cell was restored from a backup, and this copy waits for `kairos share confirm`']
       try {
-        holding = await askHost(this.#node, host, holdRoots, { subject, roots, head }, signal)
+        holding = await askHost(this.#node, host, holdRoots, { subject, roots, head, ...(label && { label }) }, signal)
         this.#compare(visit, holding)
       } catch (error) {
         if (codeOf(error) !== 'E_HOST_FULL') throw error

@@ -1,17 +1,17 @@
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { PRIVATE } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { copies, copiesOf, copyDocument, wantedCopies } from '../pins/index.ts'
+import { copies, copiesOf, copyDocument, wantedCopies, type PinStatusDocument } from '../pins/index.ts'
 import { requireOtherCell } from '../../mesh/membership/index.ts'
 import { parseAudience, requireSharing, setShare } from '../../mesh/shares/index.ts'
 import { peerHandlers, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
 import { checkCopies, checkTenants, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
-import { tenants as tenantMap } from './commands.ts'
+import { offers, tenants as tenantMap } from './commands.ts'
 import { findHeads } from './find.ts'
 import { tenantDocumentOf, Tenants } from './tenants.ts'
 import { Host } from './host.ts'
@@ -19,7 +19,7 @@ import { CopyReconciler } from './copy-reconciler.ts'
 import { showAllowance } from './peer-routes.ts'
 import { PinCopies } from './pin-copies.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
-import type { HostingDocument } from './schemas.ts'
+import { EVERY_OPERATOR, type HostingDocument } from './schemas.ts'
 import type { Hosting } from './types.ts'
 
 const STEP_MS = 1000
@@ -58,7 +58,7 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
     ],
     onRewind: () => tenants.forgetCounts(),
     checks: async () => [
-      ...checkCopies(state.tree, timesOf(node)),
+      ...(await checkCopies(state.tree, timesOf(node), (cid) => statusOf(node, cid))),
       ...checkTenants(state.tree, (await node.content.space()).freeBytes),
     ],
   }
@@ -66,6 +66,10 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
 
 function timesOf({ clock, config }: NodeContext): CheckTimes {
   return { now: clock.now(), auditPeriodMs: config.pins.audit_period_s * 1000 }
+}
+
+function statusOf({ operations }: NodeContext, cid: string): Promise<PinStatusDocument> {
+  return operations.pins.status(cid, { local: false, waitMs: STEP_MS }, AbortSignal.timeout(LIST_WAIT_MS))
 }
 
 function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReconciler): Hosting {
@@ -86,6 +90,7 @@ function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReco
       if (isWanted(`${subject}/${cell}`)) await reconciler.change(`${subject}/${cell}`, 'end')
     },
     place: (cid, hosts, signal) => pinCopies.place(cid, hosts, signal),
+    want: (cid, hosts) => pinCopies.want(cid, hosts),
     copies: async (subjects) => Object.fromEntries(subjects.map((subject) => [subject, copiesOf(state.tree, subject)])),
     find: (key, signal) => findHeads(node, key, host.find(key), signal),
   }
@@ -96,22 +101,26 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
     serve(showHosting, async ({ signal }) => {
       await state.read()
       const rows = tenantMap.entries(state.tree).map(([cell, tenant]) => tenantDocumentOf(cell, tenant))
-      return { guests: rows.toArray(), hosts: await hostsOf(node, state, signal) }
+      const offerBytes = offers.get(state.tree, EVERY_OPERATOR)
+      const offer = offerBytes !== undefined && { offerBytes }
+      return { guests: rows.toArray(), ...offer, hosts: await hostsOf(node, state, signal) }
     }),
     serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds, share } }) => {
+      if (cell === EVERY_OPERATOR) {
+        if ((retainSeconds ?? share) === undefined) return tenants.offer(spaceBytes)
+        throw new CodedError('E_PARAMETER', '--retain and --share go with the name of one cell')
+      }
       const audience = share && parseAudience(node.membership, share)
       await requireSharing(state, audience ?? PRIVATE)
-      if (tenantMap.get(state.tree, cell) === undefined) {
-        requireOtherCell(node, cell)
-        // An earlier tenant of this name may have had a successor.
-        await setShare(state, { kind: 'tenant', name: cell, audience: PRIVATE })
-      }
+      if (tenantMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
       const tenant = await tenants.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
       if (audience !== undefined) await setShare(state, { kind: 'tenant', name: cell, audience })
       const shortage = shortageOf(state.tree, (await node.content.space()).freeBytes)
       return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM.text}`] }
     }),
-    serve(removeTenant, ({ params: { cell, now }, signal }) => tenants.remove(cell, now, signal)),
+    serve(removeTenant, ({ params: { cell, now }, signal }) =>
+      cell === EVERY_OPERATOR ? tenants.offer(0) : tenants.remove(cell, now, signal),
+    ),
   ]
 }
 

@@ -195,14 +195,14 @@ export class Host {
   }
 
   /** Waits until all roots are accepted. The fetch goes on after the wait has ended. */
-  async #fetch(asker: TenantNode, { subject, roots }: HoldRequest, waited: AbortSignal): Promise<void> {
+  async #fetch(asker: TenantNode, { subject, roots, label }: HoldRequest, waited: AbortSignal): Promise<void> {
     const { cell } = asker
     const key = `${cell}/${subject}`
     for (;;) {
       const root = roots.find((cid) => !isHeld(this.#state.tree, cell, subject, cid))
       if (root === undefined) return void this.#failures.delete(key)
       this.#throwFailure(cell, key, root)
-      const job = this.#jobs.get(key) ?? this.#start(asker, subject, root)
+      const job = this.#jobs.get(key) ?? this.#start(asker, subject, root, label)
       await unlessAborted(job, waited)
       const failure = this.#failures.get(key)
       if (failure?.root !== root) continue
@@ -221,12 +221,12 @@ export class Host {
     if (stands || !isFull) throw failure.error
   }
 
-  #start({ cell, peerId }: TenantNode, subject: string, root: string): Promise<void> {
+  #start({ cell, peerId }: TenantNode, subject: string, root: string, label: HoldRequest['label']): Promise<void> {
     const key = `${cell}/${subject}`
     if (this.#isBusy(cell)) throw new CodedError('E_HOST_BUSY', 'it is fetching other content of this cell')
     let freeBytes = this.#freeBytes(cell)
     const job = this.#tenants
-      .admit(cell, subject, root, peerId, this.#stopped)
+      .admit(cell, subject, root, peerId, this.#stopped, label)
       .catch(async (error: unknown) => {
         if (codeOf(error) === 'E_HOST_FULL' && isFolder(subject)) {
           const refused = { cell, subject, root, from: peerId }

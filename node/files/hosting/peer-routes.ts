@@ -28,6 +28,10 @@ const keptHead = z.object({ cell, subject, version: cid, list: count, sequence: 
 /** A head at a host. `cell` is the home cell, `list` the number of access lists, and `at` the host's time of receipt. */
 export type KeptHead = z.output<typeof keptHead>
 
+const label = z.strictObject({ name: z.string().regex(/^[a-z0-9][a-z0-9._-]{0,63}$/), at: count.max(8.64e15) })
+/** The tenant's name for a pin, and when the name was moved to it. */
+export type Label = z.output<typeof label>
+
 const roots = z.array(cid).min(1).max(MAX_ROOTS).readonly()
 const hosts = z.array(cell).max(16).readonly()
 
@@ -77,7 +81,7 @@ export const holdRoots = definePeerRoute({
   name: 'hosting/hold',
   ...OF_ROOTS,
   summary: 'Fetches and keeps the roots of a pin or a folder for a tenant, and answers after at most 10 seconds.',
-  params: z.strictObject({ subject, roots, head: head.nullable() }),
+  params: z.strictObject({ subject, roots, head: head.nullable(), label: label.exactOptional() }),
 })
 
 export const releaseRoots = definePeerRoute({

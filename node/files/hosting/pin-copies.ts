@@ -4,6 +4,7 @@ import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { sharedNameOf } from '../names/index.ts'
 import {
   claimsOn,
   copies,
@@ -76,6 +77,13 @@ export class PinCopies {
     if (refusals.length > 0) throw refusals[0]
   }
 
+  async want(cid: string, hosts: readonly string[]): Promise<void> {
+    for (const host of hosts) {
+      await this.#reconciler.change(`${cid}/${host}`, 'want')
+      await confirmOpenings(this.#state, [openingOfCopy(this.#state.tree, cid, host)])
+    }
+  }
+
   /** The leader calls this often. It starts the visits that are due. */
   step(signal: AbortSignal): void {
     const now = performance.now()
@@ -124,11 +132,16 @@ export class PinCopies {
     const key = `${subject}/${host}`
     if (copies.get(this.#state.tree, key)?.isWanted === true) {
       if (isFolder(subject)) return undefined
-      if (this.#isPinned(subject)) return this.#reconciler.visit(host, { subject, roots: [subject] }, signal)
+      if (this.#isPinned(subject)) return this.#look(host, subject, signal)
       await this.#reconciler.change(key, 'end')
     }
     await this.#reconciler.release(host, subject, signal)
     return undefined
+  }
+
+  #look(host: string, cid: string, signal: AbortSignal): Promise<Report | undefined> {
+    const label = sharedNameOf(this.#state.tree, cid, host)
+    return this.#reconciler.visit(host, { subject: cid, roots: [cid], label }, signal)
   }
 
   /** Two cells that host the same content for each other must not keep it alive between them. */
@@ -167,9 +180,8 @@ export class PinCopies {
       if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error))) throw error
     })
     await this.#checkLinks(cid, host, signal)
-    await this.#reconciler.change(`${cid}/${host}`, 'want')
-    await confirmOpenings(this.#state, [openingOfCopy(this.#state.tree, cid, host)])
-    const report = await this.#reconciler.visit(host, { subject: cid, roots: [cid] }, signal)
+    await this.want(cid, [host])
+    const report = await this.#look(host, cid, signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
         hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` gives it up`,

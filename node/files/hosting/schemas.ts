@@ -1,6 +1,9 @@
 import { z } from 'zod'
 import { count, isoTime } from '../../base/http/shapes.ts'
 
+/** In place of a cell, this word makes or ends an offer to all operators. */
+export const EVERY_OPERATOR = 'mesh'
+
 export const tenantDocument = z
   .object({
     cell: z.string(),
@@ -27,6 +30,9 @@ const hostDocument = z
 export const hostingDocument = z
   .object({
     guests: z.array(tenantDocument).describe('The cells whose content this cell keeps'),
+    offerBytes: count
+      .exactOptional()
+      .describe('What each further operator may keep; absent until the owner has decided'),
     hosts: z.array(hostDocument).describe('The cells that keep content of this cell'),
   })
   .meta({ id: 'HostingDocument' })

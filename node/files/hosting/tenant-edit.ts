@@ -2,10 +2,19 @@ import { randomBytes } from 'node:crypto'
 import { requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { ClaimEdit, claimOf, described, isFolder, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
+import {
+  askedMetadata,
+  ClaimEdit,
+  claimOf,
+  described,
+  isFolder,
+  pinChangesOf,
+  withAtLeast,
+  without,
+} from '../pins/index.ts'
 import type { UnconfirmedDeadline, WallClock } from '../../base/host/wall-clock.ts'
 import { tenants, tenantSet, heads, holds, type Tenant, type Head, type Hold } from './commands.ts'
-import type { HostedHead, KeptHead } from './peer-routes.ts'
+import type { HostedHead, KeptHead, Label } from './peer-routes.ts'
 
 const MAX_ROUNDS = 16
 const MAX_ROOTS_PER_TENANT = 16_384
@@ -100,7 +109,7 @@ export class TenantEdit {
   }
 
   /** @param holder - the node that has the blocks already */
-  hold(subject: string, cid: string, holder: string): void {
+  hold(subject: string, cid: string, holder: string, label?: Label): void {
     const key = `${this.cell}/${subject}/${cid}`
     const roots = this.tenant!.roots + Number(holds.get(this.tree, key) === undefined)
     if (roots > MAX_ROOTS_PER_TENANT) throw tooMany(`${MAX_ROOTS_PER_TENANT} roots`)
@@ -108,7 +117,12 @@ export class TenantEdit {
     this.#holds.set(key, { endsAt: null })
     this.#isGrowing = true
     const by = hostClaimOf(this.cell, subject)
-    const pin = this.#claims.get(cid) ?? described(undefined, { name: `for ${this.cell}`, allocations: [holder] }, by)
+    let pin = this.#claims.get(cid) ?? described(undefined, { name: `for ${this.cell}`, allocations: [holder] }, by)
+    // A tenant labels only the pins that nobody else claims.
+    if (label !== undefined && pin.claims.every((claim) => claim.by === by)) {
+      const name = `@${this.cell}/${label.name}`
+      pin = described(pin, { name, ...askedMetadata({ name, addedAt: label.at }, pin.metadata, label.at) }, by)
+    }
     this.#claims.put(cid, withAtLeast(pin, by, { mode: 'recursive' }))
   }
 

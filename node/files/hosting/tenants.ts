@@ -1,18 +1,21 @@
 import { CID } from 'multiformats/cid'
-import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { pinOf, requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { humanSize } from '../../base/cli/text.ts'
+import { PRIVATE } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { setShare } from '../../mesh/shares/index.ts'
 import type { GetBlock } from '../content/index.ts'
 import { isoOf } from '../pins/index.ts'
 import { sharedContent } from '../shared-content/index.ts'
-import { tenants, holds, type Tenant } from './commands.ts'
+import { tenants, holds, offers, offerSet, type Tenant } from './commands.ts'
 import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
 import { searchRoots } from './lost-roots.ts'
-import type { TenantDocument } from './schemas.ts'
+import type { Label } from './peer-routes.ts'
+import { EVERY_OPERATOR, type TenantDocument } from './schemas.ts'
 
 const DEADLINES = 'host'
 const RETAIN_MS = 30 * 86_400_000
@@ -69,8 +72,28 @@ export class Tenants {
     })
   }
 
-  async allow(cell: string, spaceBytes: number, retainMs: number | undefined): Promise<TenantDocument> {
+  /** Like `allowed`, but an admitted operator that asks for the first time gets the space that this cell offers. */
+  async welcome(cell: string): Promise<Tenant> {
     await this.#state.read()
+    const { tree } = this.#state
+    const offered = offers.get(tree, cell) ?? offers.get(tree, EVERY_OPERATOR) ?? 0
+    const isOther = cell !== this.#node.membership.self.cell
+    const isAdmitted = this.#node.chain.state.operators.some((operator) => operator.cell === cell)
+    if (offered > 0 && isOther && isAdmitted && tenants.get(tree, cell) === undefined) await this.allow(cell, offered)
+    return this.allowed(cell)
+  }
+
+  /** Sets the space for each operator that is no tenant yet. */
+  async offer(spaceBytes: number): Promise<TenantDocument> {
+    await this.#state.submit(requestOf(offerSet, { cell: EVERY_OPERATOR, spaceBytes }))
+    return { cell: EVERY_OPERATOR, spaceBytes, usedBytes: 0, roots: 0, retainSeconds: RETAIN_MS / 1000, ends: null }
+  }
+
+  async allow(cell: string, spaceBytes: number, retainMs?: number): Promise<TenantDocument> {
+    await this.#state.read()
+    // An earlier tenant of this name may have had a successor.
+    if (tenants.get(this.#state.tree, cell) === undefined)
+      await setShare(this.#state, { kind: 'tenant', name: cell, audience: PRIVATE })
     return this.edit(cell, (edit) => {
       const marks = { revision: '', added: newMark(), freed: newMark() }
       edit.tenant ??= { spaceBytes, usedBytes: 0, retainMs: RETAIN_MS, endsAt: null, dueAt: null, roots: 0, ...marks }
@@ -81,6 +104,10 @@ export class Tenants {
 
   async remove(cell: string, isNow: boolean, signal: AbortSignal): Promise<TenantDocument> {
     await this.#state.read()
+    const { tree } = this.#state
+    // The offer would let the tenant back in.
+    if (offers.get(tree, EVERY_OPERATOR) !== undefined && tenants.get(tree, cell) !== undefined)
+      await this.#state.submit(requestOf(offerSet, { cell, spaceBytes: 0 }))
     const tenant = await this.edit(cell, (edit) => {
       if (edit.tenant === undefined)
         throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, {
@@ -96,7 +123,14 @@ export class Tenants {
   }
 
   /** Fetches a root, counts it and pins it. @throws {CodedError} E_HOST_FULL, E_HOST_DENIED, and as a fetch */
-  async admit(cell: string, subject: string, cid: string, from: string, signal: AbortSignal): Promise<void> {
+  async admit(
+    cell: string,
+    subject: string,
+    cid: string,
+    from: string,
+    signal: AbortSignal,
+    label?: Label,
+  ): Promise<void> {
     const { content } = this.#node
     const ledger = this.#ledgerOf(cell)
     const fetch = (await this.#node.load(sharedContent)).suppliedBy(from, cell)
@@ -110,7 +144,7 @@ export class Tenants {
         for (let isDone = false; !isDone;) {
           const counted = await this.#catchUp(cell, signal)
           const addition = ledger.version === version ? first : await ledger.measure(cid, { get, signal })
-          isDone = await this.#accept(cell, { subject, cid, counted, addition })
+          isDone = await this.#accept(cell, { subject, cid, counted, addition, label })
         }
       })
     } catch (error) {
@@ -174,14 +208,17 @@ export class Tenants {
   }
 
   /** @returns false if another node has changed the roots since they were counted */
-  async #accept(cell: string, root: { subject: string; cid: string; counted: Tenant; addition: Addition }) {
+  async #accept(
+    cell: string,
+    root: { subject: string; cid: string; counted: Tenant; addition: Addition; label: Label | undefined },
+  ) {
     const ledger = this.#ledgerOf(cell)
     const [added, usedBytes] = [newMark(), ledger.bytes + root.addition.bytes]
     const isAccepted = await this.edit(cell, (edit) => {
       const tenant = this.allowed(cell)
       if (tenant.added !== root.counted.added || tenant.freed !== root.counted.freed) return false
       if (root.addition.bytes > 0 && usedBytes > tenant.spaceBytes) throw this.#full(cell)
-      edit.hold(root.subject, root.cid, this.#self)
+      edit.hold(root.subject, root.cid, this.#self, root.label)
       edit.update({ added, usedBytes })
       return true
     })

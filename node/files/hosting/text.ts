@@ -1,18 +1,24 @@
 import { counted, humanDuration, humanSize, printable, table } from '../../base/cli/text.ts'
-import type { TenantDocument, HostingDocument } from './schemas.ts'
+import { EVERY_OPERATOR, type TenantDocument, type HostingDocument } from './schemas.ts'
+
+export function offerText(spaceBytes: number): string {
+  return `each other operator may keep copies of up to ${humanSize(spaceBytes)} here; \`kairos host rm mesh\` ends this offer`
+}
 
 export function allowedText({ cell, spaceBytes, usedBytes, retainSeconds }: TenantDocument): string {
+  if (cell === EVERY_OPERATOR) return offerText(spaceBytes)
   const kept = `what it releases stays for ${humanDuration(retainSeconds)}`
   return `${cell} may keep ${humanSize(spaceBytes)} here, and uses ${humanSize(usedBytes)}; ${kept}`
 }
 
 export function removedText({ cell, roots, usedBytes, ends }: TenantDocument): string {
+  if (cell === EVERY_OPERATOR) return 'no further operator gets space here; `kairos host ls` lists those that have some'
   if (roots === 0) return `${cell} is no longer hosted, and nothing of it is pinned`
   return `${cell} is no longer hosted; its ${humanSize(usedBytes)} stay until ${ends}, unless you repeat this with --now`
 }
 
-export function hostingText({ guests: tenants, hosts }: HostingDocument): string {
-  if (tenants.length + hosts.length === 0)
+export function hostingText({ guests: tenants, hosts, offerBytes }: HostingDocument): string {
+  if (tenants.length + hosts.length === 0 && !offerBytes)
     return 'this cell has no tenants and no hosts; see `kairos host allow` and `kairos pin add --with`'
   const size = (bytes: number | null): string => (bytes === null ? '-' : humanSize(bytes))
   const tenantRows = tenants.map(({ cell, usedBytes, spaceBytes, roots, retainSeconds, ends }) => [
@@ -32,5 +38,6 @@ export function hostingText({ guests: tenants, hosts }: HostingDocument): string
   return [
     ...(tenants.length === 0 ? [] : [table(['TENANT', 'USED', 'SPACE', 'HOLDS', 'RETAINED'], tenantRows)]),
     ...(hosts.length === 0 ? [] : [table(['HOST', 'USED', 'SPACE', 'HELD'], hostRows) + problems.join('')]),
+    ...(offerBytes ? [offerText(offerBytes)] : []),
   ].join('\n')
 }

@@ -1,5 +1,5 @@
 import type { HostedCopy, PinHosting } from '../pins/index.ts'
-import type { HostedHead, KeptHead } from './peer-routes.ts'
+import type { HostedHead, KeptHead, Label } from './peer-routes.ts'
 
 /** What a host is to keep of one pin or folder. */
 export interface Wanted {
@@ -9,6 +9,7 @@ export interface Wanted {
   roots: readonly string[]
   /** The newest head of a folder. The host takes it once it holds all roots. */
   head?: HostedHead | undefined
+  label?: Label | undefined
   /** Tells whether the host's head has changes that this cell lacks. The host is then sent nothing. */
   mustMerge?(kept: KeptHead): Promise<boolean>
 }

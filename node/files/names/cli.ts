@@ -23,7 +23,7 @@ export const register: Register = (program, io) => {
   routeVerb(name, io, setName, {
     name: 'set',
     arguments: ['name', 'cid'],
-    flags: { was: { value: 'cid' }, share: { value: 'cells' } },
+    flags: { was: { value: 'cid' }, share: { value: 'cells' }, with: { value: 'cells' } },
     description: 'point a name at a CID, and pin it; a conflicting change is refused and shows the current value',
     examples: [
       `kairos name set site ${CID}`,
@@ -99,14 +99,20 @@ interface LsFlags {
 
 function registerLs(name: Command, io: Io): void {
   const command = staleFlag(longFlag(name.command('ls [start]'), io), io)
-    .description('list the names of the cell, or those with a prefix')
+    .description('list the names of the cell and those that other cells share with it, or those with a prefix')
     .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1, LARGEST_PAGE))
     .option('--after <name>', 'continue after this name')
     .option('--all', 'list all pages')
     .action(async (start: string | undefined, { all, limit, after }: LsFlags) => {
       const client = createClient(io)
       const load = (from: string | undefined, most = limit) =>
-        client.ask(listNames, { start: start && plainName(start), limit: most, after: from })
+        client
+          .ask(listNames, { start: start && plainName(start), limit: most, after: from, sharing: true })
+          .then((page) => {
+            if (page.silent && !io.flags.json)
+              io.note(`what ${page.silent.join(', ')} may share is missing, because no answer came`)
+            return page
+          })
       if (all === undefined) {
         const document = await load(after)
         await io.document(document, (width) => listText(document, width))
@@ -116,7 +122,8 @@ function registerLs(name: Command, io: Io): void {
       let next: string | null | undefined = after
       for (let isContinued = false; next !== null; isContinued = true) {
         const document: NameListDocument = await load(next, limit ?? LARGEST_PAGE)
-        if (io.flags.json) for (const row of document.entries) await io.row(row, () => '')
+        if (io.flags.json)
+          for (const row of [...document.entries, ...(document.shared ?? [])]) await io.row(row, () => '')
         else await io.write(listText(document, widthOf(io), isContinued))
         next = document.next
       }
@@ -124,10 +131,19 @@ function registerLs(name: Command, io: Io): void {
   examples(command, 'kairos name ls', 'kairos name ls site --all --json')
 }
 
-function listText({ entries, names }: NameListDocument, width?: number, isContinued = false): string {
-  const rows = entries.map(({ name, cid, by, time, ipns }) => [name, cid, names[by] ?? by, time, ipns ?? '-'])
+function listText({ entries, shared = [], names }: NameListDocument, width?: number, isContinued = false): string {
+  const rows = [...entries, ...shared.map((row) => ({ ...row, ipns: null }))].map(
+    ({ name, cid, by, time, ipns, total }) => [
+      name,
+      cid,
+      names[by] ?? by,
+      time,
+      ipns ?? '-',
+      total ? `${total.held} of ${total.planned}` : '-',
+    ],
+  )
   const options = { ids: ['CID'], drop: ['IPNS', 'TIME', 'BY'], isContinued }
-  return narrowTable(['NAME', 'CID', 'BY', 'TIME', 'IPNS'], rows, width, options)
+  return narrowTable(['NAME', 'CID', 'BY', 'TIME', 'IPNS', 'COPIES'], rows, width, options)
 }
 
 /** Prints details for people, apart from the CID that scripts read. */

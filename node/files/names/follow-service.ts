@@ -34,6 +34,7 @@ import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
 import { imports } from './ipns/commands.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
+import type { NameClaims } from './name-claims.ts'
 import { PublicGate } from './public-gate.ts'
 import type { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
@@ -48,6 +49,7 @@ export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
   ipns: IpnsNames,
+  claims: NameClaims | undefined,
 ): Required<Pick<RunningFeature, 'tasks'>> & { checks(): Finding[]; serveRoutes(route: typeof routes): Handler[] } {
   const { cellState, membership, operations } = node
   const { pins } = operations
@@ -64,6 +66,7 @@ export function createFollowing(
       pins,
       newest: (name, signal) => resolver.newest(name, signal),
       gate,
+      mayLeave: (...versions) => claims!.mayLeave(...versions),
       log: node.log.forComponent('kairos:names'),
     })
   return {

@@ -30,6 +30,8 @@ interface FollowerInit {
   newest: (name: string, signal: AbortSignal) => Promise<string | undefined>
   /** Keeps a name from claiming a version, or from giving up the held one for it. */
   gate?: Pick<PublicGate, 'mayAim' | 'mayMove'>
+  /** Whether the other cells that keep the held version can do without it. */
+  mayLeave?: (name: string, held: string, next: string) => Promise<boolean>
   log: Log
 }
 
@@ -85,7 +87,7 @@ export class Follower {
   }
 
   async #step(name: string, { held, next }: Follow, signal: AbortSignal): Promise<void> {
-    const { cell, self, pins, gate } = this.#init
+    const { cell, self, pins, gate, mayLeave } = this.#init
     // Somebody may have changed what is followed while this step was waiting.
     const change = (plan: (edit: ClaimEdit) => void) =>
       editClaims({ cell, self }, (edit) => {
@@ -107,7 +109,8 @@ export class Follower {
     const wasPinned = pinOf(cell.tree, cid) !== undefined
     if (cid !== next || !wasPinned) await change((edit) => edit.aimAt(name, cid))
     const isComplete = cid !== held && wasPinned && isHeld(await pins.status(cid, { local: false }, signal))
-    if (isComplete && gate?.mayMove(name, held, cid) !== false) await change((edit) => edit.moveTo(name, cid))
+    if (isComplete && gate?.mayMove(name, held, cid) !== false && (await mayLeave?.(name, held, cid)) !== false)
+      await change((edit) => edit.moveTo(name, cid))
   }
 }
 

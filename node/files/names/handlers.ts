@@ -1,6 +1,6 @@
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { includesCell } from '../../base/host/audience.ts'
+import { includesCell, joinAudiences, MESH, type Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
@@ -48,20 +48,32 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 export function createHandlers(route: typeof routes, node: NodeContext, names: Names): Handler[] {
   // Of two handlers of a route, the later one counts.
   const asLightClient = node.membership.self.role === 'light' ? changingAsLightClient(route, node) : []
-  return [...reading(route, names), ...changing(route, node, names), ...asLightClient]
+  return [listing(route, node, names), ...reading(route, names), ...changing(route, node, names), ...asLightClient]
+}
+
+function listing(route: typeof routes, node: NodeContext, { own, ipns, nameOf }: Names): Handler {
+  return serve(route.listNames, async ({ params, caller, signal }) => {
+    const isVisible = (name: string): boolean => mayAccess(caller, 'name.read', name)
+    const { found, next } = await own().page(params, isVisible)
+    const entries = found.map(([name, newest]) => ({ ...rowOf(name, newest), ...ipns.about(name) }))
+    const authorsOf = (rows: { by: string }[]) => namesOf(new Set(rows.map(({ by }) => by)), nameOf)
+    if (params.sharing !== true) return { entries, next, names: authorsOf(entries) }
+    const { sharedBy, withTotal } = await import('./shared-names.ts')
+    const isShared = (name: string): boolean => shareOf(node.cellState!.tree, KIND, name) !== undefined
+    const { rows, silent } = await sharedBy(node, next === null ? undefined : [], signal, params.start)
+    const shared = rows.filter(({ name }) => isVisible(name))
+    return {
+      entries: await Promise.all(entries.map((row) => (isShared(row.name) ? withTotal(node, row, signal) : row))),
+      ...(shared.length > 0 && { shared }),
+      ...(silent.length > 0 && { silent }),
+      next,
+      names: authorsOf([...entries, ...shared]),
+    }
+  })
 }
 
 function reading(route: typeof routes, { own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
   return [
-    serve(route.listNames, async ({ params, caller }) => {
-      const { found, next } = await own().page(params, (name) => mayAccess(caller, 'name.read', name))
-      const authors = new Set(found.map(([, [, by]]) => by))
-      return {
-        entries: found.map(([name, newest]) => ({ ...rowOf(name, newest), ...ipns.about(name) })),
-        next,
-        names: namesOf(authors, nameOf),
-      }
-    }),
     serve(route.getName, async (call) => {
       const { name, stale } = call.params
       const [newest] = await resolver.read(name, call, stale)
@@ -91,10 +103,12 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
   const { peerId: self } = membership.self
   const ownAudience = (name: string) => shareOf(cellState!.tree, KIND, name)?.audience ?? []
   return [
-    serve(route.setName, async ({ params: { name, cid: path, was, share }, caller, signal }) => {
+    serve(route.setName, async ({ params: { name, cid: path, was, share, with: hosts }, caller, signal }) => {
       const by = caller.peer?.peerId ?? self
       own().checkNew(name)
-      const wanted = share && parseAudience(membership, share)
+      const keepers = hosts && parseKeepers(membership, hosts)
+      const readers = share && parseAudience(membership, share)
+      const wanted = keepers ? joinAudiences(readers ?? [], keepers) : readers
       await requireSharing(cellState!, wanted ?? [])
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
@@ -115,7 +129,7 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
         await ipns.onSet(name)
         return replaced
       }
-      const before = await claims!.around(name, cid, set, signal)
+      const before = await claims!.around(name, cid, set, signal, keepers)
       const version = own()
         .get(name)
         ?.find((one) => one[0] === cid) ?? [cid, by, clock.now()]
@@ -142,6 +156,14 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       return document
     }),
   ]
+}
+
+/** @throws {CodedError} E_INVALID_INPUT */
+function parseKeepers(membership: NodeContext['membership'], words: readonly string[]): Audience {
+  if (!words.includes(MESH[0]!)) return parseAudience(membership, words)
+  throw new CodedError('E_INVALID_INPUT', '--with takes the names of cells, so nothing was shared', {
+    hint: 'name those that are to keep a copy; --share mesh lets all of them read it',
+  })
 }
 
 /** @throws {CodedError} E_INVALID_INPUT */

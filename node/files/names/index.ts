@@ -1,6 +1,7 @@
 // What other features may import from this one.
 export { agreedNames, nameSet } from './commands.ts'
 export { names } from './feature.ts'
+export { sharedNameOf } from './keepers.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
 export { recordKey } from './ipns/record.ts'
 export type { IpnsNames } from './ipns/lookup.ts'

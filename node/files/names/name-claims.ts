@@ -15,12 +15,14 @@ import {
   Errands,
   isHeldEnough,
   OWNER,
+  pinHosting,
   withAtLeast,
   without,
   ClaimEdit,
 } from '../pins/index.ts'
 import { agreedNames } from './commands.ts'
 import { imports } from './ipns/commands.ts'
+import { awaitsKeeper, isSharedWith, keepersOf } from './keepers.ts'
 
 /** The other half of a pin's claims stays free for features. The owner's claim stands in for further names. */
 const MAX_NAME_CLAIMS = MAX_CLAIMS / 2
@@ -28,10 +30,16 @@ const ADOPTED = 'adopted'
 const ADOPTED_AT_ONCE = 256
 
 /** A version that a change of a name concerns. `change` is the random id of that change. */
-type Version = { name: string; cid: string; change: string }
+interface Version {
+  name: string
+  cid: string
+  change: string
+  /** The cells that are to keep the new version, until the cell has agreed on their copies. */
+  keepers?: readonly string[]
+}
 
 /**
- * A name claims the content that it points to, and gives up a version once the present one is held. The node that changes
+ * A name claims the content that it points to, and gives up a version once the present one is held, also by its keepers. The node that changes
  * the name sees to both, also after a crash. The claims of a followed name are left to the `Follower`.
  */
 export class NameClaims {
@@ -65,12 +73,24 @@ export class NameClaims {
     })
   }
 
-  /** Runs a change of a name, and resolves when the new value, if there is one, is pinned. */
-  async around<T>(name: string, cid: string | undefined, submit: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  /**
+   * Runs a change of a name, and resolves when the new value, if there is one, is pinned.
+   *
+   * @param given - the keepers of the new value; by default those of the old one
+   */
+  async around<T>(
+    name: string,
+    cid: string | undefined,
+    submit: () => Promise<T>,
+    signal: AbortSignal,
+    given?: readonly string[],
+  ): Promise<T> {
     await this.#cell.read()
     const change = randomUUID()
-    const versions = [...new Set([cid, this.#current(name)])].flatMap((one) =>
-      one ? [{ name, cid: one, change }] : [],
+    const keepers = given ?? keepersOf(this.#cell.tree, name, this.#current(name))
+    const former = given ? keepersOf(this.#cell.tree, name, cid).filter((cell) => !given.includes(cell)) : []
+    const versions = [...new Set([cid, this.#current(name)])].flatMap((one): Version[] =>
+      one ? [{ name, cid: one, change, ...(one === cid && { keepers }) }] : [],
     )
     this.#changing.add(change)
     try {
@@ -79,6 +99,7 @@ export class NameClaims {
       const [first] = versions
       const isDone = first && (await this.#settle(first, signal).catch((error: unknown) => refuseUnpinned(name, error)))
       if (isDone) await this.errands.drop(`${name}/${first.cid}`, first, { sync: false })
+      if (former.length > 0) await (await this.#node.load(pinHosting)).place(cid!, { add: [], end: former }, signal)
       return result
     } finally {
       this.#changing.delete(change)
@@ -119,18 +140,40 @@ export class NameClaims {
   }
 
   /** @returns false if the claim must stay until the present version is held */
-  async #settle({ name, cid }: Version, signal: AbortSignal): Promise<boolean> {
+  async #settle(version: Version, signal: AbortSignal): Promise<boolean> {
+    const { name, cid } = version
     const proposer = { cell: this.#cell, self: this.#node.membership.self.peerId }
     const current = this.#current(name)
     if (current !== cid && mayRelease(new ClaimEdit(this.#cell.tree), name, cid)) {
       if (current !== undefined && pinOf(this.#cell.tree, current) === undefined) return false
+      if (current !== undefined && !(await this.mayLeave(name, cid, current))) return false
       const status = current && (await this.#node.operations.pins.status(current, { local: false }, signal))
       if (status && !isHeldEnough(status)) return false
       await editClaims(proposer, (edit) => release(edit, name, cid))
     }
     // The name may also have come back to this version while its claim was ended.
-    if (this.#current(name) === cid) await editClaims(proposer, (edit) => claim(edit, name, cid))
+    if (this.#current(name) !== cid) return true
+    await editClaims(proposer, (edit) => claim(edit, name, cid))
+    await this.#wantCopies(version)
     return true
+  }
+
+  /** Whether the keepers of an earlier version can do without it. */
+  async mayLeave(name: string, earlier: string, present: string): Promise<boolean> {
+    // The copies of the present version may not be recorded yet.
+    for await (const [key, { keepers }] of this.errands.entries())
+      if (key === `${name}/${present}` && keepers?.length) return false
+    return !awaitsKeeper(this.#cell.tree, earlier, present)
+  }
+
+  async #wantCopies({ name, cid, keepers = [] }: Version): Promise<void> {
+    const readers = keepers.filter((cell) => isSharedWith(this.#cell.tree, name, cell))
+    if (readers.length === 0) return
+    // A copy ends if its content is not pinned, and a followed name gets its claim only some seconds later.
+    await editClaims({ cell: this.#cell, self: this.#node.membership.self.peerId }, (edit) => {
+      if (edit.follow(name) !== undefined && edit.get(cid) === undefined) edit.aimAt(name, cid)
+    })
+    await (await this.#node.load(pinHosting)).want(cid, readers)
   }
 }
 

@@ -1,6 +1,19 @@
 import { z } from 'zod'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { definePeerRoute } from '../../base/http/peer-route.ts'
+import { sharedRow } from './schemas.ts'
+
+export const MAX_LISTED = 256
+
+export const listSharedNames = definePeerRoute({
+  name: 'names/shared',
+  from: 'mesh',
+  need: ['name.read'],
+  isRepeatable: true,
+  summary: 'Lists the first names that the caller may read, with the count of their copies.',
+  params: z.strictObject({ start: z.string().max(64) }),
+  answers: { document: z.array(sharedRow).max(MAX_LISTED) },
+})
 
 export const askRecord = definePeerRoute({
   name: 'names/record',

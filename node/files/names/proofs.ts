@@ -215,7 +215,7 @@ export function refuseUnknown(cell: string, name: string): never {
     'E_NAME_UNKNOWN',
     `nothing is called ${name} in the cell ${cell}, or it is not shared with this node`,
     {
-      hint: `its operator must share it first, with \`name set ${name} @${name} --share CELL\`; a new name is known within seconds, and \`kairos query names --all\` lists what you may read`,
+      hint: `its operator must share it first, with \`name set ${name} @${name} --share CELL\`; a new name is known within seconds, and \`kairos name ls\` lists what you may read`,
     },
   )
 }

@@ -3,7 +3,7 @@ import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { stale, cidPath } from '../../base/http/shapes.ts'
 import { shareParam, shareRights } from '../../mesh/shares/index.ts'
-import { markOptions, markRights, pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
+import { keepersParam, markOptions, markRights, pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
 import {
   askedName,
   followRow,
@@ -40,6 +40,7 @@ export const listNames = defineRoute({
     start: z.string().max(64).exactOptional().describe('Only names with this prefix'),
     limit: z.number().int().min(1).max(1000).default(100).describe('How many, up to 1000'),
     after: z.string().min(1).max(64).exactOptional().describe('Continue after this name'),
+    sharing: z.boolean().exactOptional().describe('Count the copies of shared names, and list what other cells share'),
     stale,
   }),
   answers: { document: nameListDocument },
@@ -72,7 +73,11 @@ export const setName = defineRoute({
   path: '/api/v1/names/set',
   policy: 'admin',
   action: 'name.set',
-  resources: (params) => [params.name, ...shareRights(params)],
+  resources: (params) => [
+    params.name,
+    ...shareRights({ share: params.share ?? params.with }),
+    ...(params.with ? [{ action: 'pin.host', resource: ALL_RESOURCES }] : []),
+  ],
   peers: { from: 'cell', isPreparedLocally: true },
   summary: 'Points a name at content, and pins that content. If two changes conflict, the second is refused.',
   params: z.strictObject({
@@ -80,6 +85,7 @@ export const setName = defineRoute({
     cid: cidPath.describe('The new value: CID, CID/path or another @NAME'),
     was: was.describe('Change the name only if it has this CID now; `none` requires that the name is new'),
     share: shareParam,
+    with: keepersParam,
   }),
   answers: { document: nameSetDocument },
 })

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime, names, staleMark } from '../../base/http/shapes.ts'
-import { pinClaim } from '../pins/index.ts'
+import { copyTotal, pinClaim } from '../pins/index.ts'
 import { MAX_VERSIONS, NAME } from './commands.ts'
 
 /** The schema of a name that is being set. A name that is looked up may be any text, and is then simply unknown. */
@@ -25,15 +25,32 @@ export const nameRow = z
     ...version.shape,
     ipns: z.string().nullable().describe('The IPNS name under which it is published'),
     follows: follows.nullable(),
+    total: copyTotal.exactOptional().describe('With `sharing`: the copies of a shared name, in all cells'),
   })
   .meta({ id: 'NameRow' })
 
 export const nameDocument = nameRow.extend({ names, stale: staleMark }).meta({ id: 'NameDocument' })
 export type NameDocument = z.output<typeof nameDocument>
 
+export const sharedRow = z
+  .object({
+    name: z.string().max(128),
+    cid: z.string().max(256),
+    by: z.string().max(128),
+    time: isoTime,
+    total: copyTotal.exactOptional(),
+  })
+  .meta({ id: 'SharedNameRow' })
+export type SharedRow = z.output<typeof sharedRow>
+
 export const nameListDocument = z
   .object({
     entries: z.array(nameRow),
+    shared: z
+      .array(sharedRow)
+      .exactOptional()
+      .describe('With `sharing`, on the last page: CELL/NAME as other cells tell it'),
+    silent: z.array(z.string()).exactOptional().describe('The cells that did not tell what they share'),
     next: z.string().nullable().describe('Pass this as `after` to get the next page; null on the last page'),
     names,
     stale: staleMark,

@@ -1,14 +1,17 @@
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import type { NameResolver } from '../content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { acceptsStale, callerOf } from '../../base/http/call-signals.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
+import type { Handler } from '../../base/http/serve.ts'
+import { listSharedNames } from './peer-routes.ts'
 import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
-import { agreedNames } from './commands.ts'
+import { agreedNames, NAME } from './commands.ts'
 import { createHandlers, rowOf } from './handlers.ts'
-import type { PinOperations } from '../pins/index.ts'
+import { whenAddedAs, type PinNames, type PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
@@ -20,7 +23,7 @@ import type * as routes from './routes.ts'
 import { mayReadName } from './sharing.ts'
 
 /** What names provides to other features. */
-export interface Names {
+export interface Names extends PinNames {
   /** Turns `@NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right `name.read`. */
   resolvePath: NameResolver
   /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
@@ -49,7 +52,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
   const claims = cellState && new NameClaims(node, cellState)
   const ipns = createIpns(node, known)
   const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
-  const following = createFollowing(node, resolver, ipns.lookup)
+  const following = createFollowing(node, resolver, ipns.lookup, claims)
   async function* pathRows(key: string, root: unknown, isHidden = false): AsyncGenerator<unknown> {
     yield* partsOf((await states?.proveEntry(key, rootIn(root), isHidden)) ?? [])
   }
@@ -62,8 +65,9 @@ export function create(node: NodeContext): RunningFeature<Names> {
       resolvePath: resolvingPaths(node, resolver),
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
+      ...forPins(node, known, proofs),
     },
-    handlers: ipns.handlers,
+    handlers: [...ipns.handlers, ...(cellState ? [serveShared(node)] : [])],
     tasks: [...following.tasks, ...(ipns.tasks ?? []), ...(claims ? [claims.task] : [])],
     async start() {
       end = states?.start() ?? end
@@ -93,6 +97,36 @@ export function create(node: NodeContext): RunningFeature<Names> {
   }
 }
 
+function forPins(node: NodeContext, own: OwnNames | undefined, proofs: NameProofs): PinNames {
+  return {
+    checkNew(name) {
+      own?.checkNew(name)
+      if (NAME.test(name)) return
+      throw new CodedError('E_INVALID_INPUT', `"${name}" cannot be the name of shared content`, {
+        hint: 'give --name with up to 64 of a–z, 0–9, ".", "_" and "-"',
+      })
+    },
+    async set(change, { caller, signal }) {
+      await node.api.call((await import('./routes.ts')).setName, change, { caller, signal })
+    },
+    async untilReadable(name, signal) {
+      // A light node cannot tell whether the attested version is the newest.
+      if (own === undefined) return true
+      return proofs.file(node.membership.self.cell, name, signal).then(
+        () => true,
+        () => false,
+      )
+    },
+    sharedBy: async (cells, signal) => (await import('./shared-names.ts')).sharedBy(node, cells, signal),
+  }
+}
+
+function serveShared(node: NodeContext): Handler {
+  return servePeer(listSharedNames, async ({ params, signal }, { peerId }) =>
+    (await import('./shared-names.ts')).sharedWith(node, peerId, params.start, signal),
+  )
+}
+
 function refuseCutOff(path: string, cause: unknown): never {
   throw new CodedError('E_NO_QUORUM', `${path} may have a newer version, because ${messageOf(cause)}`, {
     hint: 'start the voters that are away; `cat`, `get`, `ls` and `stat` read the last known version with --stale',
@@ -108,7 +142,9 @@ function resolvingPaths({ membership, cellState, operations }: NodeContext, reso
     try {
       return await resolver.path(path, signal)
     } catch (error) {
-      return (await pinCalled(operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
+      const isLastKnown = acceptsStale(signal) && codeOf(error) === 'E_NAME_UNPROVEN'
+      const find = isLastKnown ? lastKept : pinCalled
+      return (await find(operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
     }
   }
 }
@@ -117,6 +153,18 @@ function resolvingPaths({ membership, cellState, operations }: NodeContext, reso
 async function pinCalled(pins: PinOperations, name: string, signal: AbortSignal): Promise<string | undefined> {
   const page = { limit: 2, order: 'name' } as const
   const found = await pins.list({ name }, page, signal).catch(() => ({ pins: [] }))
-  const [pin, ...others] = found.pins.filter((one) => one.name === name)
+  const [pin, ...others] = found.pins.filter(
+    (one) => one.name === name && !one.claims?.some(({ kind }) => kind === 'host'),
+  )
   return others.length === 0 ? pin?.cid : undefined
+}
+
+/** A cell that keeps the copies of `@CELL/NAME` can read the last one while that cell is away. */
+async function lastKept(pins: PinOperations, path: string, signal: AbortSignal): Promise<string | undefined> {
+  const segments = path.split('/')
+  const name = segments.splice(0, 2).join('/')
+  const found = await pins.list({ name }, { limit: 1000, order: 'name' }, signal).catch(() => ({ pins: [] }))
+  const versions = found.pins.filter((pin) => pin.name === name)
+  const [last] = versions.sort((a, b) => (whenAddedAs(b, name) ?? 0) - (whenAddedAs(a, name) ?? 0))
+  return last && [last.cid, ...segments].join('/')
 }

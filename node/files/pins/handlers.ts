@@ -20,7 +20,7 @@ import { pinsOf } from './unavailable.ts'
 import { copiesOf, isHeldBack } from './copies/hosted.ts'
 import { movePin } from './copies/until-held.ts'
 import { isCellAway } from './errands.ts'
-import { pinHosting, pinSharing } from './optional.ts'
+import { pinHosting, pinNames, pinSharing } from './optional.ts'
 
 /** Serves the routes of the pins, which `start.ts` has opened. */
 export function create(node: NodeContext): RunningFeature {
@@ -38,23 +38,28 @@ export function create(node: NodeContext): RunningFeature {
         const found = page.pins.map((pin) => markedPin(node, pin))
         const statuses = (waitMs: number, until: AbortSignal) =>
           reads(stale).statuses(filter, { ...where, local, waitMs }, until)
-        return {
-          ...page,
-          pins: [...(sizes ? await withSizes(found, node.content.local, statuses) : found), ...deferred],
-        }
+        if (!sizes) return { ...page, pins: [...found, ...deferred] }
+        const hasHosts = found.some(({ cid }) => mayHaveHosts(node, cid))
+        const sized = await withSizes(found, node.content.local, hasHosts, statuses)
+        return { ...page, pins: [...(await withTenantsTotals(node, sized, signal)), ...deferred] }
       }),
-      serve(route.getPin, async ({ params, signal }) =>
-        markedPin(node, await reads(params.stale).get(params.path, signal)),
-      ),
+      serve(route.getPin, async ({ params: { path, stale }, signal }) => {
+        const pin = markedPin(node, await reads(stale).get(path, signal))
+        const isCounted = node.cellState !== undefined && mayHaveHosts(node, pin.cid)
+        const { total } = isCounted ? await reads(stale).status(pin.cid, { local: false, waitMs: 1000 }, signal) : pin
+        return (await withTenantsTotals(node, [{ ...pin, ...(total && { total }) }], signal))[0]!
+      }),
       serve(route.addPin, (call) => add(node, call)),
       serve(route.removePin, (call) => remove(node, call)),
       serve(route.updatePin, (call) => update(node, call)),
-      serve(route.showPinStatus, async ({ params: { path, local, stale }, signal }) =>
-        markedStatus(node, await reads(stale).status(path, { local }, signal)),
-      ),
+      serve(route.showPinStatus, async ({ params: { path, local, stale }, signal }) => {
+        const status = markedStatus(node, await reads(stale).status(path, { local }, signal))
+        return local ? status : (await withTenantsTotals(node, [status], signal))[0]!
+      }),
       serve(route.listPinStatuses, async ({ params: { limit, after, order, local, stale, ...filter }, signal }) => {
         const page = await reads(stale).statuses(filter, { ...pageOf({ limit, after, order }), local }, signal)
-        return { ...page, statuses: page.statuses.map((status) => markedStatus(node, status)) }
+        const statuses = page.statuses.map((status) => markedStatus(node, status))
+        return { ...page, statuses: local ? statuses : await withTenantsTotals(node, statuses, signal) }
       }),
       serve(route.recoverPins, ({ params: { path, local }, signal }) => pins.recover(path, { local }, signal)),
       serve(route.verifyPin, ({ params: { path, repair }, signal }) => pins.verify(path, { repair }, signal)),
@@ -64,6 +69,26 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: () => checkPins(node),
   }
+}
+
+/** A light node cannot tell without asking. */
+function mayHaveHosts({ cellState }: NodeContext, cid: string): boolean {
+  return cellState === undefined || copiesOf(cellState.tree, cid).length > 0
+}
+
+/** Only a tenant knows all copies of its shared names, so their hosts ask it. */
+async function withTenantsTotals<D extends { cid: string; name: string }>(
+  node: NodeContext,
+  pins: D[],
+  signal: AbortSignal,
+): Promise<D[]> {
+  const cells = new Set(pins.flatMap(({ name }) => /^@([a-z0-9-]+)\//.exec(name)?.[1] ?? []))
+  if (cells.size === 0) return pins
+  const { rows } = await (await node.load(pinNames)).sharedBy([...cells], signal)
+  return pins.map((pin) => {
+    const { total } = rows.find(({ cid, name }) => cid === pin.cid && `@${name}` === pin.name) ?? {}
+    return total === undefined ? pin : { ...pin, total }
+  })
 }
 
 /** The pins that the cell does not know yet come after the last page. */

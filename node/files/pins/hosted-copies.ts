@@ -19,3 +19,13 @@ export const hostedCopy = z
   })
   .meta({ id: 'HostedCopy' })
 export type HostedCopy = z.output<typeof hostedCopy>
+
+export const copyTotal = z
+  .object({
+    held: z.int().min(0).describe('The whole copies'),
+    planned: z.int().min(0).describe('The copies that are to exist'),
+    at: z.array(z.string().max(128)).max(80).describe('The nodes, and then the other cells, that have a whole copy'),
+  })
+  .meta({ id: 'CopyTotal' })
+/** All copies of a pin, in its cell and at other operators. */
+export type CopyTotal = z.output<typeof copyTotal>

@@ -15,7 +15,8 @@ export { Errands, isCellAway } from './errands.ts'
 export { hashAtHolders, staysPut } from './copies/replacement.ts'
 export { claimDocumentOf, claimedPinOf, exportRowOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
-export { cellName, type HostedCopy } from './hosted-copies.ts'
+export { totalOf, totalText } from './copies/total.ts'
+export { cellName, copyTotal, type HostedCopy } from './hosted-copies.ts'
 export { utf8Of } from './import/import-lines.ts'
 export {
   current,
@@ -28,7 +29,7 @@ export {
   type OutsideMark,
   type OutsideReport,
 } from './marks/mark-commands.ts'
-export { fileNameIn } from './marks/file-name.ts'
+export { askedMetadata, fileNameIn, whenAddedAs } from './marks/file-name.ts'
 export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
@@ -61,6 +62,7 @@ export {
   updatePin,
 } from './routes.ts'
 export {
+  keepersParam,
   markOptions,
   pinClaim,
   pinDocument,
@@ -95,5 +97,13 @@ export {
   reportSchema,
   type Report,
 } from './copies/hosted.ts'
-export { outsideIpfs, type Outside, type PinHosting, type PinSharing, type SourceRecord } from './optional.ts'
+export {
+  outsideIpfs,
+  pinHosting,
+  type Outside,
+  type PinHosting,
+  type PinNames,
+  type PinSharing,
+  type SourceRecord,
+} from './optional.ts'
 export { countCopies, holdsAll } from './copies/count.ts'

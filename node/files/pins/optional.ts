@@ -1,7 +1,9 @@
 // What pins, content and names use of optional features. Those features implement these interfaces.
 import type { CID } from 'multiformats/cid'
 import { optionalService } from '../../base/host/feature.ts'
+import type { Caller } from '../../base/http/caller.ts'
 import type { ArchiveWatch } from '../content/index.ts'
+import type { CopyTotal } from './hosted-copies.ts'
 
 export type SourceRecord = { source: string; bytes: Uint8Array } | { source: string; error: string }
 
@@ -22,6 +24,8 @@ export interface Outside {
 export interface PinHosting {
   /** Starts and ends the copies of a pin of this cell. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_HOST_FULL */
   place(cid: string, hosts: { add: readonly string[]; end: readonly string[] }, signal: AbortSignal): Promise<void>
+  /** Records copies of a pin that these hosts may read anyway. The leader makes them, and asks again after a refusal. */
+  want(cid: string, hosts: readonly string[]): Promise<void>
 }
 
 export interface PinSharing {
@@ -34,6 +38,24 @@ export interface PinSharing {
   isOpenTo(cell: string, cid: CID): Promise<boolean>
 }
 
+export interface PinNames {
+  /** @throws {CodedError} E_INVALID_INPUT if no name may be called so */
+  checkNew(name: string): void
+  /** Moves a name as `name set` does. */
+  set(
+    change: { name: string; cid: string; share?: string[]; with?: string[] },
+    call: { caller: Caller; signal: AbortSignal },
+  ): Promise<void>
+  /** Waits a few seconds for the chain. @returns whether other cells can read the newest version of the name */
+  untilReadable(name: string, signal: AbortSignal): Promise<boolean>
+  /** Asks these cells for the names that they share with this one. */
+  sharedBy(
+    cells: readonly string[],
+    signal: AbortSignal,
+  ): Promise<{ rows: { name: string; cid: string; total?: CopyTotal }[] }>
+}
+
+export const pinNames = optionalService<PinNames>('names')
 export const pinSharing = optionalService<PinSharing>('shared-content')
 export const outsideIpfs = optionalService<Outside>('ipfs')
 export const pinHosting = optionalService<PinHosting>('hosting')

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
 import { shareParam } from '../../mesh/shares/index.ts'
-import { cellName, hostedCopy } from './hosted-copies.ts'
+import { cellName, copyTotal, hostedCopy } from './hosted-copies.ts'
 import { PIN_STATUSES } from './queries.ts'
 
 /** The bounds of what a caller may send. The cell decides what its state accepts. */
@@ -91,6 +91,12 @@ export const hostOptions = {
     .describe('Cells that are to keep a copy, besides those that do; needs the right pin.host'),
   without: cells.exactOptional().describe('Cells that are to release their copy; needs the right pin.host'),
 }
+/** For a name. Unlike `with` of a pin, this replaces the earlier list. */
+export const keepersParam = cells
+  .min(1)
+  .exactOptional()
+  .describe('The other cells that keep a copy of each version, and so may read it; or `none`')
+const total = copyTotal.exactOptional().describe('All copies, if some are kept by or for other operators')
 export interface MarkOptions {
   public?: boolean | undefined
   confirmPublic?: boolean | undefined
@@ -162,6 +168,11 @@ export const addPinParams = {
   pinName: pinName.exactOptional(),
   public: z.boolean().exactOptional().describe('Let anybody read it from a gateway; needs the right pin.public'),
   share: shareParam,
+  sharedName: pinName
+    .min(1)
+    .exactOptional()
+    .describe('Point this name at it; `share` and `with` then apply to the name'),
+  with: keepersParam,
   ...replication,
   allocations: allocations.exactOptional(),
   expiresInSeconds: expiresInSeconds.exactOptional(),
@@ -192,6 +203,7 @@ export const pinDocument = z
     priority: z.number(),
     created: isoTime,
     bytes: count.nullable().exactOptional().describe('With `sizes`: the size of its blocks; null if no holder told it'),
+    total,
     names,
     stale: staleMark,
     public: publicMark,
@@ -300,6 +312,7 @@ export const pinStatusDocument = z
     pinned: count.describe('Copies that are pinned, counting a failure domain once'),
     copies: z.array(pinCopy),
     hosts: z.array(hostedCopy).exactOptional().describe('The copies at other operators; absent if there are none'),
+    total,
     public: publicMark,
     share: shareMark,
     outside: z
@@ -408,8 +421,20 @@ const pendingPin = z
   .object({ cid: z.string(), reason: z.string() })
   .describe('Only this node has the content. It keeps it until the cell has agreed on the pin and has a copy')
 
+const sharedAs = z
+  .object({ cell: z.string(), isReadable: z.boolean().describe('False while the chain has not attested this version') })
+  .exactOptional()
+  .describe('Present if other cells read it as @CELL/NAME')
+
 /** A pin that has a copy, or one that has none yet; or, with `wait`, each change of what is observed. */
 export const addPinRow = z
-  .union([z.object({ pin: pinDocument }), z.object({ pending: pendingPin }), z.object({ status: pinStatusDocument })])
+  .union([
+    z.object({
+      pin: pinDocument,
+      shared: sharedAs,
+    }),
+    z.object({ pending: pendingPin }),
+    z.object({ status: pinStatusDocument }),
+  ])
   .meta({ id: 'AddPinRow' })
 export type AddPinRow = z.output<typeof addPinRow>

@@ -13,6 +13,7 @@ import { ASK_MS, askHolder, MAX_ASKED_CIDS, type HolderAnswer, type ObservedCopy
 import { fileNameIn } from './marks/file-name.ts'
 import type { Observing } from './types.ts'
 import { copiesOf } from './copies/hosted.ts'
+import { totalOf } from './copies/total.ts'
 
 /** A filter looks at so many pins in one step, and answers with a short page only after this long. */
 const FILTER_STEP = MAX_ASKED_CIDS
@@ -209,6 +210,7 @@ export class Observer {
       pinned: new Set(pinned).size,
       copies,
       ...(hosts.length > 0 && { hosts }),
+      ...(hosts.length > 0 && !isLocal && { total: totalOf({ copies, hosts }) }),
     }
   }
 }

@@ -12,6 +12,7 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { totalOf, totalText } from './copies/total.ts'
 import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
@@ -38,7 +39,7 @@ function listColumns(pin: PinDocument): string[] {
     pin.cid,
     shownNameOf(pin) || '-',
     pin.mode,
-    wantedText(pin),
+    pin.total ? `${pin.total.held} of ${pin.total.planned}` : wantedText(pin),
     holdersText(pin),
     pin.expires ?? 'never',
     pin.created,
@@ -56,7 +57,7 @@ export function pinText(pin: PinDocument, width?: number): string {
       ['mode', pin.mode],
       ...(pin.share ? [['shared with', pin.share.join(', ')] satisfies [string, string]] : []),
       ...(pin.public ? [['public', 'yes'] satisfies [string, string]] : []),
-      ['copies', wantedText(pin)],
+      ['copies', pin.total ? totalText(pin.total) : wantedText(pin)],
       ...pin.allocations.map((peer): [string, string] => ['allocated to', pin.names[peer] ?? peer]),
       ['expires', pin.expires ?? 'never'],
       ...(pin.claims ?? []).map((claim): [string, string] => ['claimed by', claimText(claim)]),
@@ -99,10 +100,11 @@ function wantedText({ replicationMin: min, replicationMax: max }: Replication): 
 }
 
 /** For example `alpha-1, alpha-2`, `alpha-1, alpha-2, alpha-3 and 61 more`. */
-function holdersText({ allocations, names }: PinDocument): string {
+function holdersText({ allocations, names, total }: PinDocument): string {
   if (allocations.length === 0) return 'here'
-  const shown = allocations.slice(0, MAX_SHOWN_HOLDERS).map((peerId) => names[peerId] ?? peerId)
-  const more = allocations.length - shown.length
+  const holders = total?.at ?? allocations.map((peerId) => names[peerId] ?? peerId)
+  const shown = holders.slice(0, MAX_SHOWN_HOLDERS)
+  const more = holders.length - shown.length
   return `${shown.join(', ')}${more === 0 ? '' : ` and ${more} more`}`
 }
 
@@ -125,7 +127,8 @@ export function statusText(status: PinStatusDocument, now: number, width?: numbe
   const name = ` ${shownNameOf(status)}`.trimEnd()
   const where = status.isOwn ? ', on this node only and not in its cell' : ''
   const open = `${status.share ? `, shared with ${status.share.join(', ')}` : ''}${status.public ? ', public' : ''}`
-  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}${open}${where}`
+  const held = status.total ? totalText(status.total) : `${status.pinned} pinned, wanted ${wantedText(status)}`
+  const how = `${name}: ${held}${open}${where}`
   const isNarrow = width !== undefined && status.cid.length + how.length > width
   const title = printable(`${isNarrow ? status.cid.slice(0, LEAST_OF_ID) : status.cid}${how}`)
   const copies = status.copies.map((copy) => copyColumns(copy, now))
@@ -209,13 +212,14 @@ function reasonText({ code, message, missing, lastBlockSecondsAgo }: PinReason):
 
 /** One line while people wait: copies that are held, and how far the others are. */
 export function waitingText({ copies, pinned, outside, hosts = [] }: PinStatusDocument): string {
+  const { held, planned } = hosts.length > 0 ? totalOf({ copies, hosts }) : { held: pinned, planned: copies.length }
   const under = copies.flatMap(({ progress, ...copy }) =>
     progress === null ? [] : [printable(`${nameOf(copy)} ${progressText(progress)}`)],
   )
   const failures =
     outside?.sources.flatMap(({ source, error }) => (error === null ? [] : [`${source}: ${error}`])) ?? []
   const hosted = hosts.map(({ host, state }) => `at ${host}: ${state}`)
-  return [`${pinned} of ${copies.length} copies held`, ...under, ...hosted, ...failures].join('; ')
+  return [`${held} of ${planned} copies held`, ...under, ...hosted, ...failures].join('; ')
 }
 
 const MOVE_HEADER = ['CID', 'NAME', 'WHY', 'ADD', 'DROP']

@@ -74,6 +74,10 @@ export async function checkPins(source: Source, found: Survey, node: SurveyedNod
   if (uncopied.count > 0)
     obstacles.push({ check: 'pins', message: `no other running member has a whole copy of ${some(uncopied)}` })
   if (lone.count > 0)
-    obstacles.push({ check: 'pins', message: `${node.name} holds the only copy of ${some(lone)}`, isPause: true })
+    obstacles.push({
+      check: 'pins',
+      message: `${node.name} holds the only copy of ${some(lone)} in its cell`,
+      isPause: true,
+    })
   return obstacles
 }

@@ -99,6 +99,7 @@ export const ROUTES: Record<string, Question<object>> = {
   'learn/offer': () => [{ plan: encode({}) }],
   'learn/post': ({ job }) => [{ plan: job, round: 0 }],
   'memory/find': () => [{ proofs: [zeros(32)] }],
+  'names/shared': () => [{ start: '' }],
   'names/record': ({ ipns }) => [{ address: ipns.address }],
   'readings/block': { about: (cid) => [{ cid: `${CID.createV1(dagCbor.code, cid.multihash)}` }] },
   'readings/open': ofBacklog,

@@ -63,13 +63,19 @@ interface Flags extends WaitFlags {
   pin?: boolean
   public?: true
   share?: string[]
+  with?: string[]
   rmin?: number
   rmax?: number
   for?: number | 'never'
 }
 
-/** The flags, and what the walk of the paths has found. */
-type Job = Flags & { summary: TreeSummary }
+/** The flags, what the walk of the paths has found, and what the node has answered. */
+type Job = Flags & {
+  pinName: string | undefined
+  summary: TreeSummary
+  shared?: Extract<AddPinRow, { pin: unknown }>['shared']
+  hosts?: PinStatusDocument['hosts']
+}
 
 export const register: Register = (program, io) => {
   const command = spelled(program.command('add <path...>'), { pinName: '--name', name: '--name' })
@@ -92,11 +98,12 @@ export const register: Register = (program, io) => {
     .option('--raw-leaves', 'as in `ipfs add`: store the data of files in raw blocks')
     .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
     .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
-    .option('--name <name>', 'the name of a single file or of stdin, and the name of the pin')
+    .option('--name <name>', 'the name of a single file or of stdin, of the pin, and by which others read it')
     .option('--pin', 'also print each pin; the content is pinned anyway, permanently unless --for is given')
     .option('--no-pin', 'do not pin the content, so that garbage collection may remove it')
     .option('--public', 'let anybody read the content from a gateway of the cell')
     .option('--share <cells>', 'let these other operators read the content; `mesh` means all', listArgument)
+    .option('--with <cells>', 'share it by name, and have these operators keep a copy of each version', listArgument)
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,
@@ -104,7 +111,8 @@ export const register: Register = (program, io) => {
     'kairos add -r -w photos',
     'echo hello | kairos add -Q - --name hello.txt',
     'kairos add hello.txt --rmin 2 --wait',
-    'kairos add -r survey --share beta,gamma',
+    'kairos add -r survey --with beta,gamma',
+    'kairos add -r survey --name survey --share mesh',
     'kairos add -r site --public',
     'kairos add -r photos --cid-version 0',
     'kairos add -r photos --ignore "*.tmp" --preserve-mtime',
@@ -115,31 +123,43 @@ export const register: Register = (program, io) => {
 async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   checkFlags(paths, flags)
   const progress = createProgress(io, flags.onlyHash === undefined ? 'sent' : 'read')
-  const job = { ...flags, summary: new TreeSummary() }
+  const [path = '-', ...others] = paths
+  const ownName = flags.with && path !== '-' && others.length === 0 ? basename(resolve(path)).toLowerCase() : undefined
+  const job: Job = { ...flags, pinName: flags.name ?? ownName, summary: new TreeSummary() }
   const rows = flags.onlyHash === undefined ? sent(io, paths, job, progress) : hashed(io, paths, job)
-  await showWaiting(io, showRows(io, rows, { progress, quieter: flags.quieter, showsPins: flags.pin === true }), {
+  await showWaiting(io, showRows(io, rows, progress, job), {
     asRow: (status) => ({ status }),
     isSilent: flags.quieter !== undefined,
   })
   progress.clear()
   job.summary.print(io, flags.onlyHash === undefined ? 'added' : 'hashed')
-  if (flags.share?.some((word) => word !== 'none') && (flags.quieter ?? flags.onlyHash) === undefined)
-    advise(io, `shared with ${flags.share.join(', ')}; \`kairos share ls\` lists all shares`)
+  if (flags.quieter === undefined) tellOfSharing(io, job)
 }
 
-interface Shown {
-  progress: Progress
-  quieter: true | undefined
-  /** Without `--pin`, standard output has only the added files, as that of `ipfs add` has. */
-  showsPins: boolean
+function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): void {
+  const allow = `kairos host allow ${shared?.cell} --space SIZE`
+  for (const { host, state } of hosts)
+    if (state === 'refused' || state === 'full')
+      warn(io, `${host} has no copy of this version. It gets one when its operator runs \`${allow}\`.`)
+  const readers = [...new Set([flags.share ?? [], flags.with ?? []].flat())].filter((word) => word !== 'none')
+  if (readers.length === 0) return
+  if (shared?.isReadable === false)
+    warn(io, 'Others can read this version by name only when the chain advances. `kairos status` shows who is away.')
+  const next = shared
+    ? ` as @${shared.cell}/${pinName}; repeat this command to publish a new version`
+    : '; `kairos share ls` lists all shares'
+  advise(io, `shared with ${readers.join(', ')}${next}`)
 }
 
 /** Prints every row except the progress of a wait, which the caller shows. */
 async function* showRows(
   io: Io,
   rows: AsyncIterable<AddRow | AddPinRow>,
-  { progress, quieter, showsPins }: Shown,
+  progress: Progress,
+  job: Job,
 ): AsyncGenerator<PinStatusDocument> {
+  // Without `--pin`, standard output has only the added files, as that of `ipfs add` has.
+  const { quieter, pin: showsPins } = job
   let last: AddRow | undefined
   const showLast = async () => {
     if (last !== undefined && quieter !== undefined) await io.row(last, () => last?.cid ?? '')
@@ -151,11 +171,13 @@ async function* showRows(
     else await showLast()
     if ('pin' in row && row.pin.allocations.length === 0 && !io.flags.json)
       io.note('this node keeps the pin by itself, and its cell does not know it')
+    if ('pin' in row) job.shared = row.shared
     if ('pending' in row)
       warn(
         io,
         `${row.pending.cid} is not pinned yet: ${row.pending.reason}. Only this node has it, and keeps it until its cell has a copy.`,
       )
+    if ('status' in row) job.hosts = row.status.hosts
     if ('status' in row) yield row.status
     else if (quieter === undefined && (showsPins || 'cid' in row)) await io.row(row, () => describe(row, io))
   }
@@ -171,11 +193,13 @@ function checkFlags(paths: string[], flags: Flags): void {
   if (name?.includes('\uFFFD') === true) throw notUtf8('the value of --name')
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
-  const isOfPin = [flags.rmin, flags.rmax, flags.for, flags.wait, flags.public, flags.share].some(
+  const isOfPin = [flags.rmin, flags.rmax, flags.for, flags.wait, flags.public, flags.share, flags.with].some(
     (flag) => flag !== undefined,
   )
   if (pin === false && isOfPin)
-    refuse('--rmin, --rmax, --for, --wait, --public and --share need a pin, so leave out --no-pin')
+    refuse('--rmin, --rmax, --for, --wait, --public, --share and --with need a pin, so leave out --no-pin')
+  if (flags.with !== undefined && name === undefined && (paths.length > 1 || paths[0] === '-'))
+    refuse('--with goes with one path, or with stdin and --name')
   if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
     refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
   if (flags.byPath !== undefined && keepsAttributes(flags)) refuse('--by-path stores no mode and no time')
@@ -213,7 +237,7 @@ async function* sent(io: Io, paths: string[], flags: Job, progress: Progress): A
 }
 
 /** Lets the node read a single large file itself. Yields nothing for any other input. */
-async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Flags): AsyncIterable<AddRow | AddPinRow> {
+async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Job): AsyncIterable<AddRow | AddPinRow> {
   const isAsked = flags.byPath !== undefined
   if (given === '-' || others.length > 0 || flags.car !== undefined || given.includes('\uFFFD')) return
   if (keepsAttributes(flags)) return
@@ -238,12 +262,14 @@ async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Fla
   }
 }
 
-function paramsOf(flags: Flags) {
+function paramsOf(flags: Job) {
   return {
     ...layoutOptions(flags),
     wrap: flags.wrapWithDirectory,
     public: flags.public,
     share: flags.share,
+    with: flags.with,
+    sharedName: (flags.share ?? flags.with) && flags.pinName,
     ...pinParams(flags),
   }
 }
@@ -263,12 +289,12 @@ async function* hashed(io: Io, paths: string[], flags: Job): AsyncGenerator<AddR
     yield row
 }
 
-function pinParams({ pin = true, name, rmin, rmax, for: lifetime, wait, waitLimit, waitTimeout }: Flags) {
+function pinParams({ pin = true, pinName, rmin, rmax, for: lifetime, wait, waitLimit, waitTimeout }: Job) {
   if (!pin) return { pin }
   const waitTimeoutMs = waitTimeout === undefined ? undefined : Math.ceil(waitTimeout * 1000)
   return {
     pin,
-    pinName: name,
+    pinName,
     replicationMin: rmin,
     replicationMax: rmax,
     expiresInSeconds: lifetime,

@@ -11,7 +11,7 @@ const CODES = { full: 'E_HOST_FULL', refused: 'E_HOST_DENIED', failed: 'E_HOST_F
  * @throws {CodedError} E_HOST_FULL, E_HOST_DENIED, E_HOST_FAILED, E_TIMEOUT
  */
 export async function* untilHosted(
-  own: AsyncIterable<PinStatusDocument>,
+  own: AsyncIterable<PinStatusDocument> | Iterable<PinStatusDocument>,
   { hosts, look }: { hosts: readonly string[]; look: () => Promise<PinStatusDocument> },
   { timeoutMs = Infinity }: PinWait,
   signal: AbortSignal,
@@ -25,7 +25,8 @@ export async function* untilHosted(
     const open = status.hosts?.filter(({ host, state }) => hosts.includes(host) && state !== 'held') ?? []
     if (open.length === 0) return
     const hint = `the cell keeps trying; \`kairos pin status ${status.cid}\` shows the copy`
-    for (const { state, message } of open)
+    // One refusal does not end the wait for the hosts that are still fetching.
+    for (const { state, message } of open.some(({ state }) => state === 'fetching') ? [] : open)
       if (state in CODES) throw new CodedError(CODES[state as keyof typeof CODES], message, { hint })
     if (performance.now() > deadline)
       throw new CodedError('E_TIMEOUT', `${status.cid} is not yet held at ${open.map(({ host }) => host).join(', ')}`, {

@@ -1,21 +1,26 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { AddRow } from '../../content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { ParamsOf } from '../../../base/http/route.ts'
 import type { Call } from '../../../base/http/serve.ts'
 import { requireMayShare } from '../marks/mark-rights.ts'
 import { cellForMarks, publishWhole } from '../marks/public-marks.ts'
 import { pinSharing } from '../optional.ts'
 import type { AddPinRow } from '../schemas.ts'
+import type { addContent } from './add-route.ts'
 
 /** Makes each pin of an `add` public, or shares it, before the row that reports it. */
 export async function* addOpenly(
   node: NodeContext,
-  { params, caller, signal }: Call<{ pin?: boolean; public?: boolean; share?: string[] }>,
+  call: Call<ParamsOf<typeof addContent>>,
   add: () => AsyncIterable<AddRow | AddPinRow>,
 ): AsyncGenerator<AddRow | AddPinRow> {
+  const { params, caller, signal } = call
   const { share } = params
   if (params.pin === false)
     throw new CodedError('E_PARAMETER', 'only a pin can be public or shared, so leave out pin=false')
+  if ((params.sharedName ?? params.with) !== undefined)
+    return yield* (await import('./add-data-set.ts')).addDataSet(node, call, add)
   const proposer = params.public && { cell: cellForMarks(node.cellState), self: node.membership.self.peerId }
   if (share !== undefined) await requireMayShare(node, caller, { share })
   const mark = async (cid: string): Promise<{ public?: true; share?: string[] }> => {

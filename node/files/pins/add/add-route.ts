@@ -19,6 +19,8 @@ export const addContent = defineRoute({
     ALL_RESOURCES,
     ...(params.pin !== false ? [{ action: 'pin.write', resource: ALL_RESOURCES, hint: WITHOUT_PIN }] : []),
     ...markRights(params),
+    ...(params.with ? ['pin.host', 'share.write'].map((action) => ({ action, resource: ALL_RESOURCES })) : []),
+    ...(params.sharedName ? [{ action: 'name.set', resource: params.sharedName }] : []),
   ],
   waitsFor: 'the content to be stored',
   summary:

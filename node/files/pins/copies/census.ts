@@ -12,6 +12,7 @@ import type { PinCell, PinMesh, Proofs } from '../ports.ts'
 import type { PinCopy } from '../schemas.ts'
 import type { Observer } from '../status.ts'
 import { countCopies, holdsAll, type HeldCounts } from './count.ts'
+import { isAlsoInOtherCell } from './hosted.ts'
 import { fileNameIn } from '../marks/file-name.ts'
 
 const MAX_PINS = 20_000
@@ -50,7 +51,7 @@ export interface Census {
   /** Whether any member has a pin that failed. */
   hasFailures: boolean
   lacking: LackingPin[]
-  /** The names or CIDs of the pins of which no other member is known to have a copy. Epochs and memory are left out. */
+  /** The names or CIDs of the pins of which no other member or cell is known to have a copy. Epochs and memory are left out. */
   onlyHere: string[]
 }
 
@@ -131,7 +132,7 @@ function judgeCopy({ status, attempts, reason }: PinCopy): CopyState {
 }
 
 function tally(
-  { mesh, proofs, leaving }: CensusInit,
+  { cell, mesh, proofs, leaving }: CensusInit,
   census: Census,
   pin: AgreedPin,
   holders: (Seat & { state: CopyState })[],
@@ -157,6 +158,6 @@ function tally(
       state === 'whole' || (sleeps && state === 'silent' && proofs.provenAt(cid, peerId) !== undefined),
   )
   const isOnlyHere = having.length === 0 ? leaving.has(cid) : having.every(({ peerId }) => peerId === mesh.self)
-  if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin))
+  if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin) && !isAlsoInOtherCell(cell.tree, pin))
     census.onlyHere.push(name || fileNameIn(metadata).fileName || cid)
 }

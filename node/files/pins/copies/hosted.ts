@@ -1,6 +1,13 @@
 // The copies of a cell's pins at other operators. The status of a pin shows them, and the feature `hosting` keeps them.
 import { z } from 'zod'
-import { defineFeatureMap, isUnconfirmed, type Opening, type Tree } from '../../../../consensus/cell-state/index.ts'
+import {
+  defineFeatureMap,
+  isUnconfirmed,
+  storedClaims,
+  type AgreedPin,
+  type Opening,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
 import type { HostedCopy } from '../hosted-copies.ts'
 
 const count = z.int().min(0)
@@ -34,6 +41,13 @@ export function* wantedCopies(tree: Tree, subject?: string): Generator<CopyRow> 
     const [subject, host] = key.split('/') as [string, string]
     if (isWanted) yield { subject, host, ...report }
   }
+}
+
+/** Whether a host has confirmed a copy, or this cell is itself only the host of the pin. */
+export function isAlsoInOtherCell(tree: Tree, pin: AgreedPin): boolean {
+  const claims = storedClaims(tree, pin)
+  if (claims.length > 0 && claims.every(({ by }) => by.startsWith('host:'))) return true
+  return wantedCopies(tree, pin.cid).some(({ state }) => state === 'held')
 }
 
 export function openingOfCopy(tree: Tree, subject: string, host: string): Opening {

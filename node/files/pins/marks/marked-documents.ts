@@ -1,6 +1,7 @@
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { joinAudiences } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { shareOf } from '../../../mesh/shares/index.ts'
+import { shares } from '../../../mesh/shares/index.ts'
 import { grantsOn } from './grants.ts'
 import type { OutsideReport } from './mark-commands.ts'
 import { isPublicPin, outsideMarkOf } from './public-marks.ts'
@@ -11,9 +12,11 @@ type Node = Pick<NodeContext, 'cellState' | 'membership'>
 export function markedPin<D extends PinDocument | PinStatusDocument>({ cellState }: Node, pin: D): D {
   if (cellState === undefined) return pin
   const { tree } = cellState
-  const grants = shareOf(tree, 'pin', pin.cid) && grantsOn(tree, pinOf(tree, pin.cid))
-  const share = grants?.find(({ reason }) => reason === 'pin')?.audience
-  return { ...pin, ...(isPublicPin(tree, pin.cid) && { public: true }), ...(share && { share }) }
+  const grants = shares.use(tree).keys === 0 ? [] : grantsOn(tree, pinOf(tree, pin.cid))
+  const share = joinAudiences(
+    ...grants.flatMap(({ reason, audience }) => (reason === 'pin' || reason === 'name' ? [audience] : [])),
+  )
+  return { ...pin, ...(isPublicPin(tree, pin.cid) && { public: true }), ...(share.length > 0 && { share }) }
 }
 
 /** Adds what the fetching node has reported about its sources. A failure there is why the copies are missing. */

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { repeat } from 'lit/directives/repeat.js'
+import { totalOf } from '../../../../../files/pins/copies/total.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import { bytes, date } from '../../format.ts'
 import { icon } from '../../icons.ts'
@@ -102,15 +103,15 @@ class FileList extends Room {
     </tr>`
   }
 
-  #copies({ cid, copies, hosts = [] }: PinStatusDocument, name: string): TemplateResult {
-    const holders = copies.filter(({ status }) => status === 'pinned').map((copy) => copy.name)
+  #copies(status: PinStatusDocument, name: string): TemplateResult {
+    const [{ cid, copies }, { held, planned, at }] = [status, totalOf(status)]
     const hasFailed = copies.some(({ status }) => status.endsWith('_error'))
-    const tone = holders.length === copies.length ? 'good' : hasFailed ? 'bad' : 'watch'
-    const text = t('{0} of {1}', holders.length, copies.length)
+    const tone = held === planned ? 'good' : hasFailed ? 'bad' : 'watch'
+    const text = t('{0} of {1}', held, planned)
     return html`<button
       class="link"
       aria-label=${t('{0} copies of {1}', text, name)}
-      title=${[...holders, ...hosts.flatMap(({ host, state }) => (state === 'held' ? host : []))].join(', ')}
+      title=${at.join(', ')}
       @click=${() => this.dispatchEvent(new CustomEvent('copies', { detail: cid, bubbles: true }))}
     >
       <span class=${tone}>${text}</span>

@@ -32,7 +32,7 @@ export class PinDialog extends Dialog {
   content(): TemplateResult {
     const { value: pin, error } = this.#status
     if (pin === undefined) return html`${missing(error)}`
-    const hosts = pin.hosts?.flatMap(({ host, state }) => (state === 'held' ? host : [])) ?? []
+    const hosts = pin.total?.at.filter((holder) => !pin.copies.some(({ name }) => name === holder)) ?? []
     return html`<p><code>${pin.cid}</code></p>
       ${problem(error)}
       <h3>${t('Copies')}</h3>

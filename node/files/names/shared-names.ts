@@ -1,0 +1,70 @@
+// Lists the names that cells share with each other. A list only informs: reading a name still takes its proof.
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { callCell } from '../../mesh/calls/index.ts'
+import { audienceOfAll, sharesOfKind } from '../../mesh/shares/index.ts'
+import { timeOf, totalOf } from '../pins/index.ts'
+import { agreedNames } from './commands.ts'
+import { listSharedNames, MAX_LISTED } from './peer-routes.ts'
+import type { SharedRow } from './schemas.ts'
+import { KIND, mayReadName } from './sharing.ts'
+
+/** A list does not wait longer for a holder, or for another cell. */
+const HOLDER_WAIT_MS = 1000
+const CELL_WAIT_MS = 3000
+
+export async function withTotal<Row extends { cid: string }>(
+  { operations }: NodeContext,
+  row: Row,
+  signal: AbortSignal,
+): Promise<Row> {
+  const status = operations.pins.status(row.cid, { local: false, waitMs: HOLDER_WAIT_MS }, signal)
+  return status.then(
+    (found) => ({ ...row, total: totalOf(found) }),
+    () => row,
+  )
+}
+
+/** Answers another cell. */
+export function sharedWith(
+  node: NodeContext,
+  peerId: string,
+  start: string,
+  signal: AbortSignal,
+): Promise<SharedRow[]> {
+  const { tree } = node.cellState!
+  const candidates =
+    audienceOfAll(tree).length > 0 ? agreedNames.keys(tree, start) : sharesOfKind(tree, KIND).map(({ name }) => name)
+  const rows = candidates
+    .filter((name) => name.startsWith(start) && mayReadName(node, peerId, name))
+    .flatMap(
+      (name) =>
+        agreedNames
+          .get(tree, name)
+          ?.slice(0, 1)
+          .map(([cid, by, time]) => ({ name, cid, by, time: timeOf(time) })) ?? [],
+    )
+  return Promise.all(rows.take(MAX_LISTED).map((row) => withTotal(node, row, signal)))
+}
+
+/** Asks other operators. The rows have the form `CELL/NAME`, and `start` is a prefix of that. */
+export async function sharedBy(
+  node: NodeContext,
+  cells: readonly string[] | undefined,
+  ended: AbortSignal,
+  start = '',
+) {
+  const signal = anySignal([ended, AbortSignal.timeout(CELL_WAIT_MS)])
+  const asked = node.chain.state.operators
+    .map(({ cell }) => cell)
+    .filter((cell) => cell !== node.membership.self.cell && (cells?.includes(cell) ?? true))
+    .filter((cell) => `${cell}/`.startsWith(start) || start.startsWith(`${cell}/`))
+    .sort()
+  const ask = (cell: string) =>
+    callCell(node, listSharedNames, { start: start.slice(cell.length + 1) }, { cell, signal }).catch(() => undefined)
+  const answers = await Promise.all(asked.map(ask))
+  return {
+    rows: asked.flatMap((cell, at) => answers[at]?.map((row) => ({ ...row, name: `${cell}/${row.name}` })) ?? []),
+    silent: asked.filter((_, at) => answers[at] === undefined),
+  }
+}
