@@ -11,7 +11,7 @@ import {
   MOVE_WINDOW,
 } from './limits.ts'
 import { withResolution } from './resolutions.ts'
-import { DOMAIN, type Signatures } from './signed-bytes.ts'
+import { DOMAIN, TRUSTED, type Signatures } from './signed-bytes.ts'
 import {
   CLOCKS_VERSION,
   countsSites,
@@ -111,28 +111,61 @@ export function holdsFrom({ carried, effectiveAt }: Motion): number | undefined 
 
 /** Counts the votes by the power that decides this epoch, and does what is due. */
 export function tally(draft: Draft, signatures: Signatures): void {
-  draft.motions = draft.motions.map((motion) => counted(motion, draft.height, draft.before))
-  for (const motion of draft.motions) if (isDue(motion, draft.height)) carryOut(draft, motion, signatures)
+  draft.motions = draft.motions.map((motion) => counted(motion, draft))
+  for (const motion of draft.motions) if (dueAt(motion) === draft.height) carryOut(draft, motion, signatures)
   draft.motions = draft.motions.filter((motion) => isKept(motion, draft.height))
 }
 
-function counted(motion: Motion, height: number, { validators, policy, time }: MeshState): Motion {
+function counted(motion: Motion, draft: Draft): Motion {
+  const [{ height }, { validators, policy, time }] = [draft, draft.before]
   if (!isOpen(motion, height)) return motion
   const current = (keys: readonly Uint8Array[]) => keys.filter((key) => powerOf(validators, key) > 0)
   const [yes, no] = [current(motion.yes), current(motion.no)]
   const power = (keys: readonly Uint8Array[]) => keys.reduce((sum, key) => sum + powerOf(validators, key), 0)
   const total = totalPower(validators)
   if (isQuorum(power(yes), total)) return { ...motion, yes, no, carried: height }
-  const isDefeated = isVersion9(policy) ? !isQuorum(total - power(no), total) : isOneHonest(power(no), total)
-  const isLate = motion.deadline !== undefined && motion.deadline <= time
-  return { ...motion, yes, no, expires: isDefeated || isLate ? height : motion.expires }
+  const isOver = isVersion9(policy)
+    ? isDefeated(no, validators) || (motion.deadline ?? Infinity) <= time || isOutdated(draft, motion.change)
+    : isOneHonest(power(no), total)
+  return { ...motion, yes, no, expires: isOver ? height : motion.expires }
+}
+
+/** Whether the validators that have not voted against a motion are too few to carry it. */
+export function isDefeated(no: readonly Uint8Array[], validators: MeshState['validators']): boolean {
+  const others = validators.filter(({ key }) => !includesKey(no, key))
+  return !isQuorum(totalPower(others), totalPower(validators))
+}
+
+/** With these codes, the change has been made by other means, or its subject is gone. */
+const OUTDATED = new Set([
+  'E_GOVERNANCE_CELL',
+  'E_GOVERNANCE_GENERATION',
+  'E_GOVERNANCE_MEMBERS',
+  'E_GOVERNANCE_RESOLUTION',
+])
+
+function isOutdated(draft: Draft, change: Change): boolean {
+  const result = changed(draft, change, TRUSTED)
+  return typeof result === 'string' && OUTDATED.has(result)
+}
+
+/** The motions that go on after a recovery, which skips `skipped` heights. One that was carried and not made yet is counted again. */
+export function survivingMotions({ motions, height, policy }: MeshState, skipped: number): Motion[] {
+  const isUnfinished = (motion: Motion): boolean =>
+    (dueAt(motion) ?? (isOpen(motion, height + 1) ? Infinity : 0)) > height
+  const kept = isVersion9(policy) ? motions.filter(isUnfinished) : []
+  return kept.map((motion) => ({
+    ...motion,
+    carried: undefined,
+    expires: Math.max(motion.expires, height + 1) + skipped,
+  }))
 }
 
 /** A set made in this epoch decides two later. A policy or a resolution holds in the next. */
-function isDue(motion: Motion, height: number): boolean {
+function dueAt(motion: Motion): number | undefined {
   const from = holdsFrom(motion)
   const { type } = motion.change
-  return from !== undefined && from - (type === 'policy-set' || type === 'resolution' ? 1 : 2) === height
+  return from && from - (type === 'policy-set' || type === 'resolution' ? 1 : 2)
 }
 
 /** A change that was possible when it was moved may have become impossible: then nothing changes. */
@@ -258,7 +291,7 @@ function removeOperator(draft: Draft, cell: string): readonly Operator[] | strin
   return draft.operators.filter((operator) => operator.cell !== cell)
 }
 
-function problemOfWeights(operators: readonly Operator[]): string | undefined {
+export function problemOfWeights(operators: readonly Pick<Operator, 'weight'>[]): string | undefined {
   const total = operators.reduce((sum, { weight }) => sum + weight, 0)
   if (total >= MAX_TOTAL_WEIGHT) return 'E_GOVERNANCE_WEIGHT'
   if (withWeight(operators).length < OPERATORS_TO_TOLERATE_ONE) return undefined

@@ -44,6 +44,14 @@ export function withWeight<One extends Pick<Operator, 'weight'>>(operators: read
   return operators.filter(({ weight }) => weight > 0)
 }
 
+/** Whether this cell has the only vote, and so needs no other operator for a motion or a recovery. */
+export function decidesAlone(
+  { operators }: { operators: readonly Pick<Operator, 'cell' | 'weight'>[] },
+  cell: string,
+): boolean {
+  return withWeight(operators).every((operator) => operator.cell === cell)
+}
+
 /** Whether a policy, or a change of it, needs version 5 of the chain. */
 export function namesReference(policy: Pick<Policy, 'reference' | 'frequencyBandPpm'>): boolean {
   return policy.reference !== undefined || policy.frequencyBandPpm !== undefined

@@ -11,6 +11,7 @@ export type ErrorCase =
   | 'missing-keys'
   | 'missing-store'
   | 'no-public-address'
+  | 'not-admitted'
   | 'out-of-range'
   | 'out-of-time'
   | 'overlap'

@@ -2,6 +2,7 @@
  * Decides a node's part in the chain: whether it votes, how it gets epochs, and when it lacks progress. Every function
  * here is pure. ../README.md draws the states, and participant.ts carries out the effects.
  */
+import { withWeight } from '../sites.ts'
 import { equalBytes } from '../../light/bytes.ts'
 import type { Checkpoint } from '../../light/text.ts'
 import type { Decided } from '../application.ts'
@@ -478,12 +479,12 @@ export function distrustsOwnCell(state: Participation, facts: Facts, contacts: C
  */
 export function mayHaveStrayed({ chain: { recovery, operators }, self }: Facts): boolean {
   const isSigner = operators.some(({ cell, members }) => cell === self.cell && includesKey(members, self.key))
-  return recovery !== undefined && (operators.length === 1 || !isSigner)
+  return recovery !== undefined && (withWeight(operators).length === 1 || !isSigner)
 }
 
 /** With several operators, a chain that still grows shows that the cell is merely behind. */
 export function mayBeAbandoned(facts: Facts): boolean {
-  return mayHaveStrayed(facts) && (facts.chain.operators.length === 1 || isStalled(facts))
+  return mayHaveStrayed(facts) && (withWeight(facts.chain.operators).length === 1 || isStalled(facts))
 }
 
 function noteFellow(state: Participation, id: string, recoveredAt: number): Participation {

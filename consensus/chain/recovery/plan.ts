@@ -102,6 +102,8 @@ interface Part {
 }
 
 function partOf(operator: Operator, alike: readonly Pledged[], init: PlanInit): Part | Obstacle[] {
+  // An operator without weight has no validator that could sign, and keeps its place.
+  if (operator.weight === 0) return { operator, signers: [] }
   const { cell } = operator
   const { state } = init
   const ofCell = alike.filter((one) => one.cell === cell)

@@ -7,6 +7,7 @@ import { checkCertificate } from '../certificate.ts'
 import { certificateCodec } from '../certificate-codec.ts'
 import type { EpochPorts } from '../check-block.ts'
 import { bytes, defineCanonical, tuple } from '../fields.ts'
+import { survivingMotions } from '../governance.ts'
 import { MAX_STATE_BYTES } from '../limits.ts'
 import { cidOfSet } from '../set-codec.ts'
 import { voteBody } from '../signed-bytes.ts'
@@ -62,7 +63,7 @@ export function recoveredState(
     validators,
     nextValidators: validators,
     reporters: [],
-    motions: [],
+    motions: survivingMotions(last, recovery.height - last.height),
     recovery,
   }
 }

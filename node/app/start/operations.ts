@@ -1,5 +1,6 @@
 import { timeOf } from '../../../consensus/cell-state/index.ts'
 import { createCellOperations } from '../../mesh/cell/operations.ts'
+import { inviteOperator } from '../../mesh/chain/motions/admission.ts'
 import { createChainOperations } from '../../mesh/chain/operations.ts'
 import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
@@ -115,7 +116,10 @@ export function createOperations(
     status: () => statusOf(parts, features, (performance.now() - started) / 1000),
     readiness: () => readinessOf(parts, features),
     doctor: async () =>
-      withPlan((await Promise.all(features.map(({ checks }) => checks?.() ?? []))).flat(), loadDiagnosis),
+      withPlan(
+        (await Promise.all(features.flatMap(({ checks, waiting }) => [checks?.() ?? [], waiting?.() ?? []]))).flat(),
+        loadDiagnosis,
+      ),
     peers: () => peersOf(parts),
     ping: (peer, count, signal) => ping(network, meant(peer), { count, signal }),
     connect: (address, signal) => connectTo(parts, meant(address), signal),
@@ -134,6 +138,8 @@ export function createOperations(
       requireTrustedTime(parts.clock, parts.cellState === undefined ? 0 : timeOf(parts.cellState.tree))
       return invite(parts, request)
     },
+    inviteOperator: async (cell, weight, request) =>
+      inviteOperator(parts, { cell, weight }, (terms) => operations.invite({ ...request, ...terms })),
     cell: createCellOperations(parts),
     mesh: createChainOperations(parts),
     content: pinningContent(parts),

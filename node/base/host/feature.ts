@@ -190,6 +190,8 @@ export interface RunningFeature<Provided = never> {
   gossip?: readonly TopicSpec[]
   /** Lines for `kairos status`. They stay in the cell, as the warnings do. */
   status?(): StatusLine[]
+  /** Decisions that people have to make, from `awaitingYou` and `awaitingOthers`. `status`, `doctor` and the page show them. */
+  waiting?(): Finding[]
   /** Warnings for `kairos status`. */
   warnings?(): string[]
   /** The reasons why the node is not ready. While there is one, `/readyz` answers 503. The whole mesh can read them. */

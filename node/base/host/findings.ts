@@ -50,6 +50,10 @@ export const finding = z
     isAdvice: z.literal(true).exactOptional().describe('It is no problem, but says what would make the node safer'),
     tip: z.string().exactOptional().describe('The advice in a few words, if it is worth telling unasked'),
     isUnknown: z.literal(true).exactOptional().describe('This node cannot know the answer, so `ok` proves nothing'),
+    waitsFor: z
+      .enum(['you', 'others'])
+      .exactOptional()
+      .describe('It is no problem, but a decision that people have to make'),
     about: z
       .object({
         kind: z.enum(['signal', 'channel']),
@@ -70,6 +74,15 @@ export const advice = (check: string, message: string, remedy: string | Advice, 
   ...warning(check, message, remedy),
   isAdvice: true,
   ...(tip !== undefined && { tip }),
+})
+/** A decision that this owner has to make. The remedy has the command that answers it. */
+export const awaitingYou = (check: string, message: string, remedy: string | Advice): Finding => ({
+  ...warning(check, message, remedy),
+  waitsFor: 'you',
+})
+export const awaitingOthers = (check: string, message: string, remedy: string | Advice): Finding => ({
+  ...warning(check, message, remedy),
+  waitsFor: 'others',
 })
 export const asUnknown = (one: Finding): Finding => ({ ...one, isUnknown: true })
 export const bad = (check: string, message: string, remedy: string | Advice): Finding =>

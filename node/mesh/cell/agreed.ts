@@ -103,10 +103,10 @@ export const secretReplace = defineCommand({
 })
 
 const motionId = z.string().regex(/^[0-9a-f]{64}$/)
-export const exitMotions = defineFeatureMap('operator-exit', motionId, { maxKeys: 1, maxBytes: 256 })
+const exitMotions = defineFeatureMap('operator-exit', motionId, { maxKeys: 1, maxBytes: 256 })
 
-/** Has the cell's validators vote for this motion, provided that it removes their own operator. */
-export const operatorLeave = defineCommand({
+/** Only stored logs have this command. The command `vote-record` now speaks for the cell's validators. */
+const operatorLeave = defineCommand({
   type: 'operator-leave',
   since: 9,
   schema: { motion: motionId },

@@ -68,8 +68,14 @@ function roleOf(cell: Cell | undefined, isVoter: boolean): CellStatusDocument['r
   return role === 'follower' ? 'follower' : 'candidate'
 }
 
-function problemOf({ code, message, hint, actions }: CodedError): NonNullable<CellStatusDocument['problem']> {
-  return { code, message, ...(hint === undefined ? {} : { hint }), ...(actions && { actions }) }
+function problemOf({ code, message, hint, actions, details }: CodedError): NonNullable<CellStatusDocument['problem']> {
+  return {
+    code,
+    message,
+    ...(hint === undefined ? {} : { hint }),
+    ...(actions && { actions }),
+    ...(details && { details }),
+  }
 }
 
 export function memberRows(

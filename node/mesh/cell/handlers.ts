@@ -9,7 +9,7 @@ import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './recovery/generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
-import { checkSeats, leaveMesh, supportExit } from './members/operator-exit.ts'
+import { checkSeats, isNewcomer, leaveMesh } from './members/operator-exit.ts'
 import { checkDrains, checkRemovals } from './members/unfinished.ts'
 import { observeCell } from './metrics.ts'
 import { isAway, namesOf } from './operations.ts'
@@ -28,7 +28,6 @@ export function create(node: NodeContext): RunningFeature {
   }
   const links = node.cell && createCellLinks(node, node.cell)
   const secrets = node.cellState && secretsOf(node)
-  const stopSupporting = node.cellState && supportExit(node)
   return {
     // Every member shares the secret, because the leader may be a new member that does not have it yet.
     tasks: secrets ? [{ name: 'cell secret', everyMs: SHARE_MS, run: () => secrets.share() }] : [],
@@ -38,7 +37,6 @@ export function create(node: NodeContext): RunningFeature {
       await links?.start()
     },
     async stop() {
-      stopSupporting?.()
       await links?.stop()
     },
     serveRoutes: (route: typeof routes) => [
@@ -72,7 +70,8 @@ export function create(node: NodeContext): RunningFeature {
           ({ name }) => `writes are paused, because ${name} runs another history of the cell; run \`kairos recover\``,
         ),
     checks: async () => [
-      ...(await checkCell(node, await links?.survey(), node.clock.system())),
+      // The chain tells a newcomer whose vote it waits for.
+      ...(isNewcomer(node) ? [] : await checkCell(node, await links?.survey(), node.clock.system())),
       ...checkGeneration(node),
       ...(node.cell?.status.problem === null ? checkRemovals(node.cellState!.tree, namesOf(node)) : []),
       ...(node.cell?.status.problem === null && node.cell.status.hasQuorum

@@ -1,3 +1,4 @@
+import { decidesAlone } from '../../../consensus/chain/sites.ts'
 import { isOverdue } from '../../../consensus/chain/age.ts'
 import { adviceOf, command, FOLLOW_CHAIN, JOIN_ANEW, phrase, suggest } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
@@ -117,7 +118,7 @@ function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
   if (operators >= OPERATORS_FOR_ONE_FAULT)
     return good('chain operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
-  const remedy = 'four operators of equal weight tolerate one; add operators with kairos validator move operator'
+  const remedy = 'four operators of equal weight tolerate one; invite one with `kairos invite --operator NAME`'
   return advice('chain operators', `${count}: none of them may be Byzantine`, remedy)
 }
 
@@ -167,7 +168,7 @@ export function checkSigners({
   if (cellState === undefined || !chain.isCurrent) return []
   const [{ tree }, { cell }, { state }] = [cellState, membership.self, chain]
   // A single operator recovers its chain by itself.
-  if (state.operators.length > 1 && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
+  if (!decidesAlone(state, cell) && lacksSigners(cell, tree, state) && !isUnrecorded(cell, tree, state)) {
     const message = `the chain still needs the signatures of members that the cell ${cell} has removed, so its summaries and attestations do not count`
     return [diagnosed(bad('chain members', message, 'the other operators must accept the new members'))]
   }

@@ -1,12 +1,14 @@
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Policy } from '../../../consensus/chain/types.ts'
-import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion } from './routes.ts'
+import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion, withdrawMotion } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, countArgument, durationArgument, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
+import { spelled } from '../../base/cli/typed-words.ts'
 import { printable } from '../../base/cli/text.ts'
-import { motionsText, motionText, validatorsText, ONE_Q30 } from './text.ts'
+import { motionsText, motionText } from './motions/text.ts'
+import { validatorsText, ONE_Q30 } from './text.ts'
 import type { ChangeDocument } from './types.ts'
 import { parseDuration } from '../../base/config/units.ts'
 
@@ -39,13 +41,20 @@ export const register: Register = (program, io) => {
   })
   registerMove(validators, io)
   registerVote(validators, io)
+  routeVerb(validators, io, withdrawMotion, {
+    name: 'withdraw',
+    arguments: ['motion'],
+    description: 'take back an open motion that this operator has made',
+    examples: ['kairos validator withdraw 7f3a'],
+    text: motionText,
+  })
 }
 
 function registerVote(validators: Command, io: Io): void {
   const command = validators
     .command('vote')
     .argument('<motion>', 'the motion’s id, or a prefix of it', motionArgument)
-    .description('vote for a motion with the power of this validator')
+    .description('vote for a motion; one vote on any full node speaks for its operator')
     .option('--no', 'against it')
     .action(async (motion: string, flags: { no?: true }) => {
       const document = await createClient(io).ask(voteOnMotion, {
@@ -66,7 +75,7 @@ const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export interface When {
   effectiveAt?: number
-  /** A number counts epochs. */
+  /** In seconds. */
   for?: number
 }
 
@@ -167,23 +176,19 @@ function registerPolicy(move: Command, io: Io): void {
 }
 
 export function whenFlags(command: Command): Command {
+  spelled(command, { expiresInSeconds: '--for' })
   return command
     .option(
       '--effective-at <height>',
       'the epoch at which the change takes effect; by default the earliest possible',
       countArgument(1),
     )
-    .option(
-      '--for <duration>',
-      'keep the motion open for at least this long; the chain counts the time in epochs',
-      durationArgument,
-    )
+    .option('--for <duration>', 'the motion lapses after this long; two weeks by default', durationArgument)
 }
 
 export async function sendMotion(io: Io, change: ChangeDocument, { effectiveAt, for: seconds }: When): Promise<void> {
-  const client = createClient(io)
-  const expiresIn = seconds && Math.ceil((seconds * 1000) / (await client.ask(showValidators, {})).policy.epochMs)
-  const document = await client.ask(moveMotion, { change, effectiveAt, expiresIn })
+  const expiresInSeconds = seconds && Math.ceil(seconds)
+  const document = await createClient(io).ask(moveMotion, { change, effectiveAt, expiresInSeconds })
   await io.document(document, () => motionText(document))
 }
 

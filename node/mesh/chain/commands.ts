@@ -10,6 +10,7 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { MAX_CELL_SITES } from '../../../consensus/chain/limits.ts'
+import { invitationEnd, operatorInvite, voteRecord } from './motions/commands.ts'
 
 /** The chain lists at most this many members of one cell. */
 export const MAX_ADDED_SITES = 64
@@ -97,4 +98,4 @@ export function changesSites(key: string): boolean {
   )
 }
 
-export const COMMANDS = [siteAdd, siteRemove, lightSiteAdd, lightSiteRemove]
+export const COMMANDS = [siteAdd, siteRemove, lightSiteAdd, lightSiteRemove, voteRecord, operatorInvite, invitationEnd]

@@ -1,12 +1,11 @@
 import { openAttestation } from '../../../consensus/chain/attestation-codec.ts'
 import { openCommand } from '../../../consensus/chain/command-codec.ts'
-import { holdsFrom } from '../../../consensus/chain/governance.ts'
 import { evidenceCodec } from '../../../consensus/chain/evidence-codec.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
 import { nextReference } from '../../../consensus/chain/reference.ts'
 import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { summariesIn } from '../../../consensus/chain/summaries/summary.ts'
-import type { Change, ComplexQ30, EpochHeader, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
+import type { ComplexQ30, EpochHeader, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
 import type { CommitCertificate, Validator } from '../../../consensus/bft/index.ts'
 import { suggest } from '../../../protocols/shared/advice.ts'
 import { toleratedFaults } from '../../../protocols/admission/index.ts'
@@ -15,14 +14,12 @@ import { cidText } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'
 import { someOf } from '../../base/cli/text.ts'
-import { givenFound } from '../membership/index.ts'
 import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import { countLock, listClocks } from './reports/lock-rows.ts'
 import { reportCount, summaryRows } from './reports/summary-rows.ts'
 import { describeReport, dissentIn, verdictRow } from './reports/verdict-rows.ts'
-import type { MotionRow } from './types.ts'
-import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import { changeText } from './motions/rows.ts'
 import { totalPower } from '../../../consensus/chain/index.ts'
 import type { Named } from './peer-names.ts'
 import type { ChainHead } from './chain.ts'
@@ -200,61 +197,6 @@ export function validatorsDocument(state: MeshState, { named, isSelf, isConnecte
     },
     out: state.out.map((key) => named(key).peerId),
     revoked: state.revoked.map(({ subject, cell, height }) => ({ peerId: named(subject).peerId, cell, height })),
-  }
-}
-
-export function motionRow(motion: Motion, state: MeshState, { named }: Names): MotionRow {
-  const { id, change, by, opened, expires, yes, no, carried } = motion
-  const total = totalPower(state.validators)
-  const part = (keys: readonly Uint8Array[]): number => {
-    const voted = new Set(keys.map(text))
-    const power = totalPower(state.validators.filter(({ key }) => voted.has(text(key))))
-    return total === 0 ? 0 : power / total
-  }
-  return {
-    id: Buffer.from(id).toString('hex'),
-    change,
-    text: changeText(change),
-    by: named(by).name,
-    opened,
-    expires,
-    state: carried === undefined ? 'open' : 'carried',
-    holdsFrom: holdsFrom(motion) ?? null,
-    yes: part(yes),
-    no: part(no),
-  }
-}
-
-/** The document of this resolution is a member's key, which nobody can read. */
-function foundText(name: string, document: string): string | undefined {
-  const cell = name.slice(name.indexOf('.') + 1)
-  const peerId = givenFound(cell, [{ name, document }])
-  return peerId && `${peerId} of cell ${cell} may invite new operators`
-}
-
-/** Describes a change in words. */
-export function changeText(change: Change): string {
-  switch (change.type) {
-    case 'operator-set': {
-      const { name, cell, weight, members } = change
-      const first =
-        members.length === 0 ? '' : `, with ${members.length} first member${members.length === 1 ? '' : 's'}`
-      return `operator ${name} of cell ${cell} weighs ${weight}${first}`
-    }
-    case 'operator-remove':
-      return `the operator of cell ${change.cell} leaves the chain`
-    case 'cell-generation':
-      return `cell ${change.cell} continues as generation ${change.generation}, with ${change.members.map(peerIdOf).join(', ')}`
-    case 'cell-members':
-      return `cell ${change.cell} continues with the members ${change.members.map(peerIdOf).join(', ')}`
-    case 'resolution':
-      return change.document === null
-        ? `the resolution ${change.name} is repealed`
-        : `resolution ${change.name}: ${foundText(change.name, change.document) ?? change.document}`
-    case 'policy-set':
-      return `policy: ${Object.entries(change.policy)
-        .map(([key, value]) => `${key} ${value ?? 'auto'}`)
-        .join(', ')}`
   }
 }
 

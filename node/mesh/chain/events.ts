@@ -57,6 +57,8 @@ function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: 
   for (const [id, motion] of is) {
     const old = was.get(id)
     if (old === undefined) yield { change: 'opened', id }
+    if (old !== undefined && motion.yes.length + motion.no.length > old.yes.length + old.no.length)
+      yield { change: 'voted', id }
     if (motion.carried !== undefined && old?.carried === undefined) yield { change: 'carried', id }
     // A motion stays in the state for a while after it ends, but its end is reported only once.
     const isNews = old === undefined || isPending(old, before.height)

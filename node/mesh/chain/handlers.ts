@@ -5,9 +5,12 @@ import { answerEpochs } from './answers.ts'
 import { checkChain, checkSigners } from './checks.ts'
 import { publishChainEvents } from './events.ts'
 import { observeChain } from './metrics.ts'
+import { startDuties } from './motions/duties.ts'
+import { listWaitingMotions } from './motions/waiting.ts'
 import { keyOfMember } from './operations.ts'
 import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
+import { announceRequests, listRequests, listWaitingRequests } from './recovery/requests.ts'
 import type * as routes from './routes.ts'
 import { checkSites, registerSite, removeSite } from './reports/sites.ts'
 import { checkSwitch, startSwitch } from './switch.ts'
@@ -21,11 +24,13 @@ export function create(node: NodeContext): RunningFeature {
   const stopRegistering = registerSite(node)
   const stopSwitching = startSwitch(node)
   const stopKeeping = keepTrust(node)
+  const [stopDuties, requests] = [startDuties(node), announceRequests(node)]
   return {
     async stop() {
+      requests.stop()
       stopRegistering()
       stopSwitching()
-      await stopKeeping()
+      await Promise.all([stopKeeping(), stopDuties()])
     },
     answers: { epochs: answerEpochs(mesh) },
     serveRoutes: (route: typeof routes) => [
@@ -44,15 +49,25 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.listMotions, async () => ({ motions: await mesh.motions() })),
       serve(route.moveMotion, ({ params: { change, ...options } }) => mesh.move(change, options)),
       serve(route.voteOnMotion, ({ params: { motion, yes } }) => mesh.vote(motion, yes)),
+      serve(route.withdrawMotion, ({ params }) => mesh.withdraw(params.motion)),
       serve(route.showRecovery, () => recovery.status()),
       serve(route.recoverChain, ({ params: { without, accept } }) =>
-        recovery.recover(
-          without,
-          accept.map((peer) => keyOfMember(peer, node)),
-        ),
+        recovery
+          .recover(
+            without,
+            accept.map((peer) => keyOfMember(peer, node)),
+          )
+          .finally(requests.look),
       ),
-      serve(route.cancelRecovery, () => recovery.cancel()),
+      serve(route.cancelRecovery, () => recovery.cancel().finally(requests.look)),
       serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
+    ],
+    waiting: () => [
+      ...listWaitingRequests(node),
+      ...listWaitingMotions(
+        node,
+        listRequests(node).map(({ cell }) => cell),
+      ),
     ],
     checks: async () => [
       ...(await checkChain(node, node.clock.earliest(), node.network.isLarge)),

@@ -1,3 +1,4 @@
+import { withWeight } from '../../../consensus/chain/sites.ts'
 import { hasVeto, powerOf, type MeshState } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
@@ -45,7 +46,7 @@ export async function release(
 }
 
 function sharesPower({ operators, validators, nextValidators }: MeshState, key: Uint8Array): boolean {
-  return operators.length > 1 && powerOf(validators, key) + powerOf(nextValidators, key) > 0
+  return withWeight(operators).length > 1 && powerOf(validators, key) + powerOf(nextValidators, key) > 0
 }
 
 /** @returns true when the chain's state is as wanted; false if the signal aborts first */

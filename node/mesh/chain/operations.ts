@@ -1,14 +1,18 @@
+import { isPending } from '../../../consensus/chain/governance.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, ChainService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../../consensus/chain/types.ts'
+import { voteAsCell, withFellows, type Voter } from './motions/cell-votes.ts'
+import { unknownMotion } from './motions/motions.ts'
+import { idOf } from './motions/rows.ts'
 import { withReport } from './reports/exported-reports.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { peerIdNamed } from '../membership/index.ts'
 
-type ChainParts = Pick<Parts, 'chain' | 'membership' | 'proofs'>
+type ChainParts = Voter & Pick<Parts, 'proofs'>
 
 /** A node this far behind, in epochs, does not know what the mesh agrees on now. */
 const LARGEST_LAG = 20
@@ -23,8 +27,10 @@ export function createChainOperations(parts: ChainParts): RecordOperations {
     exportEpoch: async (height, from, report) => withReportOf(await chain.exportEpoch(height, from), report, parts),
     validators: () => chain.validators(),
     motions: async () => (await chain.motions()).map(documentOf),
-    move: async (change, options) => documentOf(await chain.move(changeOf(change, parts), options)),
-    vote: async (motion, yes) => documentOf(await chain.vote(await find(chain, motion), yes)),
+    move: async (change, options) =>
+      documentOf(await withFellows(parts, await chain.move(changeOf(change, parts), options), true)),
+    vote: async (motion, yes) => documentOf(await voteAsCell(parts, find(chain, motion), yes)),
+    withdraw: async (motion) => documentOf(await chain.withdraw(find(chain, motion))),
   }
 }
 
@@ -72,16 +78,15 @@ export function keyOfMember(text: string, { membership }: Pick<Parts, 'membershi
 }
 
 /** @returns the full id of the motion with this prefix */
-async function find(chain: ChainService, text: string): Promise<string> {
-  const ids = (await chain.motions()).map(({ id }) => id).filter((id) => id.startsWith(text))
+function find({ state }: ChainService, text: string): string {
+  const all = state.motions.filter((motion) => idOf(motion).startsWith(text))
+  const pending = all.filter((motion) => isPending(motion, state.height))
+  const ids = (pending.length > 0 ? pending : all).map(idOf)
   const [id] = ids
   if (ids.length > 1)
     throw new CodedError('E_INVALID_INPUT', `${ids.length} motions begin with ${text}`, {
       hint: 'give a longer prefix of the id',
     })
-  if (id === undefined)
-    throw new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${text}`, {
-      hint: '`kairos validator motions` lists them; a motion that has passed or expired accepts no votes',
-    })
+  if (id === undefined) throw unknownMotion(text)
   return id
 }

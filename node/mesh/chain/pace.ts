@@ -1,8 +1,7 @@
 import type { Clock } from '../../../consensus/bft/index.ts'
 import { hex, isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
 import { isOverdue } from '../../../consensus/chain/age.ts'
-import { isPending, limitedMotions } from '../../../consensus/chain/governance.ts'
-import { MAX_MOTIONS_OF_CELL } from '../../../consensus/chain/limits.ts'
+import { isPending, limitedMotions, roomOfCell } from '../../../consensus/chain/governance.ts'
 import { isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
 import { MAX_WAKE_EPOCHS, type PaceMessage } from '../../../protocols/pace/index.ts'
 
@@ -175,7 +174,11 @@ export class ChainPace {
     // A node in low power may have begun to listen up to a pulse late.
     const pulses = this.#init.pollMs === undefined ? 1.5 : 2.25
     const isSuspect = this.silenceMs > pulses * pulseMs(state.policy)
-    if (isSuspect || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
+    if (
+      isSuspect ||
+      (isValidator && awaitsMotions(state, this.#init.now?.())) ||
+      [...this.#needs].some((isWaiting) => isWaiting())
+    )
       this.wake()
     if (isValidator) this.#wakeIfOverdue(state)
   }
@@ -192,7 +195,12 @@ export class ChainPace {
   }
 }
 
-/** A motion lapses, takes effect and makes room for the next one at a certain height. */
-function awaitsMotions({ motions, height }: MeshState): boolean {
-  return limitedMotions(motions).length >= MAX_MOTIONS_OF_CELL || motions.some((motion) => isPending(motion, height))
+/** A motion takes effect and makes room for the next one at a certain height. It lapses at a height or at its deadline. */
+function awaitsMotions(state: MeshState, now = Infinity): boolean {
+  const { motions, height } = state
+  const isDue = ({ carried, deadline = 0 }: MeshState['motions'][number]): boolean =>
+    carried !== undefined || deadline <= now
+  return (
+    limitedMotions(motions).length >= roomOfCell(state) || motions.some((one) => isPending(one, height) && isDue(one))
+  )
 }

@@ -80,7 +80,13 @@ const motionOptions = {
     .min(1)
     .max(1_000_000)
     .exactOptional()
-    .describe('Number of epochs in which the motion can pass'),
+    .describe('Number of epochs in which the motion can pass, instead of a time'),
+  expiresInSeconds: z
+    .int()
+    .min(1)
+    .max(366 * 86_400, 'is over a year')
+    .exactOptional()
+    .describe('How long the motion can pass; two weeks by default'),
 }
 const motionOptionsSchema = z.strictObject(motionOptions)
 export type MotionOptions = z.output<typeof motionOptionsSchema>
@@ -94,18 +100,26 @@ export const moveMotion = defineRoute({
   answers: { document: motionDocument },
 })
 
+const motion = z
+  .string()
+  .regex(/^[0-9a-f]{1,64}$/, 'hexadecimal')
+  .describe('The motion’s id, or a prefix of it')
+
 export const voteOnMotion = defineRoute({
   method: 'POST',
   path: '/api/v1/motions/vote',
   policy: 'admin',
-  summary: 'Votes on a motion with the power of this validator; answers when the vote is in an epoch.',
-  params: z.strictObject({
-    motion: z
-      .string()
-      .regex(/^[0-9a-f]{1,64}$/, 'hexadecimal')
-      .describe('The motion’s id, or a prefix of it'),
-    yes: z.boolean().default(true),
-  }),
+  summary: 'Votes on a motion with the power of this node’s operator; answers when the vote is in an epoch.',
+  params: z.strictObject({ motion, yes: z.boolean().default(true) }),
+  answers: { document: motionDocument },
+})
+
+export const withdrawMotion = defineRoute({
+  method: 'POST',
+  path: '/api/v1/motions/withdraw',
+  policy: 'admin',
+  summary: 'Ends an open motion that this node’s operator has made.',
+  params: z.strictObject({ motion }),
   answers: { document: motionDocument },
 })
 

@@ -387,10 +387,14 @@ export const motionDocument = z
     text: z.string().describe('The change in words'),
     by: z.string(),
     opened: count,
-    expires: count,
-    state: z.enum(['open', 'carried']),
+    expires: count.describe('The last epoch in which it can pass'),
+    deadline: isoTime.nullable().describe('When it lapses; null if only `expires` ends it'),
+    state: z.enum(['open', 'carried', 'defeated', 'withdrawn', 'lapsed']),
     holdsFrom: count.nullable().describe('Height at which the change takes effect if it passes'),
     yes: z.number().describe('Share of the voting power, 0 to 1'),
     no: z.number(),
+    awaited: z.array(z.string()).describe('The names of the operators that have not voted on an open motion'),
+    isAwaitedHere: z.boolean().describe('Whether the operator of this node is among them'),
+    isOwn: z.boolean().describe('Whether the operator of this node has made the motion, and so can withdraw it'),
   })
   .meta({ id: 'MotionDocument' })

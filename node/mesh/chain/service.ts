@@ -1,5 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
+import { withWeight } from '../../../consensus/chain/sites.ts'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
 import { isStalled } from '../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../consensus/chain/participation/participant.ts'
@@ -21,7 +22,7 @@ import { LocalChain } from './epochs/local-chain.ts'
 import type { Gaps } from './gaps.ts'
 import { epochSources } from './epoch-sources.ts'
 import { createFollowing, syncClient, type ChainSync } from './sync/sync.ts'
-import { Motions } from './governance.ts'
+import { Motions } from './motions/motions.ts'
 import { explainDuplicate, explainHindrance } from './hindrances.ts'
 import { createParticipant } from './participation.ts'
 import { ChainPace } from './pace.ts'
@@ -132,6 +133,8 @@ export class NodeChain implements ChainService {
       privateKey: this.#init.privateKey,
       localChain,
       naming: this.#naming,
+      cell: membership.self.cell,
+      now: this.#init.now,
       publish: (bytes) => this.#transport?.publishGovernance(bytes),
     })
     const recovery = await this.#openRecovery()
@@ -272,7 +275,7 @@ export class NodeChain implements ChainService {
 
   get contact(): ChainService['contact'] {
     const { state } = this
-    if (state.operators.every(({ members }) => members.every((key) => this.#naming.isSelf(key))))
+    if (withWeight(state.operators).every(({ members }) => members.every((key) => this.#naming.isSelf(key))))
       return { isCutOff: false, silenceMs: 0 }
     const isAlone = this.#init.pollMs === undefined && epochSources(this.#init).length === 0
     const lacksQuorum = this.#isValidator && missingQuorum(state, this.#naming) !== undefined
@@ -329,7 +332,8 @@ export class NodeChain implements ChainService {
   readonly release = async (peerId: string, signal: AbortSignal, isRequired = false): Promise<boolean> => {
     const { self } = this.#init.membership
     // The members of a single cell all connect to each other, so a missing quorum shows before the chain stalls.
-    const lacksQuorum = this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined
+    const lacksQuorum =
+      withWeight(this.state.operators).length === 1 && missingQuorum(this.state, this.#naming) !== undefined
     // If the chain is not advancing, waiting would not help.
     const isAdvancing = this.#problem === undefined && !lacksQuorum
     const isPatient = isRequired || peerId === self.peerId
@@ -345,6 +349,8 @@ export class NodeChain implements ChainService {
     this.#reader.export(height, from, this.#init.system?.())
   readonly validators: MeshOperations['validators'] = async () => this.#reader.validators()
   readonly motions: MeshOperations['motions'] = async () => this.#motions.list()
+  readonly motion: ChainService['motion'] = (id) => this.#motions.show(id)
+  readonly withdraw: MeshOperations['withdraw'] = (id) => this.#motions.withdraw(id)
   readonly move: MeshOperations['move'] = async (change, options) => {
     this.recovery.checkMotion(change)
     return this.#motions.move(change, options)

@@ -14,7 +14,6 @@ import { list, printable, table, humanDuration, counted } from '../../base/cli/t
 import { omegaText, rhythmText } from '../../base/cli/rhythm-text.ts'
 import { formatClockRows, formatClocks, formatLockCount } from './clocks-text.ts'
 import { explainMissingVote } from './participation-text.ts'
-import type { MotionDocument } from './types.ts'
 
 type Pair = [label: string, value: string]
 
@@ -323,8 +322,6 @@ function ms(value: number): string {
 
 /** 2³⁰: I_c of the policy is in Q1.30. */
 export const ONE_Q30 = 2 ** 30
-/** Tables show this many characters of a motion's id, which is enough to identify it. */
-const SHOWN_ID = 12
 
 const OPERATOR_HEADER = ['OPERATOR', 'CELL', 'WEIGHT', 'NODE', 'VOTES', 'POWER', 'CONNECTED', 'PEER', 'ATTESTED']
 
@@ -413,36 +410,4 @@ function referencePairs({ reference, policy }: ValidatorsDocument): Pair[] {
 
 function pause(ms: number): string {
   return ms < 100 ? `${ms} ms` : humanDuration(ms / 1000)
-}
-
-const MOTION_HEADER = ['MOTION', 'STATE', 'YES', 'NO', 'LAPSES AFTER', 'HOLDS FROM', 'CHANGE']
-
-export function motionsText(motions: MotionDocument[], width?: number): string {
-  return narrowTable(MOTION_HEADER, motions.map(motionColumns), width, { drop: ['LAPSES AFTER', 'HOLDS FROM', 'NO'] })
-}
-
-export function motionText(motion: MotionDocument): string {
-  const { id, text, state, yes, no, holdsFrom, expires, opened, by } = motion
-  return list([
-    ['motion', id],
-    ['change', printable(text)],
-    ...documentPairs(motion),
-    ['moved by', `${by} in epoch ${opened}`],
-    ['state', state === 'carried' ? `carried, holds from epoch ${holdsFrom}` : `open until epoch ${expires}`],
-    ['votes', `${share(yes, 1)} for, ${share(no, 1)} against; more than two thirds carry it`],
-    ...(state === 'carried'
-      ? []
-      : [['next', `other validators run \`kairos validator vote ${id.slice(0, 12)}\``] as Pair]),
-  ])
-}
-
-/** A resolution that the text describes in words has no document to read. */
-function documentPairs({ change, text }: MotionDocument): Pair[] {
-  if (change.type !== 'resolution' || change.document === null || !text.includes(change.document)) return []
-  return [['read it', `kairos get ${change.document}`]]
-}
-
-function motionColumns({ id, state, yes, no, expires, holdsFrom, text }: MotionDocument): string[] {
-  const from = holdsFrom === null ? '-' : String(holdsFrom)
-  return [id.slice(0, SHOWN_ID), state, share(yes, 1), share(no, 1), String(expires), from, text]
 }

@@ -44,6 +44,8 @@ export interface ChainService extends Service, MeshOperations {
   readonly startHeight: number
   /** Returns the CID of a final epoch; undefined if it is not kept. */
   cidAt(height: number): Promise<Uint8Array | undefined>
+  /** Returns a motion of the state by its whole id, also one that has ended. @throws {CodedError} E_MOTION_UNKNOWN */
+  motion(id: string): MotionRow
   readonly gaps: Gaps
   /** The number of newest epochs that are kept; 0 keeps all. */
   readonly keep: number
@@ -62,7 +64,7 @@ export interface ChainService extends Service, MeshOperations {
   readonly trust: Pick<ChainTrust, 'checkpoint' | 'confidence' | 'isUnconfirmed'>
   readonly recovery: Pick<
     RecoveryOperations,
-    'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'listPledged' | 'accepts'
+    'status' | 'recover' | 'cancel' | 'follow' | 'rewind' | 'listPledged' | 'accepts' | 'request'
   >
   /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */
   readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>
@@ -95,10 +97,11 @@ export interface MeshOperations {
   /** Moves a change, and votes for it. Resolves when it is in an epoch. @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_NO_QUORUM, E_OUTCOME_UNKNOWN */
   move(change: Change, options: MotionOptions): Promise<MotionRow>
   vote(motion: string, yes: boolean): Promise<MotionRow>
+  withdraw(motion: string): Promise<MotionRow>
 }
 
 /** The same operations in plain JSON for the API. Nodes may be given by name, and motions by a prefix of their id. */
-export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move' | 'vote'> {
+export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move' | 'vote' | 'withdraw'> {
   /**
    * @param report - the node whose report the file must prove
    * @throws {CodedError} also E_REPORT_ABSENT, E_REPORT_NOT_KEPT
@@ -109,23 +112,10 @@ export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move
   move(change: ChangeDocument, options: MotionOptions): Promise<MotionDocument>
   /** @throws {CodedError} also E_MOTION_UNKNOWN; E_INVALID_INPUT for an ambiguous prefix */
   vote(motion: string, yes: boolean): Promise<MotionDocument>
+  withdraw(motion: string): Promise<MotionDocument>
 }
 
-export interface MotionRow {
-  id: string
-  change: Change
-  /** the change in words */
-  text: string
-  by: string
-  opened: number
-  expires: number
-  state: 'open' | 'carried'
-  /** The height at which the change takes effect if the motion passes. */
-  holdsFrom: number | null
-  /** Shares of the voting power, from 0 to 1. */
-  yes: number
-  no: number
-}
+export type MotionRow = Omit<MotionDocument, 'change'> & { change: Change }
 
 /** Members are peer ids. */
 export type ChangeDocument = z.output<typeof changeDocument>

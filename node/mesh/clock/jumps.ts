@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { withWeight } from '../../../consensus/chain/sites.ts'
 import { requestOf, timeOf, timeReset } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { PeerStatus } from '../../../protocols/status/index.ts'
@@ -111,7 +112,7 @@ export function checkJump(node: EarlyContext): Finding {
   if (problem !== undefined) return bad('clock', problem.message, problem.hint)
   const ahead = recordedAhead(node)
   if (ahead === undefined) return good('clock', 'has not jumped')
-  const isShared = node.chain.state.operators.length > 1
+  const isShared = withWeight(node.chain.state.operators).length > 1
   const isCellAhead = recordedTimes(node).cell - node.clock.earliest() > TOLERATED_AHEAD_MS
   // `time reset` cannot take back the time of a chain that has several operators.
   if (isShared && !isCellAhead) return diagnosed(bad('clock', ahead, 'Set the clock of this machine.'))

@@ -78,9 +78,19 @@ export function create(node: NodeContext): RunningFeature {
 
 async function inviteWithLink(
   node: NodeContext,
-  params: ParamsOf<typeof routes.inviteMember>,
+  { operator, weight, ...params }: ParamsOf<typeof routes.inviteMember>,
   signal: AbortSignal,
 ): Promise<routes.InviteDocument> {
+  if (operator === undefined && weight !== undefined)
+    throw new CodedError('E_INVALID_INPUT', '--weight applies to a new operator', { hint: 'add --operator NAME' })
+  if (operator !== undefined) {
+    const { role, uses = 1, expiresInSeconds: _, requireTpm: __, ...others } = params
+    if (role !== 'full' || uses !== 1 || Object.keys(others).length > 0)
+      throw new CodedError('E_INVALID_INPUT', 'a ticket for an operator admits one full node, which is always on', {
+        hint: 'give only --weight, --for and --require-tpm beside --operator; the new operator invites its other nodes itself',
+      })
+    return node.operations.inviteOperator(operator, weight, params)
+  }
   const { document, folder } = await inviteWithFolder(node, params, signal)
   const { self, genesis } = node.membership
   const label = { inviter: self.name, mesh: genesis.name, ...(folder && { folder }) }
@@ -89,7 +99,7 @@ async function inviteWithLink(
 
 async function inviteWithFolder(
   node: NodeContext,
-  { folder, as, phone = false, ...request }: ParamsOf<typeof routes.inviteMember>,
+  { folder, as, phone = false, ...request }: Omit<ParamsOf<typeof routes.inviteMember>, 'operator' | 'weight'>,
   signal: AbortSignal,
 ): Promise<{ document: routes.InviteDocument } & Pick<Label, 'folder'>> {
   if (phone && (folder === undefined || as === 'owner' || request.requireTpm !== undefined))

@@ -52,6 +52,15 @@ const inviteDocument = z
       .array(z.object({ address: z.string(), interface: z.string().nullable() }))
       .exactOptional()
       .describe('The addresses of this node for which the ticket has no room'),
+    operator: z
+      .object({
+        weight: z.number(),
+        share: z.number().describe('Its share of the voting power once it is admitted, 0 to 1'),
+        isNeeded: z.boolean().describe('Whether the chain will halt while its machines are off'),
+        awaited: z.array(z.string()).describe('The other operators, if the inviter’s vote alone cannot admit it'),
+      })
+      .exactOptional()
+      .describe('Present if the ticket invites an operator'),
     twoVoters: advice.exactOptional().describe('Present if the ticket would give the cell exactly two voters'),
     warning: advice
       .exactOptional()
@@ -68,6 +77,15 @@ export const inviteMember = defineRoute({
   policy: 'admin',
   summary: 'Creates a ticket that lets other nodes join the mesh.',
   params: inviteRequest.extend({
+    operator: cellSchema
+      .exactOptional()
+      .describe('Invites the first node of a new operator, whose cell gets this name'),
+    weight: z
+      .int()
+      .min(0)
+      .max(2 ** 33 - 1)
+      .exactOptional()
+      .describe('Its voting weight; by default that of the lightest operator, and 0 gives no vote'),
     folder: z.string().min(1).max(64).exactOptional().describe('Limits a light node to this folder, and shares it'),
     as: z.enum(['owner', 'writer', 'reader']).exactOptional().describe('Its role in the folder; writer by default'),
     phone: z.boolean().exactOptional().describe('Invites a phone to the folder, through the public port of this cell'),

@@ -7,16 +7,20 @@ import type { Io } from '../../base/cli/io.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { ALLOCATOR_ENV } from '../../base/host/allocator.ts'
 import { obstacleOf, requireDrives } from '../../base/host/drives.ts'
+import type { Finding } from '../../base/host/findings.ts'
 import { forgetStartFailure, readStartFailure } from '../../base/host/start-failure.ts'
 import { showVersion } from '../../base/http/identity-routes.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
 import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
+import type { StatusDocument } from '../status/index.ts'
 import { define, isInstalled, stopKept, type Place } from './own-service.ts'
 import { supervisorLock } from './supervisor.ts'
 
 const LONGEST_START_S = 180
 /** A node that is not ready by then lacks something that waiting will not bring, such as the other voters of its cell. */
 const LONGEST_READYING_S = 60
+/** An inviter proposes a newcomer within this time, unless a person has to type the motion. */
+const LONGEST_MOVING_S = 15
 const POLL_MS = 200
 
 export interface Running {
@@ -130,18 +134,36 @@ async function awaitApi(io: Io, place: Place, running: Running, hasEnded: () => 
 /**
  * Waits until the node is ready. A terminal shows each reason that lasts, such as a voter that is off.
  *
- * @returns the reasons why the node is still not ready, if any
+ * @returns the reasons why the node is still not ready, if any, and the admission if only people can bring that further
  */
-export async function awaitReady(io: Io, loadReasons: () => Promise<string[]>): Promise<string[]> {
+export async function awaitReady(
+  io: Io,
+  loadStatus: () => Promise<Pick<StatusDocument, 'reasons' | 'waiting'>>,
+): Promise<{ reasons: string[]; admission: Finding | undefined }> {
   const late = AbortSignal.timeout(LONGEST_READYING_S * 1000)
-  let reasons = await loadReasons()
+  let [status, unmoved] = [await loadStatus(), undefined as AbortSignal | undefined]
+  // The cell of a newcomer has not started, which is its only reason once it has caught up.
+  const findAdmission = () =>
+    status.reasons.length === 1 ? status.waiting?.find(({ check }) => check === 'admission') : undefined
+  function isOver(): boolean {
+    const admission = findAdmission()
+    if (admission !== undefined) unmoved ??= AbortSignal.timeout(LONGEST_MOVING_S * 1000)
+    return (
+      late.aborted ||
+      status.reasons.length === 0 ||
+      (admission !== undefined && (!admission.isUnknown || unmoved!.aborted))
+    )
+  }
   // A count that falls, such as that of missing epochs, is no new reason.
-  const essence = (): string => reasons.join().replaceAll(/\d+/g, '')
+  const essence = (): string => status.reasons.join().replaceAll(/\d+/g, '')
   const awaitChange = async (): Promise<void> => {
-    for (const before = essence(); essence() === before && !late.aborted; reasons = await loadReasons())
+    for (const before = essence(); essence() === before && !isOver(); status = await loadStatus())
       await sleep(POLL_MS, io.signal)
   }
-  while (reasons.length > 0 && !late.aborted)
-    await io.waitFor(`the node to be ready (${reasons.join('; ')})`, awaitChange())
-  return reasons
+  while (!isOver())
+    await io.waitFor(
+      findAdmission() ? 'the admission' : `the node to be ready (${status.reasons.join('; ')})`,
+      awaitChange(),
+    )
+  return { reasons: status.reasons, admission: findAdmission() }
 }

@@ -54,7 +54,7 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
   if (made === undefined) return
   const { advice, ...running } = await bringUp(io, place, flags.service)
   const client = createClient(io)
-  const reasons = await awaitReady(io, async () => (await client.ask(showStatus)).reasons)
+  const { reasons, admission } = await awaitReady(io, () => client.ask(showStatus))
   const { peerId, name, role, cell, meshId, addresses } = await client.ask(showId)
   const document: UpDocument = {
     ...made,
@@ -66,11 +66,12 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
     ...running,
     ready: reasons.length === 0,
     reasons,
+    ...(admission && { admission }),
     scope: widestScope(addresses.filter((address) => !address.includes('/p2p-circuit'))) ?? null,
     api: await client.url(),
     path: place.paths.root,
   }
-  if (!document.ready) io.exitCode = EXIT.unhealthy
+  if (!document.ready && admission === undefined) io.exitCode = EXIT.unhealthy
   const lines = describeUp(document, advice, programOfThisNode(io)).map((line) => printable(forThisNode(io, line)))
   await io.document(document, () => lines.join('\n'))
   if (io.flags.json) for (const sentence of advice) io.note(sentence)

@@ -1,5 +1,7 @@
 import type { Role } from '../../../protocols/admission/index.ts'
+import type { Finding } from '../../base/host/findings.ts'
 import type { Scope } from '../../mesh/network/index.ts'
+import { describeWaiting } from '../status/index.ts'
 import type { Running } from './bring-up.ts'
 
 /** What `kairos up --json` prints. */
@@ -13,6 +15,8 @@ export interface UpDocument extends Running {
   cell: string
   ready: boolean
   reasons: string[]
+  /** Present while the first node of a new operator waits for the votes of others. */
+  admission?: Finding
   /** From where the node's own addresses can be dialled. */
   scope: Scope | null
   api: string
@@ -36,7 +40,7 @@ const REACH: Readonly<Record<Scope, string>> = {
  * @param program - how a command for this node begins
  */
 export function describeUp(document: UpDocument, advice: readonly string[], program: string): string[] {
-  const { outcome, meshName, name, role, runs, wasRunning, ready, reasons, scope } = document
+  const { outcome, meshName, name, role, runs, wasRunning, ready, reasons, scope, admission } = document
   const node = role === 'full' || role === 'light' ? `a ${role} node` : `a ${role}`
   const done = {
     created: `Created the mesh "${meshName}", with this machine as its node ${name}.`,
@@ -49,7 +53,9 @@ export function describeUp(document: UpDocument, advice: readonly string[], prog
     `The node ${wasRunning ? 'already runs' : 'runs'} ${RUNS[runs]}.`,
     ...(isReachNews && scope !== null ? [REACH[scope]] : []),
     ...advice,
-    ...(ready ? [] : [`It is not ready yet: ${reasons.join('; ')}.`]),
-    `Next: ${program} ${ready ? (outcome === 'created' ? 'invite' : 'status') : 'doctor'}`,
+    ...(ready
+      ? []
+      : [admission ? describeWaiting(admission).join(': ') : `It is not ready yet: ${reasons.join('; ')}.`]),
+    `Next: ${program} ${ready || admission ? (outcome === 'created' ? 'invite' : 'status') : 'doctor'}`,
   ]
 }

@@ -77,22 +77,25 @@ const CAUSES: Readonly<Record<string, readonly string[]>> = {
 
 /** The findings of `doctor` that are incidents. */
 export function findingFacts(findings: readonly Finding[], seenMs: number): Condition[] {
-  return findings.flatMap(({ check, ok, message, remedy, actions = [], isRisk, isAdvice, about }): Condition[] => {
-    if (remedy === undefined || (ok && (isRisk === true || isAdvice === true || OF_SETUP.has(check)))) return []
-    // Every site finds these. The facts of the signals tell them once for the cell.
-    if (about?.isOfCell) return []
-    return [
-      {
-        id: about === undefined ? slug(check) : `${about.kind}/${about.name}`,
-        text: `${check}: ${message}`,
-        action: phrase(remedy, ...actions),
-        severity: ok ? 'warning' : 'critical',
-        scope: OF_CELL.has(check) ? 'cell' : 'node',
-        causes: about?.kind === 'signal' ? [`stalled/${about.name}`] : (CAUSES[check] ?? []),
-        seenMs,
-      },
-    ]
-  })
+  return findings.flatMap(
+    ({ check, ok, message, remedy, actions = [], isRisk, isAdvice, about, waitsFor }): Condition[] => {
+      if (waitsFor === 'others') return []
+      if (remedy === undefined || (ok && (isRisk === true || isAdvice === true || OF_SETUP.has(check)))) return []
+      // Every site finds these. The facts of the signals tell them once for the cell.
+      if (about?.isOfCell) return []
+      return [
+        {
+          id: about === undefined ? slug(check) : `${about.kind}/${about.name}`,
+          text: `${check}: ${message}`,
+          action: phrase(remedy, ...actions),
+          severity: ok ? 'warning' : 'critical',
+          scope: OF_CELL.has(check) || waitsFor === 'you' ? 'cell' : 'node',
+          causes: about?.kind === 'signal' ? [`stalled/${about.name}`] : (CAUSES[check] ?? []),
+          seenMs,
+        },
+      ]
+    },
+  )
 }
 
 /** The members of this node's cell that it has no connection to, except those that sleep. */

@@ -29,7 +29,7 @@ export const register: Register = (program, io, startNode) => {
     .option('--lost <names...>', 'members of this cell, or cells of other operators, that are gone for good')
     .option('--stolen <names...>', 'members of this cell whose keys are in the wrong hands')
     .addOption(
-      new Option('--accept <lines...>', 'agree to what this command has printed on another node').conflicts([
+      new Option('--accept <request...>', 'agree to another node’s request, by its words or by its line').conflicts([
         'lost',
         'stolen',
         'backup',

@@ -1,17 +1,29 @@
 import { isDeepStrictEqual } from 'node:util'
 import { adviceOf, command, onNodes, phrase, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
+import { shortId } from '../../mesh/chain/index.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
 import { giveUp, listNames, recoverWith, sendLine, startThem } from './advice.ts'
 import { CAUTION, introduce } from './diagnose-trust.ts'
 import { lineOf, type Terms } from './line.ts'
-import { asSentence, isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, sentence, stuck } from './plan.ts'
+import {
+  allOperators,
+  asSentence,
+  isAmong,
+  mayPresume,
+  namesIn,
+  namesNobody,
+  planOf,
+  refusal,
+  sentence,
+  stuck,
+} from './plan.ts'
 import type { Advice, Change, Plan, Request, Step } from './plan.ts'
 import type { ChainFacts, RunningFacts } from './routes.ts'
 
 type Operator = ChainFacts['operators'][number]
 
-const BREAK = 'Open motions are dropped, and verifiers show a break in the chain. No final epoch is lost.'
+const BREAK = 'Verifiers show a break in the chain. No final epoch is lost.'
 const MISSING =
   'The missing epochs, and the seats of operators who joined in them. Verifiers show a break in the chain.'
 const REFETCH: Step = { kind: 'set-aside', store: 'chain', text: 'Set the epochs aside, and fetch them again.' }
@@ -66,6 +78,8 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (!isOperator && request.accept.length + request.without.length > 0)
     throw refusal('only a full node of an operator can decide that', 'run the command on such a node')
   if (chain.healsItself) return stuck(problem, 'The cell recovers the chain by itself while this node runs.', 'wait')
+  if (chain.hasNoVote && isHalted(facts))
+    return stuck(problem, 'This operator has no vote. The others start their nodes, or recover the chain.')
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
   if (isOperator && request.without.length === 0 && chain.problem?.details?.kind === 'operator-forgotten')
     return { ...stuck(problem, bringBack(chain.problem.details.values)), introduction: introduce(facts) }
@@ -226,8 +240,8 @@ function adviseOnAbsent({ chain, refusals }: RunningFacts, apartFrom: readonly s
   ]
 }
 
-function requireAbsent({ operators }: ChainFacts, without: readonly string[]): void {
-  const present = operators.find(({ cell, isPresent }) => isPresent && without.includes(cell))
+function requireAbsent(chain: ChainFacts, without: readonly string[]): void {
+  const present = allOperators(chain).find(({ cell, isPresent }) => isPresent && without.includes(cell))
   if (present !== undefined)
     throw refusal(
       `a node of the cell ${present.cell} is connected, so that operator is not gone`,
@@ -235,7 +249,12 @@ function requireAbsent({ operators }: ChainFacts, without: readonly string[]): v
     )
 }
 
-function recoveryPlan({ operators }: ChainFacts, without: string[], accept: string[], loss = BREAK): Plan {
+function recoveryPlan(
+  { operators, motions, dropsMotions }: ChainFacts,
+  without: string[],
+  accept: string[],
+  loss = BREAK,
+): Plan {
   const power = (some: Operator[]): number => powerOf(some.flatMap(({ members }) => members))
   const isMinority = 2 * power(operators.filter(({ cell }) => !without.includes(cell))) <= power(operators)
   const terms = without.length === 0 ? '' : ` without ${without.join(', ')}`
@@ -244,6 +263,11 @@ function recoveryPlan({ operators }: ChainFacts, without: string[], accept: stri
     steps: [{ kind: 'recover-chain', without, accept, text }],
     losses: [
       loss,
+      ...(dropsMotions && motions.length > 0
+        ? [
+            `These motions, which must be made again: ${motions.map(({ id }) => shortId(id)).join(', ')}. \`kairos validator motions\` describes them.`,
+          ]
+        : []),
       ...(without.length > 0
         ? [`The seat of ${without.join(', ')}. If they are only cut off and recover too, the mesh is split.`]
         : []),
@@ -277,7 +301,7 @@ function waitingPlan(underWay: NonNullable<ChainFacts['underWay']>, line: string
   })
 }
 
-function termsOf({ chain: { height, unaccepted }, self, contact }: RunningFacts, without: string[]): Terms {
+export function termsOf({ chain: { height, unaccepted }, self, contact }: RunningFacts, without: string[]): Terms {
   return {
     cell: self.cell,
     epoch: height,
@@ -294,7 +318,8 @@ interface Wanted {
   text: string
 }
 
-function wantedBy({ cell, without = [], generation, members, found }: Terms, { operators }: ChainFacts): Wanted[] {
+function wantedBy({ cell, without = [], generation, members, found }: Terms, chain: ChainFacts): Wanted[] {
+  const operators = allOperators(chain)
   const known = operators.find((one) => one.cell === cell)
   const wanted = without
     .filter((gone) => operators.some((one) => one.cell === gone))
@@ -346,7 +371,7 @@ function motionsPlan(facts: RunningFacts, request: Request): Plan {
 
 function listRisks(chain: ChainFacts, accept: readonly Terms[]): string[] {
   const displaced = accept.flatMap(({ cell, members }) => {
-    const signers = chain.operators.find((one) => one.cell === cell)?.members ?? []
+    const signers = allOperators(chain).find((one) => one.cell === cell)?.members ?? []
     return signers.filter(({ peerId, isConnected }) => isConnected && members?.includes(peerId) === false)
   })
   return [
@@ -364,7 +389,7 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
     !without && !members && !found && epoch >= chain.recoveredAt
   const isBareOpen = accept.some(isBare)
   const outranked = accept.find(({ cell, generation = Infinity, contact, members = [] }) => {
-    const known = chain.operators.find((one) => one.cell === cell)
+    const known = allOperators(chain).find((one) => one.cell === cell)
     return (
       contact &&
       known &&
@@ -388,7 +413,7 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
     if (!isValidator(chain))
       throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
     const steps = votingSteps(wanted, chain)
-    const advice = ['This validator has voted. The change holds when more than two thirds of the voting power agree.']
+    const advice = ['This operator has voted. The change holds when more than two thirds of the voting power agree.']
     return planOf(steps.length > 0 ? { problems, steps, losses: caution } : { advice })
   }
   // If this cell has had an accident too, the others must accept its line in return.

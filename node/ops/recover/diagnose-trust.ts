@@ -15,6 +15,7 @@ import { describeRefusal } from '../../mesh/membership/index.ts'
 import { fetchLine, listNames, NEW_KEY, recoverWith, sendLine } from './advice.ts'
 import { lineOf, type Terms } from './line.ts'
 import {
+  allOperators,
   isAmong,
   namesIn,
   namesNobody,
@@ -30,7 +31,7 @@ import type { Advice, Change, Plan, Request, Step } from './plan.ts'
 import type { ChainFacts, RunningFacts, StoredCell } from './routes.ts'
 
 export const CAUTION =
-  'Anybody can write such a line, also a thief. Accept it only if you have it from that operator in person.'
+  'Anybody can ask for this, also a thief. Accept it only if you have the words or the line from that operator in person.'
 const HEARSAY = 'Another node says that the key of this node is revoked, but no epoch here confirms that.'
 const TAKE_NEW_KEY = suggest`run ${NEW_KEY}, which continues the cell from this node under another key`
 
@@ -78,7 +79,7 @@ function requireAcceptable(
   terms: Terms,
 ): void {
   const { cell, contact, members = [], generation } = terms
-  const operator = chain.operators.find((one) => one.cell === cell)
+  const operator = allOperators(chain).find((one) => one.cell === cell)
   const isOpen = generation === undefined || generation > (operator?.generation ?? 0)
   const keys = [...(contact ? [contact.key] : []), ...(isOpen ? members : [])]
   const revoked = chain.revoked.find((one) => one.cell === cell && keys.includes(one.peerId))

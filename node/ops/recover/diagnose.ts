@@ -73,6 +73,12 @@ function decide(facts: Facts, request: Request): Plan {
   const fault = [facts.cell?.problem, facts.chain.problem].find((one) => one && isKnownFault(one.code))
   if (fault) return diagnoseFault({ fault, cell: facts.cell }, request)
   if (request.wish !== undefined) return wishPlan(facts, request)
+  if (facts.chain.isNewcomer && facts.chain.problem === null && namesNobody(request))
+    return planOf({
+      advice: [
+        suggest`This node waits to be admitted as an operator, and ${command('status')} says whose vote is awaited.`,
+      ],
+    })
   requireSilent(facts, request)
   const estranged = estrangedPlan(facts, request)
   if (estranged !== undefined) return estranged

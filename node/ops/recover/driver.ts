@@ -3,11 +3,13 @@ import { isDeepStrictEqual } from 'node:util'
 import { command, suggest, toAdvice } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
+import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import { asTypedHere, type Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Start } from '../../base/cli/program.ts'
+import { REQUEST_WORDS } from '../../mesh/chain/index.ts'
 import { recoverWith } from './advice.ts'
 import { diagnose } from './diagnose.ts'
 import { LocalNode } from './local-node.ts'
@@ -23,6 +25,7 @@ import {
   type Step,
 } from './plan.ts'
 import { requestOf, type RecoverFlags } from './request.ts'
+import { fetchRequest } from './routes.ts'
 import { carryOut, POLL_MS, UNTIL_DIALLED_MS, type Work } from './steps.ts'
 
 /** A leader that has just gone is missed within this time. */
@@ -42,6 +45,8 @@ interface Report extends Plan {
   doneKinds: Step['kind'][]
   /** What their plans have said may be lost. */
   doneLosses: string[]
+  /** What the other operators may accept instead of the line, while they are connected to this node. */
+  words?: string | undefined
 }
 
 /** `kairos recover` */
@@ -52,7 +57,8 @@ export async function recover(io: Io, flags: RecoverFlags, start: Start): Promis
   try {
     const facts = await node.facts()
     if (facts.cell === null && !('fault' in facts)) whenFine = NOTHING_HERE
-    await follow({ io, node, request: requestOf(facts, flags) }, flags, report)
+    const accept = 'fault' in facts ? flags.accept : await fetchLines(io, flags.accept)
+    await follow({ io, node, request: requestOf(facts, { ...flags, ...(accept && { accept }) }) }, flags, report)
   } catch (error) {
     if (report.done.length > 0) await print(io, node, { ...report, steps: [], losses: [], outlook: 'stuck' })
     throw error
@@ -61,6 +67,26 @@ export async function recover(io: Io, flags: RecoverFlags, start: Start): Promis
   }
   if (report.outlook !== 'fine') io.exitCode = EXIT.unhealthy
   await print(io, node, report, whenFine)
+}
+
+/** Replaces the words of a request by its line. People may type the words in capitals, or with spaces. */
+async function fetchLines(io: Io, given: readonly string[] | undefined): Promise<string[] | undefined> {
+  if (given === undefined) return undefined
+  const [lines, parts] = [given.filter((one) => one.includes('=')), given.filter((one) => !one.includes('='))]
+  const typed =
+    parts
+      .join(' ')
+      .toLowerCase()
+      .match(/[^\s,-]+/g) ?? []
+  while (typed.length > 0) {
+    const words = typed.splice(0, 5).join('-')
+    if (!REQUEST_WORDS.test(words))
+      throw new CodedError('E_INVALID_INPUT', `${words} is neither five words nor a whole line`, {
+        hint: 'give the words that `kairos status` shows, or the line that `kairos recover` prints at the other operator',
+      })
+    lines.push((await createClient(io).ask(fetchRequest, { words })).line)
+  }
+  return lines
 }
 
 async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report): Promise<void> {
@@ -125,12 +151,13 @@ async function carryOutAll(work: Work, { steps, advice }: Plan, { done, doneKind
 }
 
 /** Watches until the facts can be believed, and until what mends itself has had its time. */
-async function settledPlan({ io, node, request }: Work): Promise<Plan> {
+async function settledPlan({ io, node, request }: Work): Promise<Plan & Pick<Report, 'words'>> {
   const began = performance.now()
   for (let looks = 0; ; looks++) {
     const facts = await node.facts()
     const plan = diagnose(facts, request)
-    if (isSettled(plan, facts, request, performance.now() - began)) return plan
+    const words = plan.line === null || 'fault' in facts ? undefined : facts.words
+    if (isSettled(plan, facts, request, performance.now() - began)) return { ...plan, words }
     if (looks === 0 && !request.isFollowUp) io.note('Waiting for the other nodes to answer, which can take a minute.')
     await sleep(POLL_MS, io.signal)
   }
@@ -172,7 +199,7 @@ function print(
   { outlook, ...report }: Report,
   whenFine = NOTHING,
 ): Promise<void> {
-  const { done, problems, line, introduction } = report
+  const { done, problems, line, introduction, words } = report
   const canStart = isLeftStopped && (done.length > 0 || outlook === 'fine') && report.steps.length === 0
   const next = report.advice.map(toAdvice)
   // What needs a stopped node comes before its start. The map keeps each sentence in its first place.
@@ -192,7 +219,13 @@ function print(
     ...planText({ ...report, outlook }),
     ...section('What to do next:', asTyped),
     ...section(
-      'Other validators must agree. Their operators run this line on them:',
+      'The other operators must agree. Tell them these words, which their `kairos status` shows too:',
+      words === undefined ? [] : [words.replaceAll('-', ' ')],
+    ),
+    ...section(
+      words === undefined
+        ? 'Other validators must agree. Their operators run this line on them:'
+        : 'An operator who cannot reach this node runs this line instead:',
       line === null ? [] : [`kairos recover --accept ${line}`],
     ),
     ...section(

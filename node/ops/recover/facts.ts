@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
 import { z } from 'zod'
 import { hasDiverged, mayBeAbandoned } from '../../../consensus/chain/participation/machine.ts'
+import { decidesAlone, isVersion9 } from '../../../consensus/chain/sites.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { isAway, listEstranged, namesOf } from '../../mesh/cell/index.ts'
-import { changeToAccept } from '../../mesh/chain/index.ts'
+import { isAway, isNewcomer, listEstranged, namesOf } from '../../mesh/cell/index.ts'
+import { changeToAccept, findOwnWords, type ValidatorsDocument } from '../../mesh/chain/index.ts'
 import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
 import { givenFound, isStranded, listRefusals, rankOf } from '../../mesh/membership/index.ts'
 import { scopeOf } from '../../mesh/network/index.ts'
@@ -30,6 +31,7 @@ export async function gatherFacts(
   // A status may be half a minute old, and the command looks again before it acts.
   if (isAbandoned(node)) network.refreshStatus()
   const [cell, chain] = [await cellFacts(node), await chainFacts(node)]
+  const words = findOwnWords(node)
   const twins = [...(network.ownTwinSeenBy.length > 0 ? [peerId] : []), ...network.twins]
   const isCellInFuture = cell !== null && Date.parse(cell.changed) > clock.system() + TOLERATED_AHEAD_MS
   const connected = network.libp2p
@@ -52,6 +54,7 @@ export async function gatherFacts(
     contact: { key: peerId, addresses: listOwnAddresses(node), checkpoint: await node.chain.trust.checkpoint() },
     connected,
     awaitingVote: connected.filter((one) => membership.awaitsVote(one)),
+    ...(words && { words }),
     carried: membership.verifier.carried.all.map((key) => key.peerId),
     refusals: listRefusals(node),
     ...exports,
@@ -66,9 +69,10 @@ export async function gatherFacts(
 export async function findForgottenOperator(node: NodeContext): Promise<string | null> {
   const { chain, membership, network } = node
   const { operators, recovery } = chain.state
-  if (operators.length > 1 || operators[0]!.cell !== membership.self.cell || !recovery) return null
+  if (!decidesAlone(chain.state, membership.self.cell) || !recovery) return null
   const senders = membership.verifier.carried.all.filter(
-    ({ peerId, cell }) => cell !== membership.self.cell && !isAway(node, peerId) && network.status(peerId),
+    ({ peerId, cell }) =>
+      !operators.some((one) => one.cell === cell) && !isAway(node, peerId) && network.status(peerId),
   )
   const removed = senders.length === 0 ? [] : (await chain.recovery.status()).recoveries.flatMap((one) => one.removed)
   return senders.find(({ cell }) => !removed.includes(cell))?.cell ?? null
@@ -167,11 +171,10 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
   const { chain, membership, cellState, operations, clock } = node
   const { cell, peerId: self } = membership.self
   const { height, problem, without, hasSigned, waiting, offered, recoveries } = await chain.recovery.status()
-  const operators = (await chain.validators()).operators.map((one) => ({
-    ...one,
-    isPresent: one.cell === cell || connectedFullNodes(node, one.cell).length > 0,
-  }))
-  const pledged = chain.recovery.listPledged()
+  const all = (await chain.validators()).operators
+  const takesPart = (one: (typeof all)[number]): boolean => one.weight > 0 || one.cell === cell
+  const operators = all.filter(takesPart).map((one) => operatorFacts(node, one))
+  const weightless = all.filter((one) => !takesPart(one)).map((one) => operatorFacts(node, one))
   const motions = await operations.mesh.motions()
   const { state } = chain
   const listed = new Set(state.operators.flatMap(({ members }) => members.map(peerIdOf)))
@@ -188,26 +191,11 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     height,
     behind: chain.summary().behind,
     problem,
-    operators: operators.map((one) => ({
-      cell: one.cell,
-      generation: state.operators.find((operator) => operator.cell === one.cell)?.generation ?? 0,
-      hasStopped: pledged.some((by) => by.cell === one.cell),
-      isPresent: one.isPresent,
-      isOutOfReach:
-        chain.participation.state.isStuck &&
-        connectedFullNodes(node, one.cell).some((peerId) => readHeight(node, peerId) > height),
-      members: one.members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => {
-        return {
-          peerId,
-          name: name || peerId,
-          power: isValidator ? power : 0,
-          isSelf,
-          isConnected: isSelf || isConnected,
-          hasStopped: pledged.some((by) => by.peerId === peerId),
-        }
-      }),
-      found: givenFound(one.cell, state.resolutions) ?? null,
-    })),
+    operators,
+    ...(weightless.length > 0 && { weightless }),
+    ...(all.some((one) => one.cell === cell && one.weight === 0) && { hasNoVote: true }),
+    ...(isNewcomer(node) && { isNewcomer: true }),
+    ...(!isVersion9(state.policy) && { dropsMotions: true }),
     motions: motions.map(({ id, change, state: is }) => ({ id, change, needsOwnVote: is === 'open' && !hasVoted(id) })),
     unaccepted,
     duty: chain.participation.state.duty,
@@ -220,5 +208,29 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     isAbandoned: isAbandoned(node),
     revoked: state.revoked.map((one) => ({ peerId: peerIdOf(one.subject), cell: one.cell })),
     isInFuture: state.time > clock.system() + TOLERATED_AHEAD_MS,
+  }
+}
+
+function operatorFacts(
+  node: NodeContext,
+  { cell, members }: ValidatorsDocument['operators'][number],
+): ChainFacts['operators'][number] {
+  const { state, recovery, participation } = node.chain
+  const [pledged, connected] = [recovery.listPledged(), connectedFullNodes(node, cell)]
+  return {
+    cell,
+    generation: state.operators.find((operator) => operator.cell === cell)?.generation ?? 0,
+    hasStopped: pledged.some((by) => by.cell === cell),
+    isPresent: cell === node.membership.self.cell || connected.length > 0,
+    isOutOfReach: participation.state.isStuck && connected.some((peerId) => readHeight(node, peerId) > state.height),
+    members: members.map(({ peerId, name, power, isValidator, isSelf, isConnected }) => ({
+      peerId,
+      name: name || peerId,
+      power: isValidator ? power : 0,
+      isSelf,
+      isConnected: isSelf || isConnected,
+      hasStopped: pledged.some((by) => by.peerId === peerId),
+    })),
+    found: givenFound(cell, state.resolutions) ?? null,
   }
 }

@@ -6,6 +6,7 @@ export const recover = defineFeature<Diagnosis>({
   helpTopic: 'Node',
   verbs: { recover: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
+  peerRoutes: () => import('./peer-routes.ts'),
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/recovery'],

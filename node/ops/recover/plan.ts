@@ -133,6 +133,11 @@ export const WITHDRAW: Step = {
   text: 'Withdraw from the recovery of the chain, so that this cell votes again.',
 }
 
+/** Also the operators without weight, which can be removed or restored like any other. */
+export function allOperators({ operators, weightless = [] }: ChainFacts): ChainFacts['operators'] {
+  return [...operators, ...weightless]
+}
+
 export function planOf(parts: Partial<Plan>): Plan {
   return { problems: [], steps: [], losses: [], advice: [], line: null, introduction: null, outlook: 'fine', ...parts }
 }

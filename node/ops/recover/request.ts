@@ -2,7 +2,7 @@ import { hintOf, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
 import { readLine } from './line.ts'
-import { refusal, type Facts, type Named, type Request } from './plan.ts'
+import { allOperators, refusal, type Facts, type Named, type Request } from './plan.ts'
 
 const WISHES = ['line', 'newKey', 'import', 'discard', 'cancel'] as const
 
@@ -23,7 +23,11 @@ export interface RecoverFlags extends Partial<Record<(typeof WISHES)[number], tr
 export function requestOf(facts: Facts, flags: RecoverFlags): Request {
   const running = 'fault' in facts ? undefined : facts
   const members = facts.cell?.members ?? []
-  const cells = running?.chain.operators.map(({ cell }) => cell).filter((cell) => cell !== running.self.cell) ?? []
+  const cells = running
+    ? allOperators(running.chain)
+        .map(({ cell }) => cell)
+        .filter((cell) => cell !== running.self.cell)
+    : []
   const memberNamed = (text: string): Named => {
     // A name can be given again once its node has gone.
     const active = members.filter(({ status }) => status === 'active')

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { actions } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
-import { changeDocument, participationDocument } from '../../mesh/chain/index.ts'
+import { changeDocument, participationDocument, REQUEST_WORDS } from '../../mesh/chain/index.ts'
 import { lineAddress, lineCheckpoint, MAX_LINE_ADDRESSES } from './line.ts'
 
 const named = z.object({ peerId: z.string(), name: z.string() })
@@ -67,23 +67,30 @@ const cell = storedCell.extend({
 })
 export type CellFacts = z.output<typeof cell>
 
+const operator = z.object({
+  cell: z.string(),
+  generation: count,
+  isOutOfReach: z.boolean().optional().describe('Whether it has later epochs, to which this node finds no path'),
+  hasStopped: z.boolean().describe('Whether the cell has stopped voting, because it has asked for a recovery'),
+  isPresent: z.boolean().describe('Whether a full node of the cell is connected'),
+  members: z.array(
+    named.extend({ power: z.number(), isSelf: z.boolean(), isConnected: z.boolean(), hasStopped: z.boolean() }),
+  ),
+  found: z.string().nullable().describe('The member to which a resolution gives the right `found`'),
+})
+
 const chain = z.object({
   height: count,
   behind: count,
   problem: errorDocument.nullable(),
-  operators: z.array(
-    z.object({
-      cell: z.string(),
-      generation: count,
-      isOutOfReach: z.boolean().optional().describe('Whether it has later epochs, to which this node finds no path'),
-      hasStopped: z.boolean().describe('Whether the cell has stopped voting, because it has asked for a recovery'),
-      isPresent: z.boolean().describe('Whether a full node of the cell is connected'),
-      members: z.array(
-        named.extend({ power: z.number(), isSelf: z.boolean(), isConnected: z.boolean(), hasStopped: z.boolean() }),
-      ),
-      found: z.string().nullable().describe('The member to which a resolution gives the right `found`'),
-    }),
-  ),
+  operators: z.array(operator).describe('Those with a vote, and this node’s own'),
+  weightless: z.array(operator).exactOptional().describe('The other operators, which take no part in a recovery'),
+  hasNoVote: z.boolean().exactOptional().describe('Whether this node’s operator has no weight'),
+  isNewcomer: z.boolean().exactOptional().describe('Whether this node’s operator waits to be admitted'),
+  dropsMotions: z
+    .boolean()
+    .exactOptional()
+    .describe('Whether a recovery ends the open motions, as it does before version 9'),
   motions: z.array(z.object({ id: z.string(), change: changeDocument, needsOwnVote: z.boolean() })),
   unaccepted: changeDocument.nullable().describe('The change of this cell that the other operators must accept'),
   duty: participationDocument.shape.duty,
@@ -161,6 +168,10 @@ const facts = z
     contact: z.object({ key: z.string(), addresses: z.array(z.string()), checkpoint: z.string().optional() }),
     connected: z.array(z.string()).describe('The peer ids of the connected full nodes'),
     awaitingVote: z.array(z.string()).describe('Those of them that only a line admits for another cell'),
+    words: z
+      .string()
+      .exactOptional()
+      .describe('What stands for this cell’s request in the status of the other operators'),
     isExportDue: z.boolean().describe('Whether an export waits for this node to join its cell'),
     forgottenOperator: z
       .string()
@@ -196,6 +207,15 @@ export const showFacts = defineRoute({
   summary: 'The facts about the cell and the chain from which `kairos recover` makes its plan.',
   params: nothing,
   answers: { document: facts },
+})
+
+export const fetchRequest = defineRoute({
+  method: 'GET',
+  path: '/api/v1/recovery/request',
+  policy: 'admin',
+  summary: 'Fetches the line for which these words stand from the operator who asks for a recovery.',
+  params: z.strictObject({ words: z.string().regex(REQUEST_WORDS, 'five words with hyphens between them') }),
+  answers: { document: z.object({ line: z.string() }) },
 })
 
 const notes = z.object({ notes: z.array(z.string()) }).meta({ id: 'RecoveryNotes' })

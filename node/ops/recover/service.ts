@@ -2,24 +2,30 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
 import { warning } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { openNodeKey } from '../../base/sealing/node-key.ts'
 import { folders } from '../../files/folders/index.ts'
+import { callNode } from '../../mesh/calls/index.ts'
 import { isAway } from '../../mesh/cell/index.ts'
+import { findOwnWords, listRequests, wordsOf } from '../../mesh/chain/index.ts'
 import { parsedAddress } from '../../mesh/network/index.ts'
+import { termsOf } from './diagnose-chain.ts'
 import { adviseOnExport, describeExport } from './diagnose-history.ts'
 import { revokedKey } from './diagnose-trust.ts'
 import { adviseByPlan } from './doctor.ts'
 import { Exports } from './exports/exports.ts'
 import { formerKeyFile } from './exports/files.ts'
 import { findForgottenOperator, gatherFacts } from './facts.ts'
-import { showFacts, takeStep, trustKey } from './routes.ts'
+import { lineOf, readLine } from './line.ts'
+import { readRequest } from './peer-routes.ts'
+import { fetchRequest, showFacts, takeStep, trustKey } from './routes.ts'
 
 const DIAL_TIMEOUT_MS = 10_000
 const STATUS_TIMEOUT_MS = 3_000
@@ -48,6 +54,11 @@ export function create(node: NodeContext): RunningFeature<Diagnosis> {
     },
     handlers: [
       serve(showFacts, lookAround),
+      serve(fetchRequest, async ({ params, signal }) => ({ line: await fetchLine(node, params.words, signal) })),
+      servePeer(readRequest, async () => {
+        const facts = findOwnWords(node) === undefined ? undefined : await lookAround()
+        return facts ? lineOf(facts.meshId, termsOf(facts, facts.chain.underWay?.without ?? [])) : null
+      }),
       serve(trustKey, ({ params }) => trust(node, params)),
       serve(takeStep, async ({ params, signal }) => ({ notes: (await steps[params.step](signal)) ?? [] })),
     ],
@@ -61,6 +72,20 @@ export function create(node: NodeContext): RunningFeature<Diagnosis> {
         : []),
     ],
   }
+}
+
+/** The words cover all that a line asks for, so the sender cannot change its terms after its owner has told them. */
+async function fetchLine(node: NodeContext, words: string, signal: AbortSignal): Promise<string> {
+  const { meshId } = node.membership
+  for (const { peerId, cell } of listRequests(node).filter((one) => one.words === words)) {
+    const line = await callNode(node, peerId, readRequest, {}, { signal }).catch(() => null)
+    const terms = line === null ? undefined : orUndefined(() => readLine(meshId, line))
+    const isPlain = terms?.cell === cell && !terms.found && !terms.only && (terms.contact?.key ?? peerId) === peerId
+    if (isPlain && (await wordsOf(meshId, terms)) === words) return line!
+  }
+  throw new CodedError('E_RECOVERY_REFUSED', `no connected operator asks for anything with the words ${words}`, {
+    hint: '`kairos status` shows the open requests; if the other node cannot connect, accept the whole line that `kairos recover` prints there',
+  })
 }
 
 async function trust(node: NodeContext, { peer, cell, addresses, checkpoint, isBrief }: ParamsOf<typeof trustKey>) {

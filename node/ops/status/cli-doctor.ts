@@ -64,7 +64,7 @@ function summary(io: Io, findings: readonly Finding[], width: number): string {
   const few = new Intl.ListFormat('en').format(tips.slice(-MAX_TIPS).reverse())
   const safer = tips.length === 0 ? [] : [`To be safer: ${few}. \`kairos doctor --all\` says how.`]
   const closing = [verdict, ...safer].flatMap((text) => folded(printable(forThisNode(io, text)), width))
-  return `${report(io, problems, width)}\n${closing.join('\n')}`.trimStart()
+  return `${report(io, [...problems, ...findings.filter(({ waitsFor }) => waitsFor)], width)}\n${closing.join('\n')}`.trimStart()
 }
 
 function report(io: Io, findings: readonly Finding[], width: number): string {
@@ -86,8 +86,9 @@ function withoutRepeatedPlan(one: Finding, all: readonly Finding[]): Finding {
     : one
 }
 
-function markOf({ ok, remedy, isAdvice, isUnknown }: Finding): string {
+function markOf({ ok, remedy, isAdvice, isUnknown, waitsFor }: Finding): string {
   if (!ok) return 'BAD'
+  if (waitsFor !== undefined) return waitsFor === 'you' ? 'YOU' : 'wait'
   if (remedy !== undefined) return isAdvice ? 'note' : 'WARN'
   return isUnknown ? '?' : 'ok'
 }

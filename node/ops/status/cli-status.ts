@@ -11,6 +11,7 @@ import { pinSummaryText } from '../../files/pins/index.ts'
 import { examples, limitArgument, type Register } from '../../base/cli/program.ts'
 import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
 import { forThisNode } from '../../base/cli/io.ts'
+import { describeWaiting } from './health.ts'
 import { describeMeshSync, describeOwnSync } from './sync-text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { peerFlag } from '../../base/cli/peer-flag.ts'
@@ -60,6 +61,9 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ...syncRows(status),
       ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
       ['memory', `${humanSize(status.memory.rssBytes)} of RAM`],
+      ...(status.waiting ?? [])
+        .map(describeWaiting)
+        .map(([label, text]): [string, string] => [label.toLowerCase(), printable(text)]),
       ...status.warnings.map((warning): [string, string] => ['warning', warning]),
     ],
     width,

@@ -14,7 +14,14 @@ export interface Health {
 
 export const HEALTH_WORDS = { good: 'all is well', watch: 'nearly all is well', bad: 'something is wrong' } as const
 
-export const isProblem = ({ ok, remedy, isAdvice }: Finding): boolean => !ok || (remedy !== undefined && !isAdvice)
+export const isProblem = ({ ok, remedy, isAdvice, waitsFor }: Finding): boolean =>
+  !ok || (remedy !== undefined && !isAdvice && waitsFor === undefined)
+
+/** Returns a label and a text for a decision that is awaited. */
+export function describeWaiting({ waitsFor, message, remedy = '' }: Finding): [label: string, text: string] {
+  const sentence = `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`
+  return [waitsFor === 'you' ? 'For you' : 'Waiting', `${message}. ${sentence}`]
+}
 
 export function judgeHealth(findings: readonly Finding[]): Health {
   const problems = findings.filter(isProblem).sort((a, b) => Number(a.ok) - Number(b.ok))

@@ -5,7 +5,7 @@ import { coherenceValue, globalCoherence, syncOverview } from '../../sensing/coh
 import { count } from '../../base/http/shapes.ts'
 import { reachSummary } from '../../mesh/network/index.ts'
 import { pinSummary } from '../../files/pins/index.ts'
-import type { Finding } from '../../base/host/findings.ts'
+import { finding, type Finding } from '../../base/host/findings.ts'
 import { nodeDocument, type NodeDocument, type VersionDocument } from '../../base/http/identity-routes.ts'
 
 export type { NodeDocument, VersionDocument }
@@ -33,6 +33,7 @@ export const statusDocument = nodeDocument
     pins: pinSummary.nullable().describe('null in roles that keep none'),
     chain: chainSummary,
     memory: z.object({ rssBytes: count }),
+    waiting: z.array(finding).exactOptional().describe('The decisions that this operator or others have to make'),
     warnings: z.array(z.string()),
     caveats: z.array(z.string()).exactOptional().describe('The warnings that follow only from the size of the mesh'),
     lines: z

@@ -7,7 +7,7 @@ import type { DocumentOf, GivenParams, Route } from '../../base/http/route.ts'
 import type { listMembers } from '../../mesh/cell/index.ts'
 import { formatAddress, formatSeen, type showPeerOverview } from '../../mesh/network/index.ts'
 import { formatT, type showOverview, type SyncOverview } from '../../sensing/coherence/index.ts'
-import { HEALTH_WORDS, type Health } from './health.ts'
+import { describeWaiting, HEALTH_WORDS, type Health } from './health.ts'
 import type { showHealth } from './routes.ts'
 import type { StatusDocument } from './schemas.ts'
 import { describeMeshSync } from './sync-text.ts'
@@ -50,6 +50,7 @@ export function formatShortStatus(status: StatusDocument, view: MeshView, width 
   const below = [
     ...(status.overview === undefined ? [] : labelled('T_global', describeMeshSync(status.overview))),
     ...(status.pins === null || status.role === 'witness' ? [] : labelled('Pins', describePins(status.pins))),
+    ...(status.waiting ?? []).flatMap((one) => labelled(...describeWaiting(one))),
     ...status.warnings.filter((text) => !status.caveats?.includes(text)).flatMap((text) => labelled('Note', text)),
   ]
   return [...formatVerdict(status, view.health, width), '', formatNodes(status, view, width), ...below].join('\n')
@@ -66,7 +67,8 @@ function formatVerdict(status: StatusDocument, health: Health | undefined, width
   const shown = problems.slice(0, MAX_PROBLEMS).map(({ check, message }) => `${check}: ${message}`)
   const more = problems.length > shown.length ? `lists ${problems.length - shown.length} more, and ` : ''
   const next = state === 'good' ? [] : [`\`kairos doctor\` ${more}says what to do.`]
-  return [`${who}: ${HEALTH_WORDS[state]}`, ...[...shown, ...next].map(indented)]
+  const isNew = state === 'good' && status.waiting?.some(({ check }) => check === 'admission')
+  return [`${who}: ${isNew ? 'waiting to be admitted' : HEALTH_WORDS[state]}`, ...[...shown, ...next].map(indented)]
 }
 
 function formatNodes(status: StatusDocument, { peers, sync, members, isElsewhere }: MeshView, width: number): string {

@@ -37,6 +37,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
   const { network, pool } = parts
   const { ready, reasons } = readinessOf(parts, features)
   const lines = features.flatMap((feature) => feature.status?.() ?? [])
+  const waiting = features.flatMap((feature) => feature.waiting?.() ?? [])
   const chain = parts.chain.summary()
   const { sync, emissary, master } = parts.coherence.document()
   return {
@@ -64,11 +65,12 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     ],
     caveats: listCaveats(chain.operators),
     ...(lines.length > 0 && { lines }),
+    ...(waiting.length > 0 && { waiting }),
   }
 }
 
 /** Returns the status for the mesh. Lines, warnings and the messages of errors may have names of data, and paths. */
-export function withoutDetails({ lines: _lines, ...status }: StatusDocument): StatusDocument {
+export function withoutDetails({ lines: _lines, waiting: _waiting, ...status }: StatusDocument): StatusDocument {
   const { chain, cells, caveats = [] } = status
   const told = { ...status, warnings: caveats }
   const brief = <Part extends Pick<typeof chain, 'problem'>>(part: Part): Part => {

@@ -69,6 +69,7 @@ const EVENTS = {
   excursion: ({ signal, end }) =>
     end ? ['An event of the signal {0} ended', signal] : ['The signal {0} left its normal range', signal],
   'motion opened': ({ id }) => ['The motion {0} was proposed', shortId(id)],
+  'motion voted': ({ id }) => ['An operator voted on the motion {0}', shortId(id)],
   'motion carried': ({ id }) => ['The motion {0} passed', shortId(id)],
   'motion holds': ({ id }) => ['The motion {0} took effect', shortId(id)],
   'motion closed': ({ id }) => ['The motion {0} ended without passing', shortId(id)],

@@ -52,7 +52,9 @@ async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
       const who = `the other operators${row.needsOwnVotes ? ' and the other validators of this cell' : ''}`
       // The command cannot end without this line, so --quiet does not hide it.
       io.stderr.write(`waiting until ${who} have run \`kairos validator vote ${row.motion.slice(0, 12)}\`\n`)
-      io.note('After Ctrl-C the motion stays open, and this command resumes. To withdraw, ask them to vote with --no.')
+      io.note(
+        'After Ctrl-C the motion stays open, and this command resumes. `kairos validator withdraw` takes it back.',
+      )
     }
   }
   await awaitStop(io, client)

@@ -71,10 +71,10 @@ export class RaftIdentity {
   }
 }
 
-function unadmitted({ cell, peerId }: { cell: string; peerId: string }): CodedError {
-  const motion = `kairos validator move operator --name ${cell} --cell ${cell} --weight 1 --member ${peerId}`
+function unadmitted({ cell }: { cell: string }): CodedError {
   return new CodedError('E_NO_QUORUM', `the cell ${cell} starts only after the validators have admitted its operator`, {
-    hint: `if the cell has other members, wait until this node has caught up with the chain; otherwise ask an operator of the mesh to run "${motion}"; if the chain has halted, "kairos chain status" there and here says what to do first`,
+    hint: 'keep this node running; `kairos status` says whose vote is awaited',
+    details: { kind: 'not-admitted' },
   })
 }
 

@@ -1,3 +1,4 @@
+import { decidesAlone } from '../../../../consensus/chain/sites.ts'
 import { generationOf, isLeftBehind, memberOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { peerIdFromKey } from '../../../../protocols/admission/index.ts'
 import type { Successor } from '../recovery/superseded.ts'
@@ -15,6 +16,7 @@ type Heads = Readonly<Record<string, string>>
 export interface RecordedCell {
   readonly cell: string
   readonly members: readonly Uint8Array[]
+  readonly weight: number
   readonly generation?: number | undefined
 }
 
@@ -64,7 +66,7 @@ export function successorOf({ cell, tree, operators, isLeader }: Evidence): Succ
   const own = generationOf(tree)?.number ?? 0
   const { generation: number = 0, members = [] } = operators.find((operator) => operator.cell === cell) ?? {}
   if (number > own) return { number, source: 'the chain' }
-  if (number === 0 || number < own || operators.length === 1) return undefined
+  if (number === 0 || number < own || decidesAlone({ operators }, cell)) return undefined
   // The operators may have accepted another generation with this number. Only a leader knows all members of its own.
   const named = members.map(peerIdFromKey)
   const isForeign = (peerId: string): boolean => {

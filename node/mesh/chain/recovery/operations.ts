@@ -1,3 +1,4 @@
+import { decidesAlone } from '../../../../consensus/chain/sites.ts'
 import { isQuorum, totalPower, type Change, type MeshState, type Recovery } from '../../../../consensus/chain/index.ts'
 import {
   awaitsRecovery,
@@ -11,6 +12,7 @@ import {
 } from '../../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
 import type { Facts } from '../../../../consensus/chain/participation/types.ts'
+import type { RecoveryRequest } from '../../../../consensus/chain/recovery/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { adviceOf, suggest, toAdvice } from '../../../../protocols/shared/advice.ts'
@@ -155,7 +157,7 @@ export class RecoveryOperations {
     const { cell, recovery } = this.#init
     if (!this.#isAhead) return undefined
     const span = spanText(this.#aheadMs)
-    if (this.#state.operators.length > 1)
+    if (!decidesAlone(this.#state, this.#cell))
       return `The chain’s time is still ${span} ahead. To bring it back, each operator runs \`kairos chain recover\` on one of its full nodes.`
     if (cell === undefined)
       return `The chain’s time is still ${span} ahead. To bring it back, run \`kairos time reset\` on a full node.`
@@ -240,6 +242,12 @@ export class RecoveryOperations {
         },
       )
     }
+  }
+
+  /** This cell's open request for a recovery. */
+  get request(): RecoveryRequest | undefined {
+    const request = findRequest(this.#facts)
+    return request?.isWithdrawn === false ? request : undefined
   }
 
   /** Whether this cell's open request for a recovery lets the node speak for another cell. */
@@ -327,7 +335,8 @@ export class RecoveryOperations {
   get #generation(): RecoveryDocument['generation'] {
     const { cell } = this.#init
     const state = this.#state
-    if (cell === undefined || state.operators.length === 1 || !isUnrecorded(this.#cell, cell.tree, state)) return null
+    if (cell === undefined || decidesAlone(state, this.#cell) || !isUnrecorded(this.#cell, cell.tree, state))
+      return null
     const entry = entryOf(this.#cell, cell.tree, state, [])
     if (entry === undefined) return null
     const members = entry.members.map(peerIdOf).join(' ')
@@ -338,8 +347,11 @@ export class RecoveryOperations {
   #requireRecoverable(without: readonly string[], accept: readonly Uint8Array[]): void {
     const { naming, cell } = this.#init
     const state = this.#state
-    if (cell === undefined || operatorOf(this.#cell, state) === undefined)
-      throw refusal('only a full node of an operator can recover the chain', 'run the command on such a node')
+    if (cell === undefined || !operatorOf(this.#cell, state)?.weight)
+      throw refusal(
+        'only a full node of an operator with a vote can recover the chain',
+        'run the command on such a node',
+      )
     const unknown = without.find((name) => operatorOf(name, state) === undefined)
     if (unknown !== undefined)
       throw refusal(`no operator of the chain has the cell ${unknown}`, '`kairos validators` lists the cells')

@@ -5,6 +5,7 @@ import {
   revocationOf,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
+import { decidesAlone } from '../../../../consensus/chain/sites.ts'
 import { isQuorum, totalPower, type CellEntry, type MeshState } from '../../../../consensus/chain/index.ts'
 import { pulseMs } from '../../../../consensus/chain/pace.ts'
 import { includesKey, powerOf } from '../../../../consensus/chain/validators.ts'
@@ -52,8 +53,7 @@ export function lacksSigners(cell: string, tree: Tree, state: MeshState): boolea
 
 /** Whether the cell is the only operator, and the chain cannot continue with its validators, members or generation. */
 function needsRecovery(cell: string, tree: Tree, state: MeshState): boolean {
-  const [only, ...others] = state.operators
-  if (only?.cell !== cell || others.length > 0) return false
+  if (!decidesAlone(state, cell)) return false
   if (isUnrecorded(cell, tree, state) || lacksSigners(cell, tree, state)) return true
   const left = state.validators.filter(({ key }) => !isRemoved(tree, key))
   return !isQuorum(totalPower(left), totalPower(state.validators))
@@ -85,7 +85,7 @@ export function findOwnRecovery(cell: string, tree: Tree, state: MeshState): 'du
 /** Returns the change of this cell that the other operators must accept before its attestations count again. */
 export function changeToAccept(cell: string, tree: Tree, state: MeshState): ChangeDocument | undefined {
   const isNew = isUnrecorded(cell, tree, state)
-  if (state.operators.length === 1 || !(isNew || lacksSigners(cell, tree, state))) return undefined
+  if (decidesAlone(state, cell) || !(isNew || lacksSigners(cell, tree, state))) return undefined
   const entry = entryOf(cell, tree, state, [])
   if (entry === undefined) return undefined
   const members = entry.members.map(peerIdOf)

@@ -1,3 +1,4 @@
+import { withWeight } from '../../../../consensus/chain/sites.ts'
 import type { MeshState, Obstacle, ReportedRecovery } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { command, phrase, RECOVER, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
@@ -16,7 +17,7 @@ export function recoverCommand(without: readonly string[]): string {
 /** The cells of which no full node is connected. */
 export function absentCells({ operators }: MeshState, { isConnected, reachesCell }: Naming): string[] {
   // A member that sleeps, or that has recovered its cell, is not among the signers.
-  return operators
+  return withWeight(operators)
     .filter(({ cell, members }) => !members.some(isConnected) && !reachesCell?.(cell))
     .map(({ cell }) => cell)
 }

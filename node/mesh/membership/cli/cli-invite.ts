@@ -16,6 +16,8 @@ const MAX_ROOTS_BYTES = 262_144
 interface Flags {
   role: Role
   cell?: string
+  operator?: string
+  weight?: number
   rights?: Right[]
   allow?: string[]
   folder?: string
@@ -37,6 +39,8 @@ export const register: Register = (program, io) => {
         .choices(['full', 'light', 'witness', 'relay'])
         .default('full'),
     )
+    .option('--operator <name>', 'invite another owner, who gets a cell of this name and a vote')
+    .option('--weight <n>', 'the weight of that vote; 0 suits a friend who only keeps copies', countArgument(0))
     .option('--sleeps', 'the full node may be off at any time, like a laptop: it keeps copies, but gets no vote')
     .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
     .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
@@ -72,6 +76,8 @@ export const register: Register = (program, io) => {
   examples(
     command,
     'kairos invite --sleeps',
+    'kairos invite --operator beta',
+    'kairos invite --operator friend --weight 0',
     'kairos invite --role light',
     'kairos invite --role light --allow signal.write:hall',
     'kairos invite --role light --allow default kv.read:config/',
@@ -80,17 +86,17 @@ export const register: Register = (program, io) => {
     'kairos invite --link',
     'kairos invite --require-tpm roots.pem',
     'kairos invite --role full --for 2h --uses 3',
-    'kairos invite --cell beta --rights issue found',
   )
   registerTickets(command, io)
 }
 
 async function announce(io: Io, document: InviteDocument, link: boolean): Promise<void> {
   const { ticket, id, role, cell, uses, allow, sleeps, expires } = document
-  const nodes = `${counted(uses, `${role} node`)} to the cell ${cell}`
+  const nodes = document.operator ? `${cell} as an operator` : `${counted(uses, `${role} node`)} to the cell ${cell}`
   const terms = `${allow === undefined ? '' : `, limited to ${limitText(allow)},`}${sleeps ? ', without a vote,' : ''}`
   io.note(printable(`The ticket ${id} admits ${nodes}${terms} until ${expires.slice(0, 19)}Z:`))
   await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
+  for (const sentence of describeSeat(document)) io.note(printable(sentence))
   // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.
   const isOnLan = document.lanOnly === true
   if (isOnLan) io.note('The ticket works on this LAN or VPN.')
@@ -98,6 +104,17 @@ async function announce(io: Io, document: InviteDocument, link: boolean): Promis
   for (const advice of [document.twoVoters, isOnLan ? undefined : document.warning])
     if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
   if (!link) io.note('Next, on the new machine: kairos up TICKET')
+}
+
+function describeSeat({ operator, cell }: InviteDocument): string[] {
+  if (operator === undefined) return []
+  const { weight, share, isNeeded, awaited } = operator
+  const vote = weight === 0 ? 'no vote' : `a vote: ${Math.round(100 * share)} % of the power`
+  const need = isNeeded
+    ? `While the machines of ${cell} are off, the chain halts: votes and new versions from other owners wait, and each owner’s own files keep working. For a friend who only keeps copies, add --weight 0.`
+    : `The chain goes on while the machines of ${cell} are off${weight === 0 ? '' : ', as long as over two thirds of the power are on'}.`
+  const others = `Once ${cell} has joined, \`kairos status\` asks ${someOf(awaited)} to vote on the admission.`
+  return [`The ticket gives ${cell} ${vote}. ${need}`, ...(awaited.length > 0 ? [others] : [])]
 }
 
 function describeLeftOut(leftOut: NonNullable<InviteDocument['leftOut']>): string {

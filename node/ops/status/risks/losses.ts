@@ -1,3 +1,4 @@
+import { withWeight } from '../../../../consensus/chain/sites.ts'
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import { advice, good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -60,7 +61,7 @@ export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators'
   }
   const share = self.power === total ? 'is the only validator' : 'has a third or more of the voting power'
   const [until, remedy] =
-    operators.length === 1
+    withWeight(operators).length === 1
       ? [
           'the cell removes it or is restored',
           'A cell of four full nodes has four validators and survives the loss of one.',

@@ -14,6 +14,9 @@ export const deChain = {
   'There are no open motions.': 'Es wird über nichts abgestimmt.',
   Operators: 'Betreiber',
   Motions: 'Anträge',
+  'Open until {0}': 'Offen bis {0}',
+  'Withdraw it': 'Zurückziehen',
+  'It waits for the vote of {0}.': 'Es fehlt noch die Stimme von {0}.',
   'Check a file': 'Eine Datei prüfen',
   'Verify a saved epoch in this browser. The file is not uploaded.':
     'Eine gespeicherte Epoche wird in dieser Seite geprüft. Die Datei wird nirgendwohin gesendet.',

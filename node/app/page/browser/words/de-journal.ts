@@ -87,6 +87,7 @@ export const deJournal = {
   'An event of the signal {0} ended': 'Ein Ereignis des Signals {0} ist zu Ende',
   'The signal {0} left its normal range': 'Das Signal {0} hat seinen normalen Bereich verlassen',
   'The motion {0} was proposed': 'Der Antrag {0} wurde gestellt',
+  'An operator voted on the motion {0}': 'Ein Betreiber hat über den Antrag {0} abgestimmt',
   'The motion {0} passed': 'Der Antrag {0} wurde angenommen',
   'The motion {0} took effect': 'Der Antrag {0} ist in Kraft getreten',
   'The motion {0} ended without passing': 'Der Antrag {0} wurde nicht angenommen',

@@ -1,5 +1,11 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { listEpochs, listMotions, showValidators, voteOnMotion } from '../../../../../mesh/chain/routes.ts'
+import type {
+  listEpochs,
+  listMotions,
+  showValidators,
+  voteOnMotion,
+  withdrawMotion,
+} from '../../../../../mesh/chain/routes.ts'
 import type { EpochRow, ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import { get, list, post } from '../../api.ts'
@@ -107,22 +113,37 @@ export default class ChainRoom extends Room {
       ${epochs.length < MOST ? nothing : html`<p class="quiet">${withCommands(t('Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.', count(MOST)))}</p>`}`
   }
 
-  #motion({ id, text, by, yes, no, state, holdsFrom, expires }: Motion): TemplateResult {
-    const vote = (yes: boolean) =>
-      this.#voting.run(() => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion: id, yes }))
-    const end =
-      state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : t('Open until epoch {0}', expires)
+  #motion({
+    id,
+    text,
+    by,
+    yes,
+    no,
+    state,
+    holdsFrom,
+    expires,
+    deadline,
+    awaited,
+    isAwaitedHere,
+    isOwn,
+  }: Motion): TemplateResult {
+    const button = (label: string, act: () => Promise<unknown>): TemplateResult =>
+      html`<button ?disabled=${this.#voting.isBusy} @click=${() => this.#voting.run(act)}>${label}</button>`
+    const vote = (yes: boolean) => () => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion: id, yes })
+    const withdraw = () => post<typeof withdrawMotion>('/api/v1/motions/withdraw', { motion: id })
+    const open = deadline === null ? t('Open until epoch {0}', expires) : t('Open until {0}', date(deadline))
+    const end = state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : open
+    const buttons = [
+      ...(isAwaitedHere ? [button(t('Vote for it'), vote(true)), button(t('Vote against it'), vote(false))] : []),
+      ...(isOwn && state === 'open' ? [button(t('Withdraw it'), withdraw)] : []),
+    ]
     return html`<div class="motion">
       <p><b>${sentence(text)}</b> <span class="quiet">${t('Proposed by {0}.', by)}</span></p>
-      <p>${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}</p>
-      ${
-        this.canChange && state === 'open'
-          ? html`<div class="line">
-              <button ?disabled=${this.#voting.isBusy} @click=${() => vote(true)}>${t('Vote for it')}</button>
-              <button ?disabled=${this.#voting.isBusy} @click=${() => vote(false)}>${t('Vote against it')}</button>
-            </div>`
-          : nothing
-      }
+      <p>
+        ${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}
+        ${awaited.length === 0 ? nothing : t('It waits for the vote of {0}.', awaited.join(', '))}
+      </p>
+      ${this.canChange && buttons.length > 0 ? html`<div class="line">${buttons}</div>` : nothing}
     </div>`
   }
 

@@ -6,7 +6,7 @@ import type { CoherenceDocument } from '../../../../../sensing/coherence/schemas
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
-import type { Health } from '../../../../../ops/status/health.ts'
+import { describeWaiting, type Health } from '../../../../../ops/status/health.ts'
 import { count, date, list, plural } from '../../format.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
@@ -133,6 +133,7 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
     ...(health === undefined ? problemsOf(known) : findingsOf(known, health)),
     // No note may sound worse than the verdict.
     ...seen.map((note): Note => (health?.state === 'good' ? { ...note, tone: 'quiet' } : note)),
+    ...waitingOf(known),
     ...outOfStep(known),
     ...beliefOf(known),
   ]
@@ -159,6 +160,11 @@ function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData
     })),
     ...warnings.filter((text) => !caveats.includes(text)).map((text): Note => ({ tone: 'quiet', text })),
   ]
+}
+
+function waitingOf({ status: { waiting = [] }, firing }: OverviewData): Note[] {
+  const untold = waiting.filter(({ message }) => !firing.some(({ text }) => text.endsWith(message)))
+  return untold.map((one) => ({ tone: 'quiet', text: describeWaiting(one)[1] }))
 }
 
 function problemsOf({ status: { ready, reasons, chain, cells, warnings, caveats = [] } }: OverviewData): Note[] {
