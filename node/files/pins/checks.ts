@@ -29,7 +29,8 @@ export async function checkPins({ pins, cellState }: Pick<Parts, 'pins' | 'cellS
     checkHolders(cell) ?? checkCopies(health.census, cellState?.tree),
     repair(cell),
     proofs(cell),
-    space(cell),
+    // A cell that has not started knows nothing yet, and another finding says why.
+    ...(cellState?.applied === 0 ? [] : [space(cell)]),
     ...((await pins.removals?.findings()) ?? []),
   ]
 }
