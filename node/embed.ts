@@ -88,7 +88,7 @@ async function bringUp(options: OpenOptions, prepare: (io: Io) => ReturnType<typ
   try {
     // An existing node may need a voter that the program starts only after it.
     if (made !== undefined && made.outcome !== 'existing')
-      await awaitReady(io, async () => (await running.operations.status()).reasons)
+      await awaitReady(io, () => running.operations.status())
     return new KairosNode(running)
   } catch (error) {
     await running.stop()

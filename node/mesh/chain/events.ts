@@ -9,7 +9,7 @@ import type { ChainService } from './types.ts'
 /** 2³⁰: T of an epoch is in Q1.30. */
 const ONE = 2 ** 30
 
-export type MotionChange = 'opened' | 'carried' | 'holds' | 'closed'
+export type MotionChange = 'opened' | 'voted' | 'carried' | 'holds' | 'closed'
 type Watched = Pick<ChainService, 'state' | 'onFinal' | 'epoch'>
 
 /** Publishes events for final epochs, equivocations and motions. */

@@ -26,13 +26,15 @@ const alerts = optionalService<{ alerts(): Alert[] }>('watch')
  */
 export function listIncidents(node: NodeContext, findings: readonly Finding[]): Finding[] {
   const told = findings.filter(isProblem)
-  const reasons = told.some(({ ok }) => !ok) ? [] : node.operations.readiness().reasons
+  const reasons = findings.some(({ ok, check }) => !ok || check === 'admission') ? [] : node.operations.readiness().reasons
   const firing = (node.ifRunning(alerts)?.alerts() ?? []).filter(
-    ({ state, severity, isSilenced, cause, text }) =>
+    ({ id, state, severity, isSilenced, cause, text }) =>
       state === 'firing' &&
       severity !== 'info' &&
       !isSilenced &&
       cause === null &&
+      // A decision that is awaited is no incident, and `status` has its own line for it.
+      !/^(motion|request-of)-/.test(id) &&
       !told.some(({ check }) => text.startsWith(`${check}: `)),
   )
   const connected = firing.length === 0 ? [] : connectedFellows(node)
