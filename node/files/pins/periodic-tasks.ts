@@ -45,10 +45,18 @@ export class SpaceReporter {
   readonly #init: SpaceInit
   #isFailing = false
   #usableBytes = 0
+  #isUntold = false
 
   constructor(init: SpaceInit) {
     this.#init = init
     this.task = new Task({ name: 'space', everyMs: SPACE_MS, run: () => this.#report() }, init.scheduler)
+  }
+
+  /** A cell that has just started, such as that of a new operator, should not wait for the next measurement. */
+  noteCellChange(): void {
+    if (!this.#isUntold) return
+    this.#isUntold = false
+    this.task.wake()
   }
 
   noteRefusal(): void {
@@ -64,7 +72,11 @@ export class SpaceReporter {
     this.#usableBytes = usableBytes
     this.#isFailing = usableBytes === 0 || tracker.hasRefusals
     const space = { freeBytes: this.#isFailing ? 0 : freeBytes, totalBytes }
-    if (isSpaceNews(spaceOf(cell.tree, self), space)) await cell.submit({ type: 'space-set', peerId: self, ...space })
+    if (isSpaceNews(spaceOf(cell.tree, self), space))
+      await cell.submit({ type: 'space-set', peerId: self, ...space }).catch((error: unknown) => {
+        this.#isUntold = spaceOf(cell.tree, self) === undefined
+        throw error
+      })
     if (!this.#isFailing) return
     this.task.wake(FAILING_MS)
     if (!skipsFullMembers(cell.tree) && seats(cell.tree).length > 1) await cell.submit(requestOf(fullMembersSkip, {}))

@@ -372,6 +372,7 @@ export class NodePins implements PinOperations, Service {
   }
 
   #changed(keys: readonly string[]): void {
+    this.#space.noteCellChange()
     const { tree } = this.#init.cell
     for (const key of keys) {
       if (!key.startsWith(PIN)) continue

@@ -146,6 +146,8 @@ export async function awaitReady(
   const findAdmission = () =>
     status.reasons.length === 1 ? status.waiting?.find(({ check }) => check === 'admission') : undefined
   function isOver(): boolean {
+    // A restored operator waits for people too.
+    if (status.waiting?.some(({ check }) => check === 'recovery')) return true
     const admission = findAdmission()
     if (admission !== undefined) unmoved ??= AbortSignal.timeout(LONGEST_MOVING_S * 1000)
     return (

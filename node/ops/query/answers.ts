@@ -91,8 +91,8 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
   return problems
     .sort((a, b) => Number(a.ok) - Number(b.ok))
     .map((finding) => {
-      const { ok, check, isAdvice } = finding
-      const verdict = ok ? (isAdvice ? 'note' : 'warn') : 'bad'
+      const { ok, check, isAdvice, waitsFor } = finding
+      const verdict = ok ? (isAdvice || waitsFor ? 'note' : 'warn') : 'bad'
       if (isOwn) return { verdict, ...finding }
       // After its first word, the name of a check may have a name that the operator chose.
       return { verdict, check: /^[a-z-]+(?= |$)/i.exec(check)?.[0] ?? 'other', ok, message: WITHHELD }

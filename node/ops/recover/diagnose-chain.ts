@@ -81,6 +81,13 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (chain.hasNoVote && isHalted(facts))
     return stuck(problem, 'This operator has no vote. The others start their nodes, or recover the chain.')
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
+  const asking = chain.unaccepted === null && request.without.length === 0 && !request.isFollowUp ? (facts.requests ?? []) : []
+  if (asking.length > 0)
+    return planOf({
+      problems: asking.map(({ message }) => `The operator ${message}.`),
+      advice: asking.map(({ remedy, actions = [] }) => asSentence(phrase(remedy!, ...actions))),
+      outlook: 'stuck',
+    })
   if (isOperator && request.without.length === 0 && chain.problem?.details?.kind === 'operator-forgotten')
     return { ...stuck(problem, bringBack(chain.problem.details.values)), introduction: introduce(facts) }
   if (isOperator && (isHalted(facts) || (chain.isInFuture && namesNobody(request))))

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { actions } from '../../base/host/findings.ts'
+import { actions, finding } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
 import { changeDocument, participationDocument, REQUEST_WORDS } from '../../mesh/chain/index.ts'
@@ -172,6 +172,7 @@ const facts = z
       .string()
       .exactOptional()
       .describe('What stands for this cell’s request in the status of the other operators'),
+    requests: z.array(finding).exactOptional().describe('The requests of other operators that this one has not answered'),
     isExportDue: z.boolean().describe('Whether an export waits for this node to join its cell'),
     forgottenOperator: z
       .string()

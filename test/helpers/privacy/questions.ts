@@ -108,6 +108,7 @@ export const ROUTES: Record<string, Question<object>> = {
   'readings/hand-in': ofSignals(),
   'readings/roots': (known) => [{ signal: null }, ...ofSignals()(known)],
   'readings/signals': plain,
+  'recover/request': plain,
   'registers/compare': ({ space }) => [{ space, prefixes: [''] }],
   'registers/fetch': ({ space, entries }) => [{ space, ids: entries }],
   'registers/removals': ({ space }) => [{ spaces: [[space, 0]] }],

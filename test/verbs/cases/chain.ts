@@ -93,6 +93,15 @@ export const CASES: Cases = {
   // test/integration/mesh/roster-rights.test.ts gives the right back by this motion.
   'validator move found': { args: ['absent'], says: /E_MEMBER_UNKNOWN/, has: false, codes: [4] },
   'validator prove': { args: ['absent', '-o', '-'], says: /E_RESOLUTION_UNKNOWN/, has: false, codes: [4] },
+  'validator withdraw': {
+    async args(s) {
+      await twoCells(s)
+      const made = await eventually('the motion is made', async () => (await move(s, 'policy', 'idleEpochMs=5s', '--json')).stdout)
+      return [JSON.parse(made).id]
+    },
+    says: /withdrawn/,
+    has: 'state',
+  },
   'validator vote': {
     async args(s) {
       const other = await twoCells(s)

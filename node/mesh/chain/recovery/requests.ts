@@ -103,21 +103,28 @@ function isAnswered(
   })
 }
 
-export function listWaitingRequests(node: NodeContext): Finding[] {
-  const [{ self }, voters] = [node.membership, withWeight(node.chain.state.operators)]
-  const all = self.role === 'full' && voters.some(({ cell }) => cell === self.cell) ? listRequests(node) : []
+/** The requests that this operator has not answered yet. */
+export function listWaitingForApproval(node: NodeContext): Finding[] {
+  const { self } = node.membership
+  const hasVote = withWeight(node.chain.state.operators).some(({ cell }) => cell === self.cell)
+  const all = self.role === 'full' && hasVote ? listRequests(node) : []
   const open = new Map(all.filter((one) => !isAnswered(node, one, all)).map((one) => [`${one.cell} ${one.words}`, one]))
-  const findings = [...open.values()].map(({ cell, words, hasNewMembers }) =>
+  return [...open.values()].map(({ cell, words, hasNewMembers }) =>
     awaitingYou(
       `request of ${cell}`,
       `${cell} asks you to ${hasNewMembers ? 'accept its restored cell' : 'recover the halted chain with it'}, with the words ${words}`,
-      suggest`ask its owner in person or by phone, and if they tell you the same words, run ${command('recover', ['--accept', words], { if: 'genuine' })}`,
+      suggest`ask the owner of ${cell} in person or by phone, and if they tell you the same words, run ${command('recover', ['--accept', words], { if: 'genuine' })}`,
     ),
   )
+}
+
+export function listWaitingRequests(node: NodeContext): Finding[] {
+  const [{ self }, voters] = [node.membership, withWeight(node.chain.state.operators)]
+  const findings = listWaitingForApproval(node)
   const words = findOwnWords(node)
   if (words === undefined) return findings
   const others = voters.filter(({ cell }) => cell !== self.cell && !node.chain.recovery.request?.without.includes(cell))
   const message = `this cell waits for ${someOf(others.map(({ name }) => name))} to approve its recovery`
-  const remedy = suggest`tell them the words ${words}, which their status shows too; ${RECOVER} says what else is needed`
+  const remedy = suggest`tell them the words ${words}, which their status shows too${node.chain.recovery.request ? '' : suggest`, and run ${RECOVER} here`}`
   return [...findings, awaitingOthers('recovery', message, remedy)]
 }

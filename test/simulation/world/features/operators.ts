@@ -34,19 +34,65 @@ export function createFeature(world: World): Feature {
     return (await world.within(10, () => world.get(node, 'members'))) !== undefined
   }
 
+  const listAsked = async (node: Node) =>
+    (await world.get(node, 'status'))?.waiting?.filter(({ check, waitsFor }) => /^motion/.test(check) && waitsFor === 'you')
+
+  /** Types the vote that the status of this node asks for. */
+  async function voteAsAsked(node: Node, ...flags: string[]): Promise<boolean> {
+    const action = await world.within(10, async () => (await listAsked(node))?.at(-1)?.actions[0])
+    return action && (await world.type(node, [...action.verb.split(' '), ...action.args, ...flags, '--timeout', '20s'])).ok
+  }
+
+  /** One running full node of each operator with a vote, apart from this one. */
+  async function findOthers(cell: Cell): Promise<Node[]> {
+    const others = (await findValidators(world)).filter((one) => one.cell !== cell)
+    return [...new Map(others.map((one) => [one.cell, one])).values()]
+  }
+
+  /** The inviter types nothing after its ticket, and each other operator types one command. */
+  async function invite(id: string, by: Node, flags = ''): Promise<void> {
+    const node = world.addNode(id, world.addCell(`${id}-cell`), 'voter')
+    applicants.add(node)
+    const isAdmitted = await world.occupy([node], async () => {
+      const invited = await world.type(by, `invite --operator ${node.cell.name}${flags}`)
+      if (!(await redeem(world, node, invited)) || !(await world.start(node))) return false
+      for (const other of await findOthers(by.cell)) await voteAsAsked(other)
+      return (await world.within(30, () => world.get(node, 'members'))) !== undefined
+    })
+    applicants.delete(node)
+    if (!isAdmitted && world.stepsBegun === 1) world.report('an operator cannot join a healthy mesh', id)
+    if (!isAdmitted) await giveUp(node.cell)
+  }
+
+  /** A motion that has ended asks nobody for a vote. */
+  async function endMotion(mover: Node, end: (id: string) => Promise<unknown>): Promise<void> {
+    const moved = await world.type(mover, 'validator move policy maxValidators=7 --timeout 20s')
+    if (moved.json.state !== 'open' || !(await end(moved.json.id)) || world.stepsBegun > 1) return
+    const isListed = async (node: Node) => (await world.get(node, 'motions'))?.motions.some(({ id }) => id === moved.json.id)
+    for (const node of world.fullNodes())
+      if (!(await world.within(10, async () => !(await isListed(node))))) world.report('a motion that has ended stays open', node.id)
+  }
+
+  const mayInvite = (_, by: Node): boolean =>
+    by.cell === world.cells[0] &&
+    isFull(by) &&
+    isRunning(by) &&
+    applicants.size === 0 &&
+    world.liveCells().length < MAX_OPERATORS &&
+    world.members().length < MAX_MEMBERS
+
   async function giveUp(cell: Cell): Promise<void> {
     cell.isGone = true
     await Promise.all(world.members(cell).map((node) => world.lose(node)))
   }
 
-  /** Only the other operators type anything after the one command. They learn of the motion from `doctor`. */
+  /** Only the other operators type anything after the one command. They learn of the motion from `status`. */
   async function leave(node: Node): Promise<void> {
     const isHealthy = world.stepsBegun === 1
     const leaving = world.type(node, 'leave --operator --yes --timeout 90s')
+    const asked = new Set<Cell>()
     for (const voter of (await findValidators(world)).filter(({ cell }) => cell !== node.cell)) {
-      const findVote = async () => /validator vote \w+/.exec((await findSeat(voter))?.remedy ?? '')?.[0]
-      const vote = await world.within(10, findVote)
-      if (vote !== undefined) await world.type(voter, `${vote} --timeout 20s`)
+      if (!asked.has(voter.cell) && (await voteAsAsked(voter))) asked.add(voter.cell)
     }
     const answer = await leaving
     if (!answer.ok && isHealthy && world.stepsBegun === 1)
@@ -87,13 +133,7 @@ export function createFeature(world: World): Feature {
         lastsMs: 3000,
         kind: 'operators',
         weight: 2,
-        allows: (_, by) =>
-          by.cell === world.cells[0] &&
-          isFull(by) &&
-          isRunning(by) &&
-          applicants.size === 0 &&
-          world.liveCells().length < MAX_OPERATORS &&
-          world.members().length < MAX_MEMBERS,
+        allows: mayInvite,
         async run(id, by) {
           const node = world.addNode(id, world.addCell(`${id}-cell`), 'voter')
           applicants.add(node)
@@ -106,6 +146,39 @@ export function createFeature(world: World): Feature {
           if (!isAdmitted && world.stepsBegun === 1) world.report('an operator cannot join a healthy mesh', id)
           if (!isAdmitted) await giveUp(node.cell)
         },
+      },
+      '{new} is invited by {node} as an operator': {
+        lastsMs: 3000,
+        kind: 'operators',
+        allows: mayInvite,
+        run: (id, by) => invite(id, by),
+      },
+      // The other actions take every operator for one with a vote, so only stories have this one.
+      '{new} is invited by {node} as an operator without a vote': {
+        lastsMs: 3000,
+        kind: 'operators',
+        weight: 0,
+        allows: mayInvite,
+        run: (id, by) => invite(id, by, ' --weight 0'),
+      },
+      '{node} withdraws a motion': {
+        kind: 'operators',
+        needs: [NEW_OPERATOR],
+        weight: 0.5,
+        allows: (node) => node.kind === 'voter' && isRunning(node),
+        run: (node) => endMotion(node, async (id) => (await world.type(node, `validator withdraw ${id} --timeout 20s`)).ok),
+      },
+      'a motion of {node} is defeated': {
+        kind: 'operators',
+        needs: [NEW_OPERATOR],
+        weight: 0.5,
+        allows: (node) => node.kind === 'voter' && isRunning(node),
+        run: (node) =>
+          endMotion(node, async () => {
+            const against = (await findOthers(node.cell)).slice(0, Math.ceil(world.liveCells().length / 3))
+            for (const other of against) if (!(await voteAsAsked(other, '--no'))) return false
+            return true
+          }),
       },
       'the operator of {node} is voted out': {
         lastsMs: 3000,

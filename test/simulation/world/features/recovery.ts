@@ -144,7 +144,11 @@ export function createFeature(world: World): Feature {
       const current = [...lines].filter(([cell]) => !cell.isGone).map(([, line]) => line)
       for (const [{ name }, line] of lines)
         accepted.set(name, Math.max(accepted.get(name) ?? 0, Number(/generation=(\d+)/.exec(line)?.[1] ?? 0)))
-      const command = ['recover', '--accept', ...current, '--yes']
+      // An operator whose status shows the words of the only request needs no line.
+      const { words } = answer.json
+      const waiting = words && current.length === 1 ? (await world.get(other, 'status'))?.waiting : undefined
+      const isShown = other.cell !== node.cell && waiting?.some(({ message }) => message.endsWith(words))
+      const command = ['recover', '--accept', ...(isShown ? [words] : current), '--yes']
       const first = await world.type(other, command)
       const displace = listActions(first)
         .find(({ args }) => args.includes('--displace'))

@@ -98,7 +98,7 @@ export default class NodeRoom extends Room {
       ${problem(error)}
       <ul class="findings">
         ${wrong.map((one) => finding(one, 'bad'))}
-        ${better.map((one) => finding(one, one.isAdvice ? 'quiet' : 'watch'))}
+        ${better.map((one) => finding(one, one.isAdvice || one.waitsFor ? 'quiet' : 'watch'))}
       </ul>
       <details>
         <summary>${t('{0} found nothing wrong', plural(fine.length, t('check'), t('checks')))}</summary>
