@@ -87,8 +87,7 @@ async function bringUp(options: OpenOptions, prepare: (io: Io) => ReturnType<typ
   const { made, running } = await starting
   try {
     // An existing node may need a voter that the program starts only after it.
-    if (made !== undefined && made.outcome !== 'existing')
-      await awaitReady(io, () => running.operations.status())
+    if (made !== undefined && made.outcome !== 'existing') await awaitReady(io, () => running.operations.status())
     return new KairosNode(running)
   } catch (error) {
     await running.stop()

@@ -37,37 +37,37 @@ describe('a page in docs/start, on a terminal,', () => {
     ['first-hour.md', ['desk', 'laptop', 'pi', 'nas']],
     ['owners.md', ['alpha', 'beta', 'gamma']],
   ] as const)
-  it(`goes as ${file} shows it (short)`, () =>
-    withInternet(async (internet) => {
-      const path = join(ROOT, 'docs/start', file)
-      const page = await readFile(path, 'utf8')
-      const router = await internet.router()
-      const terminals = new Map<string, Terminal>()
-      for (const name of machines)
-        terminals.set(name, await Terminal.open(await router.host(name), process.env['TEST_BIN'] ?? BIN))
-      const last = { ticket: '', id: '' }
-      const screens: string[] = []
-      for (const [, name, typed, expected] of page.matchAll(STEP)) {
-        const terminal = terminals.get(name)!
-        const line = typed.replace('kairos1…', last.ticket).replace(ID, last.id)
-        const code = expected.startsWith('error ') ? 2 : 0
-        let seen = await terminal.type(line)
-        const isRight = () =>
-          seen.code === code && (IS_RECORDING || essence(printed(seen.screen, terminal.home)) === essence(expected))
-        if (SETTLES.test(typed) && !isRight())
-          await eventually(typed, async () => ((seen = await terminal.type(line)), isRight())).catch(() => undefined)
-        expect(seen.code, `${name}$ ${typed}\n${seen.screen}`).to.equal(code)
-        const shown = printed(seen.screen, terminal.home)
-        if (!IS_RECORDING) expect(essence(shown), `${name}$ ${typed}`).to.equal(essence(expected))
-        screens.push(`${name}$ ${typed.replace(ID, last.id)}\n${shown}${shown === '' ? '' : '\n'}`)
-        last.ticket = TICKET.exec(seen.screen)?.[0] ?? last.ticket
-        last.id = ID.exec(seen.screen)?.[0] ?? last.id
-      }
-      expect(screens.filter((screen) => screen.includes('Joined the mesh'))).to.have.length(machines.length - 1)
-      if (IS_RECORDING)
-        await writeFile(
-          path,
-          page.replaceAll(STEP, () => screens.shift()!),
-        )
-    }))
+    it(`goes as ${file} shows it (short)`, () =>
+      withInternet(async (internet) => {
+        const path = join(ROOT, 'docs/start', file)
+        const page = await readFile(path, 'utf8')
+        const router = await internet.router()
+        const terminals = new Map<string, Terminal>()
+        for (const name of machines)
+          terminals.set(name, await Terminal.open(await router.host(name), process.env['TEST_BIN'] ?? BIN))
+        const last = { ticket: '', id: '' }
+        const screens: string[] = []
+        for (const [, name, typed, expected] of page.matchAll(STEP)) {
+          const terminal = terminals.get(name)!
+          const line = typed.replace('kairos1…', last.ticket).replace(ID, last.id)
+          const code = expected.startsWith('error ') ? 2 : 0
+          let seen = await terminal.type(line)
+          const isRight = () =>
+            seen.code === code && (IS_RECORDING || essence(printed(seen.screen, terminal.home)) === essence(expected))
+          if (SETTLES.test(typed) && !isRight())
+            await eventually(typed, async () => ((seen = await terminal.type(line)), isRight())).catch(() => undefined)
+          expect(seen.code, `${name}$ ${typed}\n${seen.screen}`).to.equal(code)
+          const shown = printed(seen.screen, terminal.home)
+          if (!IS_RECORDING) expect(essence(shown), `${name}$ ${typed}`).to.equal(essence(expected))
+          screens.push(`${name}$ ${typed.replace(ID, last.id)}\n${shown}${shown === '' ? '' : '\n'}`)
+          last.ticket = TICKET.exec(seen.screen)?.[0] ?? last.ticket
+          last.id = ID.exec(seen.screen)?.[0] ?? last.id
+        }
+        expect(screens.filter((screen) => screen.includes('Joined the mesh'))).to.have.length(machines.length - 1)
+        if (IS_RECORDING)
+          await writeFile(
+            path,
+            page.replaceAll(STEP, () => screens.shift()!),
+          )
+      }))
 })

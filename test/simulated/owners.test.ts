@@ -6,9 +6,12 @@ describe('several owners', function () {
   this.timeout(600_000)
   let mesh: Household
 
-  const waitingAt = async (node: string) => JSON.parse((await mesh.kairos(node, 'status', '--json')).stdout).waiting ?? []
+  const waitingAt = async (node: string) =>
+    JSON.parse((await mesh.kairos(node, 'status', '--json')).stdout).waiting ?? []
   const told = (node: string, pattern: RegExp) =>
-    eventually(`${node} is told ${pattern}`, async () => (await waitingAt(node)).find((one) => pattern.test(one.message)))
+    eventually(`${node} is told ${pattern}`, async () =>
+      (await waitingAt(node)).find((one) => pattern.test(one.message)),
+    )
   const invite = async (name: string, ...flags: string[]) => mesh.join(name, 'desk', '--operator', name, ...flags)
   const works = (node: string) => mesh.succeeds(node, 'kv', 'set', 'founded', '1')
   const move = (node: string, ...args: string[]) => mesh.json(node, 'validator', 'move', 'policy', ...args)
@@ -30,7 +33,9 @@ describe('several owners', function () {
     it('tell a newcomer and its inviter calmly whose vote is awaited', async () => {
       await told('gamma', /gamma waits for the vote of beta .* until \d{4}-\d\d-\d\d/)
       expect(await told('desk', /waits for the vote of beta/)).to.include({ waitsFor: 'others' })
-      expect(await mesh.did('gamma', 'doctor')).to.include('No problems found').and.not.include('recover')
+      expect(await mesh.did('gamma', 'doctor'))
+        .to.include('No problems found')
+        .and.not.include('recover')
       expect(await mesh.did('gamma', 'status').catch(String)).not.to.include('something is wrong')
       expect(await mesh.json('gamma', 'recover')).to.deep.include({ problems: [], steps: [] })
     })
@@ -57,7 +62,10 @@ describe('several owners', function () {
 
     it('let a motion lapse at its deadline', async () => {
       await move('desk', 'maxValidators=4', '--for', '5s')
-      await eventually('it has lapsed', async () => (await mesh.json('beta', 'validator', 'motions')).motions.length === 0)
+      await eventually(
+        'it has lapsed',
+        async () => (await mesh.json('beta', 'validator', 'motions')).motions.length === 0,
+      )
     })
 
     it('tell a newcomer who has voted against it, and do not ask again', async () => {
@@ -84,10 +92,14 @@ describe('several owners', function () {
       await mesh.did('spare', 'recover', '--backup', mesh.stage.path('gamma.backup'), '--yes')
       mesh.move('spare', 'gamma')
       await mesh.run('spare')
-      const { words } = await eventually('it asks', async () => JSON.parse((await mesh.kairos('spare', 'recover', '--yes', '--json')).stdout))
+      const { words } = await eventually('it asks', async () =>
+        JSON.parse((await mesh.kairos('spare', 'recover', '--yes', '--json')).stdout),
+      )
       const other = `${words.split('-').slice(1).join('-')}-wrong`
       await told('desk', new RegExp(`gamma asks .* ${words}`))
-      expect((await mesh.kairos('desk', 'recover', '--accept', other, '--yes')).stderr).to.include('no connected operator')
+      expect((await mesh.kairos('desk', 'recover', '--accept', other, '--yes')).stderr).to.include(
+        'no connected operator',
+      )
       await answer('desk', /gamma asks/, '--yes')
       expect((await waitingAt('desk')).map(({ check }) => check)).not.to.include('request of gamma')
       await told('beta', /gamma asks/)
@@ -104,14 +116,19 @@ describe('several owners', function () {
       mesh = await Household.open()
       await mesh.found('desk')
       for (const name of NODES.slice(1)) await mesh.join(name, 'desk')
-      await eventually('all four vote', async () => (await mesh.json('desk', 'validators')).next.validators.length === 4)
+      await eventually(
+        'all four vote',
+        async () => (await mesh.json('desk', 'validators')).next.validators.length === 4,
+      )
       await invite('friend', '--weight', '0')
       await works('friend')
     })
     after(() => mesh.close())
 
     it('find nothing wrong at the friend, whom no epoch counts', async () => {
-      await eventually('doctor is content', async () => (await mesh.kairos('friend', 'doctor')).stdout.includes('No problems'))
+      await eventually('doctor is content', async () =>
+        (await mesh.kairos('friend', 'doctor')).stdout.includes('No problems'),
+      )
       const { operators, next } = await mesh.json('friend', 'validators')
       expect([operators.find(({ cell }) => cell === 'friend').weight, next.validators.length]).to.deep.equal([0, 4])
       expect((await mesh.kairos('friend', 'invite', '--operator', 'other')).stderr).to.include('with a vote')

@@ -81,7 +81,8 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (chain.hasNoVote && isHalted(facts))
     return stuck(problem, 'This operator has no vote. The others start their nodes, or recover the chain.')
   if (isOperator && request.accept.length > 0) return acceptancePlan(facts, request)
-  const asking = chain.unaccepted === null && request.without.length === 0 && !request.isFollowUp ? (facts.requests ?? []) : []
+  const asking =
+    chain.unaccepted === null && request.without.length === 0 && !request.isFollowUp ? (facts.requests ?? []) : []
   if (asking.length > 0)
     return planOf({
       problems: asking.map(({ message }) => `The operator ${message}.`),

@@ -5,7 +5,12 @@ import { decidesAlone, isVersion9 } from '../../../consensus/chain/sites.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isAway, isNewcomer, listEstranged, namesOf } from '../../mesh/cell/index.ts'
-import { changeToAccept, findOwnWords, listWaitingForApproval, type ValidatorsDocument } from '../../mesh/chain/index.ts'
+import {
+  changeToAccept,
+  findOwnWords,
+  listWaitingForApproval,
+  type ValidatorsDocument,
+} from '../../mesh/chain/index.ts'
 import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
 import { givenFound, isStranded, listRefusals, rankOf } from '../../mesh/membership/index.ts'
 import { scopeOf } from '../../mesh/network/index.ts'

@@ -172,7 +172,10 @@ const facts = z
       .string()
       .exactOptional()
       .describe('What stands for this cell’s request in the status of the other operators'),
-    requests: z.array(finding).exactOptional().describe('The requests of other operators that this one has not answered'),
+    requests: z
+      .array(finding)
+      .exactOptional()
+      .describe('The requests of other operators that this one has not answered'),
     isExportDue: z.boolean().describe('Whether an export waits for this node to join its cell'),
     forgottenOperator: z
       .string()

@@ -26,7 +26,9 @@ const alerts = optionalService<{ alerts(): Alert[] }>('watch')
  */
 export function listIncidents(node: NodeContext, findings: readonly Finding[]): Finding[] {
   const told = findings.filter(isProblem)
-  const reasons = findings.some(({ ok, check }) => !ok || check === 'admission') ? [] : node.operations.readiness().reasons
+  const reasons = findings.some(({ ok, check }) => !ok || check === 'admission')
+    ? []
+    : node.operations.readiness().reasons
   const firing = (node.ifRunning(alerts)?.alerts() ?? []).filter(
     ({ id, state, severity, isSilenced, cause, text }) =>
       state === 'firing' &&

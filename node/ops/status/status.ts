@@ -58,7 +58,9 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     memory: { rssBytes: process.memoryUsage.rss() },
     warnings: [
       ...twinTexts(parts),
-      ...(needsRecovery(parts, chain.problem?.code) && !waiting.some(({ check }) => check.startsWith('request of ')) ? [RECOVER_WARNING] : []),
+      ...(needsRecovery(parts, chain.problem?.code) && !waiting.some(({ check }) => check.startsWith('request of '))
+        ? [RECOVER_WARNING]
+        : []),
       ...parts.refusals.ofThisNode().map((refusal) => refused(parts, refusal)),
       ...listCaveats(chain.operators),
       ...features.flatMap((feature) => feature.warnings?.() ?? []),

@@ -28,7 +28,10 @@ async function examine(world: World, node: Node): Promise<Complaint[]> {
   const findings = (await world.get(node, 'doctor'))?.findings
   if (findings === undefined) return failed('the node does not answer')
   return findings
-    .filter(({ ok, remedy, isAdvice, isRisk, waitsFor }) => !ok || (remedy !== undefined && !isAdvice && !isRisk && !waitsFor))
+    .filter(
+      ({ ok, remedy, isAdvice, isRisk, waitsFor }) =>
+        !ok || (remedy !== undefined && !isAdvice && !isRisk && !waitsFor),
+    )
     .map(({ check, ok, message, remedy, actions = [], stays }) => {
       return { node, source: check, text: `${message}; ${remedy}`, actions, stays, isWarning: ok }
     })

@@ -96,7 +96,10 @@ export const CASES: Cases = {
   'validator withdraw': {
     async args(s) {
       await twoCells(s)
-      const made = await eventually('the motion is made', async () => (await move(s, 'policy', 'idleEpochMs=5s', '--json')).stdout)
+      const made = await eventually(
+        'the motion is made',
+        async () => (await move(s, 'policy', 'idleEpochMs=5s', '--json')).stdout,
+      )
       return [JSON.parse(made).id]
     },
     says: /withdrawn/,

@@ -100,7 +100,8 @@ export class DeferredPins {
   async findings(): Promise<Finding[]> {
     const message = await this.#describe()
     if (message === undefined) return []
-    const remedy = 'the node hands them in once its cell works, and `kairos status` says what that needs; `kairos pin ls --local --stale` lists the pins of this node'
+    const remedy =
+      'the node hands them in once its cell works, and `kairos status` says what that needs; `kairos pin ls --local --stale` lists the pins of this node'
     return [warning('deferred pins', message, remedy)]
   }
 }

@@ -35,12 +35,16 @@ export function createFeature(world: World): Feature {
   }
 
   const listAsked = async (node: Node) =>
-    (await world.get(node, 'status'))?.waiting?.filter(({ check, waitsFor }) => /^motion/.test(check) && waitsFor === 'you')
+    (await world.get(node, 'status'))?.waiting?.filter(
+      ({ check, waitsFor }) => /^motion/.test(check) && waitsFor === 'you',
+    )
 
   /** Types the vote that the status of this node asks for. */
   async function voteAsAsked(node: Node, ...flags: string[]): Promise<boolean> {
     const action = await world.within(10, async () => (await listAsked(node))?.at(-1)?.actions[0])
-    return action && (await world.type(node, [...action.verb.split(' '), ...action.args, ...flags, '--timeout', '20s'])).ok
+    return (
+      action && (await world.type(node, [...action.verb.split(' '), ...action.args, ...flags, '--timeout', '20s'])).ok
+    )
   }
 
   /** One running full node of each operator with a vote, apart from this one. */
@@ -68,9 +72,11 @@ export function createFeature(world: World): Feature {
   async function endMotion(mover: Node, end: (id: string) => Promise<unknown>): Promise<void> {
     const moved = await world.type(mover, 'validator move policy maxValidators=7 --timeout 20s')
     if (moved.json.state !== 'open' || !(await end(moved.json.id)) || world.stepsBegun > 1) return
-    const isListed = async (node: Node) => (await world.get(node, 'motions'))?.motions.some(({ id }) => id === moved.json.id)
+    const isListed = async (node: Node) =>
+      (await world.get(node, 'motions'))?.motions.some(({ id }) => id === moved.json.id)
     for (const node of world.fullNodes())
-      if (!(await world.within(10, async () => !(await isListed(node))))) world.report('a motion that has ended stays open', node.id)
+      if (!(await world.within(10, async () => !(await isListed(node)))))
+        world.report('a motion that has ended stays open', node.id)
   }
 
   const mayInvite = (_, by: Node): boolean =>
@@ -166,7 +172,8 @@ export function createFeature(world: World): Feature {
         needs: [NEW_OPERATOR],
         weight: 0.5,
         allows: (node) => node.kind === 'voter' && isRunning(node),
-        run: (node) => endMotion(node, async (id) => (await world.type(node, `validator withdraw ${id} --timeout 20s`)).ok),
+        run: (node) =>
+          endMotion(node, async (id) => (await world.type(node, `validator withdraw ${id} --timeout 20s`)).ok),
       },
       'a motion of {node} is defeated': {
         kind: 'operators',

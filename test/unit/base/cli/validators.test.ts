@@ -1,5 +1,6 @@
 import { expect } from 'chai'
-import { motionsText, motionText, validatorsText } from '../../../../node/mesh/chain/text.ts'
+import { motionsText, motionText } from '../../../../node/mesh/chain/motions/text.ts'
+import { validatorsText } from '../../../../node/mesh/chain/text.ts'
 import { motion, MOTION, VALIDATORS } from '../../../helpers/chain/fake-chain-operations.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { verbStarter } from '../../../helpers/verb-starter.ts'

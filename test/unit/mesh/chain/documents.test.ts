@@ -1,13 +1,8 @@
 import { expect } from 'chai'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { MeshState, Motion } from '../../../../consensus/chain/index.ts'
-import {
-  changeText,
-  motionRow,
-  validatorsDocument,
-  missingQuorum,
-  type Naming,
-} from '../../../../node/mesh/chain/documents.ts'
+import { validatorsDocument, missingQuorum, type Naming } from '../../../../node/mesh/chain/documents.ts'
+import { changeText, motionRow } from '../../../../node/mesh/chain/motions/rows.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { ChainCounters } from '../../../../node/mesh/chain/counters.ts'
 import { valueOf } from './mesh-directory.ts'
@@ -81,7 +76,7 @@ describe('documents of the chain', () => {
     }
     const row = motionRow(motion, state, naming)
     expect(row).to.include({ id: 'ab'.repeat(32), by: 'node 1', state: 'open', holdsFrom: null, yes: 0.5, no: 0.25 })
-    expect(row.text).to.equal('operator Five of cell five weighs 2, with 1 first member')
+    expect(row.text).to.equal('Five of the cell five joins as an operator with a vote of weight 2')
     expect(motionRow({ ...motion, carried: 35 }, state, naming)).to.include({ state: 'carried', holdsFrom: 37 })
     expect(motionRow({ ...motion, carried: 35, effectiveAt: 90 }, state, naming).holdsFrom).to.equal(90)
     expect(changeText({ type: 'operator-remove', cell: 'five' })).to.contain('cell five')

@@ -1,6 +1,6 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
-import { Motions, type MotionsInit } from '../../../../node/mesh/chain/governance.ts'
+import { Motions, type MotionsInit } from '../../../../node/mesh/chain/motions/motions.ts'
 import { MESH_STATE, motionOf, peerIdOf } from '../../../helpers/chain/fake-mesh.ts'
 
 describe('motions', () => {
