@@ -20,6 +20,12 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [['node/files/shared-content/access.ts', 'if (reader === undefined) return false', 'return true']],
     check: /private content leaves its cell/,
   },
+  'keeper-is-not-awaited': {
+    changes: [
+      ['node/files/names/name-claims.ts', 'return !awaitsKeeper(this.#cell.tree, earlier, present)', 'return true'],
+    ],
+    check: /gives up a data set too early/,
+  },
   'doctor-always-content': {
     changes: [['node/mesh/cell/checks.ts', '?? leadership(parts, cell, nameOf)', "?? good('cell', 'fine')"]],
     check: /doctor looks healthier/,
