@@ -143,6 +143,19 @@ describe('a data set of three owners', function () {
     await until('all release it', async () => !(await isPinned('beta', cid)) && !(await isPinned('desk', cid)))
   })
 
+  it('finds the space that an invitation has offered, and no invitation replaces the offer of an owner', async () => {
+    expect((await mesh.kairos('desk', 'invite', '--operator', 'delta')).stderr).to.include('up to 1.0 GiB here')
+    await writeFile(mesh.stage.path('reply'), 'reply')
+    const add = ['add', mesh.stage.path('reply'), '--with', 'home']
+    expect(await mesh.did('beta', ...add)).to.include('at home: held')
+    await mesh.did('desk', 'host', 'rm', 'mesh', '--yes')
+    expect((await mesh.kairos('desk', 'invite', '--operator', 'omega')).stderr).not.to.include('GiB')
+    expect(await mesh.did('gamma', ...add)).to.include('at home: refused')
+    await writeFile(mesh.stage.path('reply'), 'second reply')
+    await mesh.did('beta', ...add)
+    await until('the old version is marked', async () => /released by beta/.test(await mesh.did('desk', 'pin', 'ls')))
+  })
+
   it('leaves an earlier pin of its owner alone, and gets no space from an owner who has ended the hosting', async () => {
     const { cid } = await publish('five')
     await mesh.did('beta', 'host', 'rm', 'home', '--now', '--yes')

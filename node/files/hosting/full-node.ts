@@ -11,17 +11,18 @@ import { parseAudience, requireSharing, setShare } from '../../mesh/shares/index
 import { peerHandlers, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
 import { checkCopies, checkTenants, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
-import { offers, tenants as tenantMap } from './commands.ts'
+import { tenants as tenantMap } from './commands.ts'
 import { findHeads } from './find.ts'
-import { tenantDocumentOf, Tenants } from './tenants.ts'
+import { RETAIN_MS, tenantDocumentOf, Tenants } from './tenants.ts'
 import { Host } from './host.ts'
 import { CopyReconciler } from './copy-reconciler.ts'
 import { showAllowance } from './peer-routes.ts'
 import { PinCopies } from './pin-copies.ts'
-import { allowTenant, removeTenant, showHosting } from './routes.ts'
-import { EVERY_OPERATOR, type HostingDocument } from './schemas.ts'
+import { allowTenant, offerSpace, removeTenant, showHosting } from './routes.ts'
+import { EVERY_OPERATOR, type HostingDocument, type TenantDocument } from './schemas.ts'
 import type { Hosting } from './types.ts'
 
+const MODEST_BYTES = 1_073_741_824
 const STEP_MS = 1000
 const SWEEP_MS = 5000
 const LIST_WAIT_MS = 3000
@@ -97,17 +98,22 @@ function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReco
 }
 
 function handlersOf({ node, state, tenants }: Parts): Handler[] {
+  async function offer(spaceBytes: number): Promise<TenantDocument> {
+    await tenants.offer.set(EVERY_OPERATOR, spaceBytes)
+    return { cell: EVERY_OPERATOR, spaceBytes, usedBytes: 0, roots: 0, retainSeconds: RETAIN_MS / 1000, ends: null }
+  }
   return [
     serve(showHosting, async ({ signal }) => {
       await state.read()
       const rows = tenantMap.entries(state.tree).map(([cell, tenant]) => tenantDocumentOf(cell, tenant))
-      const offerBytes = offers.get(state.tree, EVERY_OPERATOR)
-      const offer = offerBytes !== undefined && { offerBytes }
-      return { guests: rows.toArray(), ...offer, hosts: await hostsOf(node, state, signal) }
+      await tenants.offer.settle()
+      const offerBytes = tenants.offer.bytesFor()
+      const offered = offerBytes !== undefined && { offerBytes }
+      return { guests: rows.toArray(), ...offered, hosts: await hostsOf(node, state, signal) }
     }),
     serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds, share } }) => {
       if (cell === EVERY_OPERATOR) {
-        if ((retainSeconds ?? share) === undefined) return tenants.offer(spaceBytes)
+        if ((retainSeconds ?? share) === undefined) return offer(spaceBytes)
         throw new CodedError('E_PARAMETER', '--retain and --share go with the name of one cell')
       }
       const audience = share && parseAudience(node.membership, share)
@@ -118,8 +124,9 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
       const shortage = shortageOf(state.tree, (await node.content.space()).freeBytes)
       return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM.text}`] }
     }),
+    serve(offerSpace, async () => ({ spaceBytes: await tenants.offer.setUnlessDecided(MODEST_BYTES) })),
     serve(removeTenant, ({ params: { cell, now }, signal }) =>
-      cell === EVERY_OPERATOR ? tenants.offer(0) : tenants.remove(cell, now, signal),
+      cell === EVERY_OPERATOR ? offer(0) : tenants.remove(cell, now, signal),
     ),
   ]
 }

@@ -2,6 +2,5 @@
 export { copySet, holds } from './commands.ts'
 export { hosting } from './feature.ts'
 export { foldersWithKey, hostClaimOf, hostedFolders } from './tenant-edit.ts'
-export { offerSpace } from './offer-space.ts'
 export { outlineIn } from './outline.ts'
 export type { KeptHead } from './peer-routes.ts'

@@ -6,6 +6,8 @@ import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 import { cellName } from '../pins/index.ts'
 import { tenantDocument, hostingDocument } from './schemas.ts'
 
+export { offerSpace } from '../../mesh/membership/index.ts'
+
 export const showHosting = defineRoute({
   method: 'GET',
   path: '/api/v1/hosting',

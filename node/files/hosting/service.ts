@@ -6,7 +6,7 @@ import { copyDocument } from '../pins/index.ts'
 import { askHost } from './calls.ts'
 import { findHeads } from './find.ts'
 import { listCopies, placeCopies } from './peer-routes.ts'
-import { allowTenant, removeTenant, showHosting } from './routes.ts'
+import { allowTenant, offerSpace, removeTenant, showHosting } from './routes.ts'
 import type { Hosting } from './types.ts'
 
 export async function create(node: NodeContext): Promise<RunningFeature<Hosting>> {
@@ -37,7 +37,12 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       },
       find: (key, signal) => findHeads(node, key, undefined, signal),
     },
-    handlers: [serve(showHosting, refuse), serve(allowTenant, refuse), serve(removeTenant, refuse)],
+    handlers: [
+      serve(showHosting, refuse),
+      serve(allowTenant, refuse),
+      serve(offerSpace, refuse),
+      serve(removeTenant, refuse),
+    ],
     answers: {
       async *hosting() {
         yield { isHost: false }

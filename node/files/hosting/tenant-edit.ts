@@ -129,6 +129,10 @@ export class TenantEdit {
   /** Begins the retention time of a root. */
   release(subject: string, cid: string, now: number): void {
     this.keepUntil(subject, cid, this.retain(`${this.cell}/${subject}/${cid}`, now))
+    const pin = this.#claims.get(cid)
+    // The name now means another version, or none.
+    if (pin?.name.startsWith(`@${this.cell}/`) === true)
+      this.#claims.put(cid, { ...pin, name: `released by ${this.cell}` })
   }
 
   /** @param key - a hold, or the tenant itself @returns when its retention time ends */

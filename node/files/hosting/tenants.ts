@@ -1,5 +1,5 @@
 import { CID } from 'multiformats/cid'
-import { pinOf, requestOf } from '../../../consensus/cell-state/index.ts'
+import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { humanSize } from '../../base/cli/text.ts'
@@ -10,15 +10,16 @@ import { setShare } from '../../mesh/shares/index.ts'
 import type { GetBlock } from '../content/index.ts'
 import { isoOf } from '../pins/index.ts'
 import { sharedContent } from '../shared-content/index.ts'
-import { tenants, holds, offers, offerSet, type Tenant } from './commands.ts'
+import { tenants, holds, type Tenant } from './commands.ts'
 import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
 import { searchRoots } from './lost-roots.ts'
+import { Offer } from './offer.ts'
 import type { Label } from './peer-routes.ts'
-import { EVERY_OPERATOR, type TenantDocument } from './schemas.ts'
+import type { TenantDocument } from './schemas.ts'
 
 const DEADLINES = 'host'
-const RETAIN_MS = 30 * 86_400_000
+export const RETAIN_MS = 30 * 86_400_000
 /** The roots that one command releases or drops. */
 export const ROOTS_AT_ONCE = 16
 
@@ -36,6 +37,7 @@ export function tenantDocumentOf(cell: string, tenant: Tenant): TenantDocument {
 
 /** The allowances of a host's tenants: it admits roots within them, and drops released roots when their time has come. */
 export class Tenants {
+  readonly offer: Offer
   readonly #node: NodeContext
   readonly #state: CellState
   readonly #self: string
@@ -47,6 +49,7 @@ export class Tenants {
   constructor(node: NodeContext, state: CellState) {
     this.#node = node
     this.#state = state
+    this.offer = new Offer(node, state)
     this.#self = node.membership.self.peerId
   }
 
@@ -75,18 +78,13 @@ export class Tenants {
   /** Like `allowed`, but an admitted operator that asks for the first time gets the space that this cell offers. */
   async welcome(cell: string): Promise<Tenant> {
     await this.#state.read()
+    await this.offer.settle()
     const { tree } = this.#state
-    const offered = offers.get(tree, cell) ?? offers.get(tree, EVERY_OPERATOR) ?? 0
+    const offered = this.offer.bytesFor(cell) ?? 0
     const isOther = cell !== this.#node.membership.self.cell
     const isAdmitted = this.#node.chain.state.operators.some((operator) => operator.cell === cell)
     if (offered > 0 && isOther && isAdmitted && tenants.get(tree, cell) === undefined) await this.allow(cell, offered)
     return this.allowed(cell)
-  }
-
-  /** Sets the space for each operator that is no tenant yet. */
-  async offer(spaceBytes: number): Promise<TenantDocument> {
-    await this.#state.submit(requestOf(offerSet, { cell: EVERY_OPERATOR, spaceBytes }))
-    return { cell: EVERY_OPERATOR, spaceBytes, usedBytes: 0, roots: 0, retainSeconds: RETAIN_MS / 1000, ends: null }
   }
 
   async allow(cell: string, spaceBytes: number, retainMs?: number): Promise<TenantDocument> {
@@ -104,10 +102,9 @@ export class Tenants {
 
   async remove(cell: string, isNow: boolean, signal: AbortSignal): Promise<TenantDocument> {
     await this.#state.read()
-    const { tree } = this.#state
     // The offer would let the tenant back in.
-    if (offers.get(tree, EVERY_OPERATOR) !== undefined && tenants.get(tree, cell) !== undefined)
-      await this.#state.submit(requestOf(offerSet, { cell, spaceBytes: 0 }))
+    if (this.offer.bytesFor() !== undefined && tenants.get(this.#state.tree, cell) !== undefined)
+      await this.offer.set(cell, 0)
     const tenant = await this.edit(cell, (edit) => {
       if (edit.tenant === undefined)
         throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, {
@@ -162,6 +159,7 @@ export class Tenants {
 
   /** On the leader, drops what has outlived its retention time. */
   async sweep(signal: AbortSignal): Promise<void> {
+    await this.offer.settle()
     const now = await this.#timeToDropBy()
     if (!this.#state.isLeader) return
     for (const [cell, { endsAt, dueAt }] of tenants.entries(this.#state.tree).toArray())

@@ -1,9 +1,6 @@
 import { counted, humanDuration, humanSize, printable, table } from '../../base/cli/text.ts'
+import { offerText } from '../../mesh/membership/index.ts'
 import { EVERY_OPERATOR, type TenantDocument, type HostingDocument } from './schemas.ts'
-
-export function offerText(spaceBytes: number): string {
-  return `each other operator may keep copies of up to ${humanSize(spaceBytes)} here; \`kairos host rm mesh\` ends this offer`
-}
 
 export function allowedText({ cell, spaceBytes, usedBytes, retainSeconds }: TenantDocument): string {
   if (cell === EVERY_OPERATOR) return offerText(spaceBytes)

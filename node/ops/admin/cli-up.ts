@@ -6,7 +6,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { showId } from '../../base/http/identity-routes.ts'
-import { setUp, setUpOptions, widestScope, type SetUpFlags } from '../../mesh/membership/index.ts'
+import { makeOffer, setUp, setUpOptions, widestScope, type SetUpFlags } from '../../mesh/membership/index.ts'
 import { showStatus } from '../status/index.ts'
 import { awaitReady, bringUp } from './bring-up.ts'
 import { placeOf } from './own-service.ts'
@@ -52,12 +52,14 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
   const place = placeOf(io)
   const made = await setUp(io, ticket, flags, typed)
   if (made === undefined) return
+  const { isNewOperator, ...outcome } = made
   const { advice, ...running } = await bringUp(io, place, flags.service)
+  if (isNewOperator) advice.push(...(await makeOffer(io)))
   const client = createClient(io)
   const { reasons, admission } = await awaitReady(io, () => client.ask(showStatus))
   const { peerId, name, role, cell, meshId, addresses } = await client.ask(showId)
   const document: UpDocument = {
-    ...made,
+    ...outcome,
     peerId,
     name,
     role,

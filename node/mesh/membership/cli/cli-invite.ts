@@ -5,7 +5,8 @@ import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
 import type { Right, Role } from '../../../../protocols/admission/types.ts'
 import { limitText } from '../../../base/host/member-limit.ts'
 import { createClient } from '../../../base/cli/client.ts'
-import { advise, type Io } from '../../../base/cli/io.ts'
+import { advise, forThisNode, type Io } from '../../../base/cli/io.ts'
+import { makeOffer } from '../offer-space.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../../base/cli/program.ts'
 import { readText } from '../../../base/cli/read-text.ts'
@@ -97,6 +98,8 @@ async function announce(io: Io, document: InviteDocument, link: boolean): Promis
   io.note(printable(`The ticket ${id} admits ${nodes}${terms} until ${expires.slice(0, 19)}Z:`))
   await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
   for (const sentence of describeSeat(document)) io.note(printable(sentence))
+  // A notice of consent is also printed with `-q`.
+  for (const sentence of document.operator ? await makeOffer(io) : []) io.stderr.write(`${forThisNode(io, sentence)}\n`)
   // Most meshes stay on one LAN, so that deserves one line. `join` explains it to whoever is elsewhere.
   const isOnLan = document.lanOnly === true
   if (isOnLan) io.note('The ticket works on this LAN or VPN.')

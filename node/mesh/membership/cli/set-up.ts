@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Command, type Option } from 'commander'
-import { meshIdOf, parseGenesis, parseTicket, type Role } from '../../../../protocols/admission/index.ts'
+import { founderOf, meshIdOf, parseGenesis, parseTicket, type Role } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { shellWord } from '../../../base/cli/text.ts'
@@ -24,7 +24,9 @@ import { choosePorts } from './free-ports.ts'
 export type SetUpFlags = InitFlags & JoinFlags
 
 /** What became of the directory. It is undefined after `--founder` and `--dry-run`, which leave nothing to start. */
-export type SetUp = { outcome: 'created' | 'joined' | 'existing'; meshName: string } | undefined
+export type SetUp =
+  | { outcome: 'created' | 'joined' | 'existing'; meshName: string; isNewOperator?: boolean }
+  | undefined
 
 /** Holds the ticket and the flags of a join until it has ended, so that a bare `kairos up` founds no mesh in its place. */
 const UNFINISHED_JOIN = 'joining'
@@ -92,7 +94,9 @@ async function finishJoin(io: Io, place: Workplace, ticket: string, flags: SetUp
   const { document } = await joinMesh(io, place, ticket, flags, settings)
   await rm(join(place.paths.root, UNFINISHED_JOIN), { force: true })
   for (const note of notes) io.note(note)
-  return { outcome: 'joined', meshName: document.meshName }
+  const { cell, role, issuer, chain } = parseTicket(ticket)
+  const inviter = chain.at(-1) ?? founderOf((await readMembership(place.paths))!.genesis, issuer)
+  return { outcome: 'joined', meshName: document.meshName, isNewOperator: role === 'full' && inviter?.cell !== cell }
 }
 
 async function found(io: Io, place: Workplace, flags: SetUpFlags): Promise<SetUp> {
