@@ -123,7 +123,7 @@ export class Story {
 
 /** The epochs of an earlier run do not count, so the node's own signal must be locked too. */
 function lockIn({ chain, coherence, global }: StatusDocument): Sight | undefined {
-  if (chain.collapsed !== true || coherence?.collapsed !== true || !global.collapsed) return undefined
+  if (chain.collapsed !== true || coherence?.collapsed !== true || !global?.collapsed) return undefined
   return { text: `Epoch ${chain.height} has signed the lock.`, command: `epoch show ${chain.height}` }
 }
 

@@ -32,6 +32,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: '{{ $labels.instance }} cannot follow the chain' }
+      - alert: KairosMeshNotLocked
+        expr: max by (source) (kairos_t_global_locked_ratio) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: 'the {{ $labels.source }} of the mesh are not locked; `kairos coherence` says why' }
       - alert: KairosValidatorContradictsItself
         expr: increase(kairos_mesh_evidence_total[1h]) > 0
         labels: { severity: critical }

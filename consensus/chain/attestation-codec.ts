@@ -10,12 +10,13 @@ import {
   key,
   keys,
   listOf,
+  onlyTrue,
   orNull,
   record,
   signature,
   tuple,
   whole,
-  withOptional,
+  withOptionals,
 } from './fields.ts'
 import { MAX_ATTESTATION_BYTES, MAX_CELL_MEMBERS, MAX_CELL_VALIDATORS, MAX_REVOKED_AT_ONCE } from './limits.ts'
 import type { Attestation } from './types.ts'
@@ -33,24 +34,19 @@ export interface SignedAttestation {
 export const attestationCodec: Codec<Attestation> = defineCanonical(
   'cell attestation',
   MAX_ATTESTATION_BYTES / 2,
-  withOptional(
-    'generation',
-    whole(1),
-    withOptional(
-      'sites',
-      keys(MAX_CELL_MEMBERS),
-      record<Omit<Attestation, 'generation' | 'sites'>>({
-        mesh: cidBytes,
-        cell: cellName,
-        epoch: whole(),
-        index: whole(),
-        root: bytes(36),
-        t: orNull(complex),
-        members: keys(MAX_CELL_MEMBERS),
-        validators: keys(MAX_CELL_VALIDATORS),
-        revoked: keys(MAX_REVOKED_AT_ONCE),
-      }),
-    ),
+  withOptionals(
+    { generation: whole(1), sites: keys(MAX_CELL_MEMBERS), hasSites: onlyTrue },
+    record<Omit<Attestation, 'generation' | 'sites' | 'hasSites'>>({
+      mesh: cidBytes,
+      cell: cellName,
+      epoch: whole(),
+      index: whole(),
+      root: bytes(36),
+      t: orNull(complex),
+      members: keys(MAX_CELL_MEMBERS),
+      validators: keys(MAX_CELL_VALIDATORS),
+      revoked: keys(MAX_REVOKED_AT_ONCE),
+    }),
   ),
 )
 

@@ -2,7 +2,7 @@ import { equalBytes } from '../light/bytes.ts'
 import { openAttestation, type OpenedAttestation } from './attestation-codec.ts'
 import { problemOf, withOperator, type Draft } from './draft.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
-import { countsSites } from './sites.ts'
+import { countsSites, isVersion9 } from './sites.ts'
 import type { Attestation, Operator } from './types.ts'
 import { includesKey } from './validators.ts'
 
@@ -19,9 +19,16 @@ export function applyAttestation(draft: Draft, bytes: Uint8Array, signatures: Si
   if (attestation.cell <= draft.lastAttested) return 'E_EPOCH_ORDER'
   if (attestation.epoch >= draft.height) return 'E_ATTESTATION_EPOCH'
   if (!isNewer(attestation, operator)) return 'E_ATTESTATION_STALE'
-  const { epoch, index, root, t, members, validators, sites } = attestation
-  const { sites: _former, ...kept } = operator
-  const next: Operator = { ...kept, members, validators, ...(sites && { sites }), attested: { epoch, index, root, t } }
+  const { epoch, index, root, t, members, validators, sites, hasSites } = attestation
+  const { sites: _former, hasSites: _had, ...kept } = operator
+  const next: Operator = {
+    ...kept,
+    members,
+    validators,
+    ...(sites && { sites }),
+    ...(hasSites && { hasSites }),
+    attested: { epoch, index, root, t },
+  }
   return (
     problemOfSites(draft, attestation) ??
     problemOfKeys(draft, attestation, operator, signatures) ??
@@ -41,7 +48,8 @@ function isNewer({ epoch, index }: Attestation, { attested }: Operator): boolean
   return attested === undefined || epoch > attested.epoch || (epoch === attested.epoch && index > attested.index)
 }
 
-function problemOfSites({ policy }: Draft, { members, sites }: Attestation): string | undefined {
+function problemOfSites({ policy, before }: Draft, { members, sites, hasSites }: Attestation): string | undefined {
+  if (hasSites && !isVersion9(before.policy)) return 'E_ATTESTATION_SITES'
   if (sites === undefined) return undefined
   const isValid = countsSites(policy) && sites.length > 0 && sites.every((key) => includesKey(members, key))
   return isValid ? undefined : 'E_ATTESTATION_SITES'

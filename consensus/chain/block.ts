@@ -9,6 +9,8 @@ import { cidOfState } from './state-codec.ts'
 import { areThin } from './thin-block.ts'
 import { settled, transition } from './transition.ts'
 import type { EpochBlock, EpochHeader, MeshState } from './types.ts'
+import { chooseHeadline, isSameHeadline } from './headline.ts'
+import { isVersion9 } from './sites.ts'
 
 /** A block with the value it is voted for under; its lists are those that the header links to. */
 export interface OpenedBlock extends EpochBlock {
@@ -87,6 +89,7 @@ export function expected(state: MeshState) {
   const { recovery } = state
   return {
     ...(recovery === undefined ? {} : { recovery: { height: recovery.height, after: recovery.after } }),
+    ...(isVersion9(state.policy) && { headline: chooseHeadline(state) }),
     v: 1,
     mesh: state.mesh,
     height: state.height + 1,
@@ -107,7 +110,8 @@ export function checkChain(state: MeshState, header: EpochHeader): string | unde
     return 'E_EPOCH_PREVIOUS'
   if (!equalBytes(header.validators, due.validators)) return 'E_EPOCH_VALIDATORS'
   if (!equalBytes(header.nextValidators, due.nextValidators)) return 'E_EPOCH_NEXT_VALIDATORS'
-  return equalBytes(header.state, due.state) ? undefined : 'E_EPOCH_STATE'
+  if (!equalBytes(header.state, due.state)) return 'E_EPOCH_STATE'
+  return isSameHeadline(header.headline, due.headline) ? undefined : 'E_EPOCH_DECISION'
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   key,
   link,
   listOf,
+  oneOf,
   record,
   references,
   refuse,
@@ -27,12 +28,21 @@ import {
   MAX_SPLIT_GROUPS,
   MAX_TOTAL_WEIGHT,
 } from './limits.ts'
-import type { AgreedClocks, AgreedFrequency, Break, Dissent, EpochDecision, EpochHeader, SplitGroup } from './types.ts'
+import type {
+  AgreedClocks,
+  AgreedFrequency,
+  Break,
+  Dissent,
+  EpochDecision,
+  EpochHeader,
+  Headline,
+  SplitGroup,
+} from './types.ts'
 
 const power = whole(0, MAX_TOTAL_WEIGHT - 1)
 
 const readRequired = record<
-  Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent' | 'event' | 'split' | 'clocks'>
+  Omit<EpochHeader, 'recovery' | 'reference' | 'frequency' | 'dissent' | 'event' | 'split' | 'clocks' | 'headline'>
 >({
   v: (value) => (value === 1 ? 1 : refuse('of another version')),
   mesh: cidBytes,
@@ -97,6 +107,7 @@ const read = withOptionals(
     event,
     split: listOf(group, MAX_SPLIT_GROUPS),
     clocks,
+    headline: record<Headline>({ source: oneOf('clocks', 'sensors'), hasSites: flag }),
   },
   readRequired,
 )
@@ -110,7 +121,7 @@ function write(header: EpochHeader): unknown {
   return { ...header, ...Object.fromEntries(links) }
 }
 
-/** ≤ 3200 bytes: a map of the fields of {@link EpochHeader} by their names. */
+/** ≤ 3240 bytes: a map of the fields of {@link EpochHeader} by their names. */
 export const headerCodec: Codec<EpochHeader> = defineCanonical('epoch header', MAX_HEADER_BYTES, read, write)
 
 /** What validators vote for: the CID of the header's bytes. */

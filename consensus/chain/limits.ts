@@ -1,6 +1,6 @@
 /** The size limit of a whole encoded epoch. A larger proposal is refused. */
 export const MAX_BLOCK_BYTES = 1_048_576
-export const MAX_HEADER_BYTES = 3200
+export const MAX_HEADER_BYTES = 3240
 /** All of a state's lists at their limits take less. */
 export const MAX_STATE_BYTES = 655_360
 export const MAX_OPERATORS = 64

@@ -129,9 +129,10 @@ export class PendingPool {
     return draft
   }
 
-  #isNews({ cell, epoch, members, validators, revoked, t, sites = [] }: Attestation): boolean {
+  #isNews(attestation: Attestation): boolean {
+    const { cell, epoch, revoked } = attestation
     const known = this.#state.operators.find((operator) => operator.cell === cell)
-    if (known === undefined || revoked.length > 0 || !isSame({ members, validators, t, sites }, known)) return true
+    if (known === undefined || revoked.length > 0 || !isSame(attestation, known)) return true
     // A cell that attests before it must has changed something that other cells read, such as a name.
     return known.attested !== undefined && epoch - known.attested.epoch < MAX_SILENCE
   }
@@ -147,16 +148,14 @@ function isLater(a: Attestation, b: Attestation): boolean {
   return a.epoch > b.epoch || (a.epoch === b.epoch && a.index > b.index)
 }
 
-function isSame(
-  { members, validators, t, sites }: Required<Pick<Attestation, 'members' | 'validators' | 't' | 'sites'>>,
-  known: Operator,
-): boolean {
+function isSame({ members, validators, t, sites = [], hasSites }: Attestation, known: Operator): boolean {
   const areEqual = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean =>
     a.length === b.length && a.every((key, at) => equalBytes(key, b[at]!))
   const last = known.attested?.t ?? null
   const isSameT = t === null ? last === null : last !== null && t[0] === last[0] && t[1] === last[1]
   return (
     isSameT &&
+    hasSites === known.hasSites &&
     areEqual(members, known.members) &&
     areEqual(validators, known.validators) &&
     areEqual(sites, known.sites ?? [])

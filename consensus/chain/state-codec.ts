@@ -20,7 +20,6 @@ import {
   references,
   tuple,
   whole,
-  withOptional,
   withOptionals,
 } from './fields.ts'
 import {
@@ -43,7 +42,7 @@ import type { Attested, MeshState, Motion, Operator, RecoveryRecord, Reporter, R
 
 const attested = record<Attested>({ epoch: whole(), index: whole(), root: bytes(36), t: orNull(complex) })
 
-const firstOperator = record<Omit<Operator, 'generation' | 'sites'>>({
+const firstOperator = record<Omit<Operator, 'generation' | 'sites' | 'hasSites'>>({
   name: personName,
   cell: cellName,
   weight: whole(0, MAX_TOTAL_WEIGHT - 1),
@@ -52,7 +51,10 @@ const firstOperator = record<Omit<Operator, 'generation' | 'sites'>>({
   attested: orUndefined(attested),
 })
 
-const operator = withOptional('generation', whole(1), withOptional('sites', keys(MAX_CELL_MEMBERS), firstOperator))
+const operator = withOptionals(
+  { generation: whole(1), sites: keys(MAX_CELL_MEMBERS), hasSites: onlyTrue },
+  firstOperator,
+)
 
 const firstMotion = record<Omit<Motion, 'deadline' | 'withdrawn'>>({
   id: bytes(32),

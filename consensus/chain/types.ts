@@ -17,6 +17,8 @@ export interface Operator {
   readonly attested: Attested | undefined
   /** The members that the cell attests as signal sites. It is absent while there are none; see `sitesOf`. */
   readonly sites?: readonly Uint8Array[]
+  /** From version 9 on: the cell has declared a signal site, which may be a light node. */
+  readonly hasSites?: true
   /** The generation of the cell whose attestations count. It is absent for generation 0. */
   readonly generation?: number
 }
@@ -315,8 +317,17 @@ export interface EpochHeader {
   readonly split?: readonly SplitGroup[]
   /** It needs the policy key `clocks`, and is computed from the vote extensions in `precommits`. */
   readonly clocks?: AgreedClocks
+  /** From version 9 on. It follows from the state before the epoch. */
+  readonly headline?: Headline
   /** The last recovery, which may be this epoch. It is absent in a chain that has had none. */
   readonly recovery?: Break
+}
+
+/** Which of an epoch's two values is the mesh's T_global. */
+export interface Headline {
+  readonly source: 'clocks' | 'sensors'
+  /** Whether any operator with weight has declared a signal site. */
+  readonly hasSites: boolean
 }
 
 /** Whether the mesh is phase-locked, and the weights that this follows from. */
@@ -435,6 +446,8 @@ export interface Attestation {
   readonly revoked: readonly Uint8Array[]
   /** The members that are signal sites. It is absent if there are none, and before the arithmetic `sites`. */
   readonly sites?: readonly Uint8Array[]
+  /** From version 9 on: the cell's list has a signal site, which may be a light node. */
+  readonly hasSites?: true
   /** The generation of the cell. It is absent for generation 0. */
   readonly generation?: number
 }

@@ -9,6 +9,7 @@ import type {
   Dissent,
   EpochDecision,
   EpochHeader,
+  Headline,
   References,
   SplitGroup,
 } from '../chain/types.ts'
@@ -35,7 +36,8 @@ import type { ValidatorSet } from './skip.ts'
  */
 const MAX_VALIDATORS = 64
 const MAX_POWER = 2 ** 33 - 1
-const HEADER: Limits = { maxBytes: 3200, maxItems: 280 }
+const HEADER: Limits = { maxBytes: 3240, maxItems: 286 }
+const OPTIONAL = ['recovery', 'reference', 'frequency', 'dissent', 'event', 'split', 'clocks', 'headline'] as const
 const MAX_DISSENTERS = 12
 const MAX_GROUPS = 4
 const MAX_CLOCK_VALUE = 203
@@ -45,9 +47,7 @@ const CERTIFICATE: Limits = { maxBytes: 8192, maxItems: 3 * MAX_VALIDATORS + 5 }
 
 export function readHeader(bytes: Uint8Array): EpochHeader {
   const fields = decodeWithin('a header', bytes, HEADER)
-  const optional = (['recovery', 'reference', 'frequency', 'dissent', 'event', 'split', 'clocks'] as const).filter(
-    (name) => fields instanceof Map && fields.has(name),
-  )
+  const optional = OPTIONAL.filter((name) => fields instanceof Map && fields.has(name))
   const {
     v,
     height,
@@ -64,6 +64,7 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     event,
     split,
     clocks,
+    headline,
     ...cids
   } = fieldsOf(
     'a header',
@@ -101,7 +102,14 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     ...(event !== undefined && { event: readEvent(event) }),
     ...(split !== undefined && { split: listOf('the split', split, MAX_GROUPS).map(readGroup) }),
     ...(clocks !== undefined && { clocks: readClocks(clocks) }),
+    ...(headline !== undefined && { headline: readHeadline(headline) }),
   }
+}
+
+function readHeadline(value: Data): Headline {
+  const { source, hasSites } = fieldsOf('the headline', value, 'source', 'hasSites')
+  if (source !== 'clocks' && source !== 'sensors') throw malformed('the source of the headline is unknown')
+  return { source, hasSites: flagOf('hasSites', hasSites) }
 }
 
 function readClocks(value: Data): AgreedClocks {

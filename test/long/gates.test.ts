@@ -99,7 +99,7 @@ describe('a gate on the mains of three operators', function () {
   })
 
   it('starts no job during an island, and starts it afterwards', async () => {
-    await until('all three are locked', async () => (await json('epoch show')).decision.agreeing === 1)
+    await until('all three are locked', async () => (await json('epoch show')).decision?.agreeing === 1)
     sensors.hertz.set('east', 50.3)
     const id = await held('island', /signs an island of mains/)
     sensors.hertz.set('east', 50.03)

@@ -57,7 +57,7 @@ describe('four equal operators of 0.8.0 without summaries, which are upgraded on
     await upgrade('gamma')
     await eventually('the fourth has switched', async () => (await mesh.validators('delta')).policy.clocks)
     const { height } = await epochThat('counts four summaries and signs the clocks', 'delta', (epoch) => {
-      return epoch.summaries?.length === 4 && epoch.decision.reporting === 1 && epoch.clocks !== undefined
+      return epoch.summaries?.length === 4 && epoch.decision?.reporting === 1 && epoch.clocks !== undefined
     })
     await mesh.reach(height, FOUR)
     const all = await Promise.all(FOUR.map(async (name) => (await mesh.epochs(name, height)).map(({ cid }) => cid)))

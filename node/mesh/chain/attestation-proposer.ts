@@ -12,7 +12,7 @@ import {
   type OpenReport,
 } from '../../../consensus/chain/index.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
-import { countsSites, withWeight } from '../../../consensus/chain/sites.ts'
+import { countsSites, isVersion9, withWeight } from '../../../consensus/chain/sites.ts'
 import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import {
@@ -37,7 +37,7 @@ import { peerIdFromKey, strictKeyFrom } from '../../../protocols/admission/index
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { type CellState, currentMembers } from '../cell/index.ts'
 import type { Log } from '../../base/telemetry/log.ts'
-import { signalSites } from './commands.ts'
+import { listedSites, signalSites } from './commands.ts'
 import { listReleased, type Newcomers } from './newcomers.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
@@ -172,10 +172,10 @@ export class AttestationProposer {
   }
 }
 
-function hasAttestedFacts({ members, validators, sites = [], attested }: Operator, now: CellFacts): boolean {
+function hasAttestedFacts({ members, validators, sites = [], hasSites, attested }: Operator, now: CellFacts): boolean {
   const isUnchanged =
     isSameList(members, now.members) && isSameList(validators, now.validators) && isSameList(sites, now.sites ?? [])
-  return attested !== undefined && now.revoked.length === 0 && isUnchanged
+  return attested !== undefined && now.revoked.length === 0 && isUnchanged && hasSites === now.hasSites
 }
 
 function isSameList(one: readonly Uint8Array[], other: readonly Uint8Array[]): boolean {
@@ -183,7 +183,7 @@ function isSameList(one: readonly Uint8Array[], other: readonly Uint8Array[]): b
 }
 
 /** What a cell attests beside its state and its T. */
-export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' | 'generation' | 'sites'>
+export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' | 'generation' | 'sites' | 'hasSites'>
 
 /**
  * Builds the cell's attestation for one entry of its log. Every member must compute the same bytes.
@@ -228,6 +228,7 @@ export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts |
   return {
     ...(generation === undefined ? {} : { generation }),
     ...(sites.length === 0 ? {} : { sites: keysOf(sites) }),
+    ...(isVersion9(state.policy) && listedSites(tree).length > 0 && { hasSites: true }),
     members: keysOf(kept),
     validators: keysOf(kept.slice(0, Math.min(room, state.policy.maxValidators, voters))),
     revoked: revokedOf(tree, new Set(known), Math.floor(MAX_REVOKED / state.operators.length)),

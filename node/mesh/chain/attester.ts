@@ -15,7 +15,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { asReport, summariesIn } from '../../../consensus/chain/summaries/summary.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
-import { changesMembers, attestedOf, type Mark, type Provable } from '../../../consensus/cell-state/index.ts'
+import { attestedOf, type Mark, type Provable } from '../../../consensus/cell-state/index.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { sign, verify } from '../../../protocols/shared/signature.ts'
@@ -26,7 +26,7 @@ import { beginSalting, provableAt, type CellState } from '../cell/index.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { AttestationProposer, attestationOf, operatorOf, cellMean } from './attestation-proposer.ts'
-import { signalSites } from './commands.ts'
+import { changesSites } from './commands.ts'
 import { Newcomers } from './newcomers.ts'
 import { syncClient } from './sync/sync.ts'
 import { release } from './member-exit.ts'
@@ -177,8 +177,7 @@ export class Attester implements Service {
   #changed(keys: readonly string[]): void {
     if (keys.includes('meta/attested')) this.#build()
     if (keys.some((key) => key.startsWith('member/'))) this.#init.newcomers?.watch()
-    if (keys.some((key) => changesMembers(key) || key === 'meta/shared' || key.startsWith(signalSites.keyOf(''))))
-      this.#proposer.propose()
+    if (keys.some((key) => changesSites(key) || key === 'meta/shared')) this.#proposer.propose()
   }
 
   /** Builds the attestation once this node has both the log entry and the epoch that the entry names. */

@@ -1,10 +1,15 @@
 import { printable, table } from '../../base/cli/text.ts'
-import type { LockCount, SignedClock, SignedClocks } from './schemas.ts'
+import type { LockCount, SignedClock, SignedClocks, TGlobal } from './schemas.ts'
 
 const STATES = { 'in-step': 'in step', 'out-of-step': 'out of step', unknown: 'unknown', silent: 'silent' }
 
 export function formatLockCount({ inStep, of, unit }: LockCount): string {
   return `${inStep} of ${of} ${unit}`
+}
+
+/** Gives for example `0.98 of the sensors, locked`. */
+export function formatTGlobal({ source, value, isLocked }: Omit<TGlobal, 'signal' | 'epoch'>): string {
+  return `${value.toFixed(2)} of the ${source}, ${isLocked ? 'locked' : 'not locked'}`
 }
 
 /** Gives for example `0.67 of the clocks, locked, with 2 of 3 voters in step; attic is silent`. */
@@ -15,7 +20,7 @@ export function formatClocks({ tGlobal, isLocked, count, weightInStep, outOfStep
   // An operator counts only with most of its voters, so some weight can be in step while no operator is.
   const counted = `${count.inStep === 0 && !isEven ? weight : formatLockCount(count)} in step`
   const share = isEven || count.inStep === 0 ? '' : ` (${weight})`
-  const value = `${tGlobal.toFixed(2)} of the clocks, ${isLocked ? 'locked' : 'not locked'}, with ${counted}${share}`
+  const value = `${formatTGlobal({ source: 'clocks', value: tGlobal, isLocked })}, with ${counted}${share}`
   const nodes = named.map((clock) => `${printable(clock.name)} is ${formatState(clock)}`)
   const more = outOfStep > named.length ? [`${outOfStep - named.length} more are not in step`] : []
   return outOfStep === 0 ? value : `${value}; ${[...nodes, ...more].join(', ')}`

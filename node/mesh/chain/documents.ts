@@ -1,5 +1,6 @@
 import { openAttestation } from '../../../consensus/chain/attestation-codec.ts'
 import { openCommand } from '../../../consensus/chain/command-codec.ts'
+import { hasSensors } from '../../../consensus/chain/headline.ts'
 import { evidenceCodec } from '../../../consensus/chain/evidence-codec.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
 import { nextReference } from '../../../consensus/chain/reference.ts'
@@ -18,8 +19,8 @@ import { countedReport } from './epochs/epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import { countLock, listClocks } from './reports/lock-rows.ts'
 import { reportCount, summaryRows } from './reports/summary-rows.ts'
-import { describeReport, dissentIn, verdictRow } from './reports/verdict-rows.ts'
 import { changeText } from './motions/rows.ts'
+import { describeReport, describeSensors, describeTGlobal, dissentIn, verdictRow } from './reports/verdict-rows.ts'
 import { totalPower } from '../../../consensus/chain/index.ts'
 import type { Named } from './peer-names.ts'
 import type { ChainHead } from './chain.ts'
@@ -44,7 +45,6 @@ type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
 export function epochRow({ block, certificate }: FinalEpoch, naming: Names): EpochRow {
   const { header } = block
   const proposer = naming.named(header.proposer)
-  const t = complexOf(header.t)
   return {
     height: header.height,
     cid: cidText(certificate.value),
@@ -53,9 +53,7 @@ export function epochRow({ block, certificate }: FinalEpoch, naming: Names): Epo
     proposer: proposer.peerId,
     proposerName: proposer.name,
     reports: reportCount(block),
-    t,
-    magnitudeSquared: squared(t),
-    collapsed: header.decision.collapsed,
+    ...describeSensors(header),
     ...verdictRow(header, naming),
     evidence: block.evidence.length,
     governance: block.governance.length,
@@ -81,8 +79,10 @@ export function epochDocument(
     previous: cidText(header.previous),
     state: cidText(header.state),
     ...(header.recovery === undefined ? {} : { recovery: { ...header.recovery } }),
-    median: complexOf(header.median),
-    decision: { collapsed, agreeing: part(agreeingWeight), reporting: part(reportingWeight) },
+    median: hasSensors(header) ? complexOf(header.median) : null,
+    decision: hasSensors(header)
+      ? { collapsed, agreeing: part(agreeingWeight), reporting: part(reportingWeight) }
+      : null,
     validators: { cid: cidText(header.validators), nextCid: cidText(header.nextValidators) },
     certificate: certificateDocument(final.certificate, validators, naming),
     ...listRows(final, naming, before),
@@ -244,6 +244,7 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf, 
     magnitudeSquared: t === null ? null : squared(t),
     collapsed: last?.collapsed ?? null,
     ...(last?.weightAgreeing !== undefined && { weightAgreeing: last.weightAgreeing }),
+    tGlobal: describeTGlobal(last?.header),
     ...(last?.header && naming && verdictRow(last.header, naming)),
     validators: validators.length,
     operators: operators.length,
@@ -257,6 +258,7 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf, 
 
 /** Returns the summary's fields from the last epoch. Its T is computed from the reports of the previous epoch. */
 export function lastOf({ block }: FinalEpoch): LastEpoch {
+  if (!hasSensors(block.header)) return { t: null, collapsed: null, header: block.header }
   const { t, decision } = block.header
   const { collapsed, agreeingWeight, totalWeight } = decision
   const weightAgreeing = totalWeight === 0 ? 0 : agreeingWeight / totalWeight

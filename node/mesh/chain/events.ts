@@ -5,6 +5,7 @@ import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import { reportCount } from './reports/summary-rows.ts'
 import type { ChainService } from './types.ts'
+import { describeSensors, describeTGlobal } from './reports/verdict-rows.ts'
 
 /** 2³⁰: T of an epoch is in Q1.30. */
 const ONE = 2 ** 30
@@ -27,15 +28,16 @@ export type EpochEvent = ReturnType<typeof epochOf>
 
 function epochOf({ block, certificate }: FinalEpoch, { height, head }: MeshState) {
   const { header } = block
-  const [re, im] = header.t
+  const { t, collapsed } = describeSensors(header)
   return {
     height,
     cid: CID.decode(head).toString(),
     time: header.time,
     round: certificate.round,
     reports: reportCount(block),
-    t: [re / ONE, im / ONE],
-    collapsed: header.decision.collapsed,
+    tGlobal: describeTGlobal(header),
+    t,
+    collapsed,
     ...(header.reference && { reference: header.reference.used }),
     ...(header.frequency && { frequencyHz: header.frequency.hz }),
     ...(header.dissent && { dissenters: header.dissent.named.map(({ key }) => peerIdOf(key)) }),

@@ -59,15 +59,18 @@ function gaugesOf({ gauge }: Metrics): [ReturnType<Metrics['gauge']>, Read][] {
       gauge('kairos_mesh_has_problem_ratio', '1 when nothing becomes final or is followed here'),
       (s) => Number(s.problem !== null),
     ],
-    [gauge('kairos_mesh_magnitude_ratio', '|T_global|² as agreed'), (s) => s.magnitudeSquared ?? undefined],
     [
-      gauge('kairos_mesh_collapsed_ratio', '1 when the mesh is agreed to be phase-locked'),
+      gauge('kairos_mesh_magnitude_ratio', '|T|² of the sensors as agreed; absent without sensors'),
+      (s) => s.magnitudeSquared ?? undefined,
+    ],
+    [
+      gauge('kairos_mesh_collapsed_ratio', '1 when the sensors are agreed to be locked'),
       (s) => (s.collapsed === null ? undefined : Number(s.collapsed)),
     ],
     [gauge('kairos_mesh_frequency_value', 'The agreed frequency in hertz'), (s) => s.frequency?.hz],
     [
       gauge('kairos_mesh_dissenters_count', 'Sites outside the lock of the mesh, while that is the reference'),
-      (s) => (s.reference === 'mesh' ? (s.dissent?.sites ?? 0) : undefined),
+      (s) => (s.reference === 'mesh' && s.t !== null ? (s.dissent?.sites ?? 0) : undefined),
     ],
     [
       gauge('kairos_mesh_epoch_time_seconds', 'Time of the last final epoch, since 1970'),

@@ -57,7 +57,20 @@ export const signedClocks = z
   .meta({ id: 'SignedClocks' })
 export type SignedClocks = z.output<typeof signedClocks>
 
+export const tGlobal = z
+  .object({
+    source: z.enum(['clocks', 'sensors']).describe('What the value is made from'),
+    signal: z.string().nullable().describe('Of sensors: the name of the signal, where it is known'),
+    value: z.number().describe('|T_global|, 0 to 1'),
+    isLocked: z.boolean().describe('Whether two thirds of the weight are in step'),
+    epoch: count.describe('The epoch that has signed it'),
+  })
+  .meta({ id: 'TGlobal' })
+/** The mesh's headline. It is that of the sensors once operators with two thirds of the weight have a site. */
+export type TGlobal = z.output<typeof tGlobal>
+
 const verdict = z.object({
+  tGlobal: tGlobal.nullable().describe('The headline of the epoch; null if the mesh has nothing to compare'),
   reference: z.enum(['oscillator', 'mesh']).describe('What the counted sites compared their signals with'),
   frequency: z
     .object({ hz: z.number(), nominalHz: z.number(), from: isoTime, to: isoTime })
@@ -101,7 +114,7 @@ export const chainSummary = z
       .object({ p50: z.number(), p99: z.number() })
       .nullable()
       .describe('From the start of a height here to its decision; null before the first'),
-    t: complex.nullable().describe('Agreed T of the epoch before the head; null at height 0'),
+    t: complex.nullable().describe('The agreed T of the sensors; null without sensors, like the next two fields'),
     magnitudeSquared: magnitudeSquared.nullable(),
     collapsed: z.boolean().nullable(),
     weightAgreeing: z
@@ -141,9 +154,9 @@ export const epochRow = z
     proposer: z.string(),
     proposerName: z.string(),
     reports: count,
-    t: complex,
-    magnitudeSquared,
-    collapsed: z.boolean(),
+    t: complex.nullable().describe('The agreed T of the sensors; null without sensors, like the next two fields'),
+    magnitudeSquared: magnitudeSquared.nullable(),
+    collapsed: z.boolean().nullable(),
     ...verdict.shape,
     evidence: count,
     governance: count,
@@ -192,8 +205,8 @@ export const epochDocument = epochRow
       .object({ height: count, after: count })
       .exactOptional()
       .describe('The last recovery of the chain, which may be this epoch, and the last final epoch before it'),
-    median: complex,
-    decision: z.object({ collapsed: z.boolean(), agreeing: z.number(), reporting: z.number() }),
+    median: complex.nullable(),
+    decision: z.object({ collapsed: z.boolean(), agreeing: z.number(), reporting: z.number() }).nullable(),
     validators: z.object({ cid: z.string(), nextCid: z.string() }),
     certificate: z
       .object({

@@ -6,44 +6,38 @@ import type {
   EpochDocument,
   EpochRow,
   SignedEvent,
+  TGlobal,
   ValidatorsDocument,
   Verdict,
 } from './schemas.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable, table, humanDuration, counted } from '../../base/cli/text.ts'
 import { omegaText, rhythmText } from '../../base/cli/rhythm-text.ts'
-import { formatClockRows, formatClocks, formatLockCount } from './clocks-text.ts'
+import { formatClockRows, formatClocks, formatLockCount, formatTGlobal } from './clocks-text.ts'
 import { explainMissingVote } from './participation-text.ts'
 
 type Pair = [label: string, value: string]
 
 /** A line names at most this many dissenters. */
 const MAX_IN_LINE = 4
-const LOW_POWER = 0.9
+const LOW_VALUE = 0.95
 const PAST_TENSE = { move: 'moved', vote: 'voted', withdraw: 'withdrawn' }
 
-/**
- * The chain in one line of `status`.
- *
- * @param hasNoSensors - leaves out the value of the sensors, so that it is not taken for that of the clocks
- */
-export function chainText(chain: ChainSummary, hasNoSensors = false): string {
-  const { height, finalizedMs, magnitudeSquared, behind, problem } = chain
-  const head =
-    height === 0 || magnitudeSquared === null
-      ? 'no epoch is final yet'
-      : `epoch ${height} of ${chain.time}${hasNoSensors && chain.clocks === undefined ? '' : `, T_global agreed ${formatAgreed(chain, magnitudeSquared)}`}`
+/** The chain in one line of `status`. */
+export function chainText(chain: ChainSummary): string {
+  const { height, finalizedMs, behind, problem } = chain
+  const head = height === 0 ? 'no epoch is final yet' : `epoch ${height} of ${chain.time}${formatAgreed(chain)}`
   const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
   const late = behind === 0 ? '' : `, ${behind} behind`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`
   return `${head}${pace}${late} (${partText(chain)}; rests on the ${chain.trust})${trouble}`
 }
 
-/** Without a report of any sensor, the clocks are all that the epoch has measured. */
-function formatAgreed(chain: ChainSummary, magnitudeSquared: number): string {
-  const { collapsed, clocks, reference } = chain
-  if (clocks !== undefined && magnitudeSquared === 0 && reference !== 'mesh') return formatClocks(clocks)
-  return `${power(magnitudeSquared, collapsed === true)}${verdictText(chain)}${whyLow(magnitudeSquared, collapsed, chain.weightAgreeing)}`
+function formatAgreed(chain: ChainSummary): string {
+  const { tGlobal, clocks, weightAgreeing } = chain
+  if (!tGlobal) return ''
+  if (tGlobal.source === 'clocks') return `, T_global agreed ${formatClocks(clocks!)}`
+  return `, T_global agreed ${formatTGlobal(tGlobal)}${verdictText(chain)}${whyLow(tGlobal, weightAgreeing)}`
 }
 
 function verdictText({ frequency, dissent, split }: Omit<Verdict, 'reference'>): string {
@@ -94,20 +88,13 @@ function partText(chain: ChainSummary): string {
   return `${validators === 1 ? 'the only validator' : `one of ${validators} validators`}${explainMissingVote(chain)}`
 }
 
-const HEADER = ['HEIGHT', 'TIME', 'ROUND', 'PROPOSER', 'REPORTS', '|T|²', 'STATE', 'CHANGES', 'EVIDENCE', 'CID']
+const HEADER = ['HEIGHT', 'TIME', 'ROUND', 'PROPOSER', 'REPORTS', 'T_GLOBAL', 'STATE', 'CHANGES', 'EVIDENCE', 'CID']
 const AFTER_STATE = HEADER.indexOf('STATE') + 1
 
 export function epochsText(rows: EpochRow[], width?: number): string {
   const drop = ['EVIDENCE', 'CHANGES', 'ROUND', 'REPORTS', 'PROPOSER']
   const ids = ['CID', 'PROPOSER']
-  if (rows.some(({ clocks }) => clocks) && rows.every(lacksSensors))
-    return narrowTable(
-      HEADER.with(AFTER_STATE - 2, 'T_GLOBAL').with(AFTER_STATE - 1, 'CLOCKS'),
-      rows.map(clockColumns),
-      width,
-      { ids, drop },
-    )
-  if (rows.every(({ reference }) => reference !== 'mesh'))
+  if (rows.every(({ reference, t }) => reference !== 'mesh' || t === null))
     return narrowTable(HEADER, rows.map(columns), width, { ids, drop })
   const verdicts = rows.map((row) => {
     const { frequency, dissent, split } = row
@@ -122,19 +109,10 @@ export function epochsText(rows: EpochRow[], width?: number): string {
   return narrowTable(HEADER.toSpliced(AFTER_STATE, 0, 'FREQUENCY', 'DISSENT'), verdicts, width, { ids, drop })
 }
 
-/** A mesh that compares its sites has sensors even while they are all silent, and may sign an event then. */
-function lacksSensors({
-  reports,
-  magnitudeSquared,
-  reference,
-}: Pick<EpochRow, 'reports' | 'magnitudeSquared' | 'reference'>): boolean {
-  return reports + magnitudeSquared === 0 && reference !== 'mesh'
-}
-
-function clockColumns(row: EpochRow): string[] {
-  const { tGlobal, isLocked, count } = row.clocks ?? {}
-  const state = count === undefined ? '-' : `${isLocked ? 'locked' : 'not locked'}, ${formatLockCount(count)}`
-  return columns(row).toSpliced(AFTER_STATE - 2, 2, tGlobal?.toFixed(2) ?? '-', state)
+function formatState({ tGlobal, clocks }: EpochRow): string {
+  if (tGlobal === null) return '-'
+  const lock = `${tGlobal.source} ${tGlobal.isLocked ? 'locked' : 'not locked'}`
+  return tGlobal.source === 'clocks' ? `${lock}, ${formatLockCount(clocks!.count)}` : lock
 }
 
 function columns(row: EpochRow): string[] {
@@ -144,8 +122,8 @@ function columns(row: EpochRow): string[] {
     String(row.round),
     nameOr(row.proposerName, row.proposer),
     String(row.reports),
-    row.magnitudeSquared.toFixed(3),
-    row.collapsed ? 'phase-locked' : 'no lock',
+    row.tGlobal?.value.toFixed(2) ?? '-',
+    formatState(row),
     String(row.governance),
     String(row.evidence),
     row.cid,
@@ -165,10 +143,9 @@ export function epochText(epoch: EpochDocument, width?: number): string {
   if (epoch.clockRows !== undefined) parts.push(`\n${formatClockRows(epoch.clockRows)}`)
   const { summaries = [] } = epoch
   if (epoch.reportRows.length + summaries.length === 0) return parts.join('')
-  const reporting = `${Math.round(decision.reporting * 100)} % of the weight reports`
-  parts.push(
-    `\nReports of epoch ${epoch.height - 1} (${reporting}, ${Math.round(decision.agreeing * 100)} % agrees):\n`,
-  )
+  const { reporting: heard = 0, agreeing = 0 } = decision ?? {}
+  const reporting = `${Math.round(heard * 100)} % of the weight reports`
+  parts.push(`\nReports of epoch ${epoch.height - 1} (${reporting}, ${Math.round(agreeing * 100)} % agrees):\n`)
   if (summaries.length > 0) parts.push(table(SUMMARY_HEADER, summaries.map(summaryColumns)))
   if (epoch.reportRows.length === 0) return parts.join('')
   if (summaries.length > 0) parts.push('\n')
@@ -206,17 +183,20 @@ function headPairs(epoch: EpochDocument): Pair[] {
   ]
 }
 
+/** The headline comes first, and the other source follows under its own name. */
 function valuePairs(epoch: EpochDocument): Pair[] {
-  const { t, magnitudeSquared, collapsed, decision, inStep, clocks } = epoch
-  if (clocks !== undefined && lacksSensors(epoch)) return [['T_global', formatClocks(clocks)]]
+  const { tGlobal, t, decision, median, inStep, clocks } = epoch
+  const ofClocks: Pair[] = clocks ? [[tGlobal?.source === 'clocks' ? 'T_global' : 'clocks', formatClocks(clocks)]] : []
+  if (t === null || decision === null || median === null) return ofClocks
+  const sensors = { source: 'sensors', value: Math.hypot(...t), isLocked: decision.collapsed } as const
+  const ofSensors = `${formatTGlobal(sensors)}${whyLow(sensors, decision.agreeing)}`
+  const values: Pair[] =
+    tGlobal?.source === 'sensors' ? [['T_global', ofSensors], ...ofClocks] : [...ofClocks, ['sensors', ofSensors]]
   return [
-    ...(clocks === undefined ? [] : [['clocks', `T_global ${formatClocks(clocks)}`] as Pair]),
-    [
-      'T_global',
-      `${point(t)}, ${power(magnitudeSquared, collapsed)}${whyLow(magnitudeSquared, collapsed, decision.agreeing)}`,
-    ],
+    ...values,
+    ['mean', `${point(t)}, |T|² ${epoch.magnitudeSquared!.toFixed(3)}${decision.collapsed ? ', phase-locked' : ''}`],
     ...(inStep === undefined ? [] : [['in step', formatLockCount(inStep)] as Pair]),
-    ['median', point(epoch.median)],
+    ['median', point(median)],
     ...verdictPairs(epoch),
     ...epoch.reportRows.flatMap(listClaims),
     ...(epoch.summaries ?? []).flatMap(listUnnamedClaims),
@@ -306,14 +286,10 @@ export function share(part: number, total: number): string {
   return total === 0 ? '0 %' : `${((100 * part) / total).toFixed(1)} %`
 }
 
-function power(magnitudeSquared: number, collapsed: boolean): string {
-  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', phase-locked' : ''}`
-}
-
 /** Two thirds of the weight make a lock, so a low mean beside it needs an explanation. */
-function whyLow(magnitudeSquared: number, collapsed: boolean | null, agreeing: number | undefined): string {
-  if (collapsed !== true || magnitudeSquared >= LOW_POWER || agreeing === undefined) return ''
-  return ` (${Math.round(100 * agreeing)} % of the weight agrees; |T|² is that of the mean of all sites)`
+function whyLow({ value, isLocked }: Pick<TGlobal, 'value' | 'isLocked'>, agreeing: number | undefined): string {
+  if (!isLocked || value >= LOW_VALUE || agreeing === undefined) return ''
+  return ` (${Math.round(100 * agreeing)} % of the weight agrees; T_global is the mean of all sites)`
 }
 
 function ms(value: number): string {

@@ -133,7 +133,8 @@ export class Watcher implements Alerts {
     const summary = chain.summary()
     // An epoch without a frequency does not say that an incident has ended.
     const isSigned = chain.isCurrent && !chain.contact.isCutOff
-    const isUnsure = !isSigned || (summary.reference === 'mesh' && summary.frequency === undefined)
+    const isUnsure =
+      !isSigned || (summary.reference === 'mesh' && summary.t !== null && summary.frequency === undefined)
     const agreed = isSigned ? chainFacts(summary, chain.state.policy, nowMs) : []
     const conditions = [
       ...agreed,

@@ -60,7 +60,9 @@ function findingLines(line: string, remedy: unknown, terminal = Infinity): strin
 
 function pointLine(point: UntrustedValue): string {
   const time = new Date(Number(point.at('time').text()))
-  const mesh = point.at('global')
+  const mesh = point.at('tGlobal')
   const at = Number.isNaN(time.getTime()) ? '-' : time.toISOString()
-  return `  ${at}  |T|² ${point.at('magnitudeSquared').number(3)}  mesh ${mesh.at('magnitudeSquared').number(3)} ${mesh.at('collapsed').flag('phase-locked', 'no lock')}`
+  const lock = mesh.at('isLocked').flag('locked', 'not locked')
+  const own = `${point.at('tSync', 'value').number(2)} (${point.at('tSync', 'source').text()})`
+  return `  ${at}  T_sync ${own}  T_global ${mesh.at('value').number(2)} (${mesh.at('source').text()}) ${lock}`
 }

@@ -45,7 +45,7 @@ export const register: Register = (program, io) => {
 }
 
 function describe(status: StatusDocument, width: number | undefined): string {
-  const { peers, operators, overview } = status
+  const { peers, operators } = status
   return list(
     [
       ['node', `${status.name}, ${status.role} of cell ${status.cell}, version ${status.version}`],
@@ -56,7 +56,7 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ['links', linksText(status.network)],
       ...status.cells.map((cell): [string, string] => ['cell', summaryText(cell)]),
       ...(status.pins === null ? [] : [['pins', pinSummaryText(status.pins)] as [string, string]]),
-      ['chain', chainText(status.chain, overview?.source === 'clocks')],
+      ['chain', chainText(status.chain)],
       ['operators', `${operators.total}, of which ${operators.toleratedFaults} may fail or lie`],
       ...syncRows(status),
       ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
@@ -75,6 +75,6 @@ function syncRows({ overview, coherence, global }: StatusDocument): [string, str
   const rows: [string, string][] = []
   if (overview !== undefined) rows.push(['T_sync', describeOwnSync(overview)], ['T_global', describeMeshSync(overview)])
   if (coherence !== null) rows.push(['coherence', coherenceText(coherence)])
-  if (overview?.source !== 'clocks') rows.push(['mesh coherence', globalText(global)])
+  if (global) rows.push(['mesh coherence', globalText(global)])
   return rows
 }

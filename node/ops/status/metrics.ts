@@ -11,19 +11,38 @@ export function observeNode(metrics: Metrics, operations: Pick<Operations, 'stat
     [metrics.gauge('kairos_node_uptime_seconds', 'Time since start'), (s) => s.uptimeSeconds],
     [metrics.gauge('kairos_peers_connected_count', 'Connected peers'), (s) => s.peers.connected],
     [metrics.gauge('kairos_peers_known_count', 'Known members'), (s) => s.peers.known],
-    [metrics.gauge('kairos_coherence_magnitude_ratio', '|T|² of this node'), (s) => s.coherence?.magnitudeSquared],
-    [metrics.gauge('kairos_coherence_collapsed_ratio', '1 when phase-locked'), (s) => toNumber(s.coherence?.collapsed)],
-    [metrics.gauge('kairos_global_magnitude_ratio', '|T_global|²'), (s) => s.global.magnitudeSquared],
     [
-      metrics.gauge('kairos_global_collapsed_ratio', '1 when the mesh is phase-locked'),
-      (s) => Number(s.global.collapsed),
+      metrics.gauge('kairos_coherence_magnitude_ratio', '|T|² of the sensor of this node'),
+      (s) => s.coherence?.magnitudeSquared,
     ],
-    [metrics.gauge('kairos_global_unknown_ratio', '1 when this node is cut off'), (s) => (s.global.isUnknown ? 1 : 0)],
-    [metrics.gauge('kairos_global_reporting_ratio', 'Weight with fresh reports'), (s) => s.global.weightReporting],
-    [metrics.gauge('kairos_global_agreeing_ratio', 'Weight that agrees'), (s) => s.global.weightAgreeing],
+    [metrics.gauge('kairos_coherence_collapsed_ratio', '1 when phase-locked'), (s) => toNumber(s.coherence?.collapsed)],
+    [
+      metrics.gauge('kairos_global_magnitude_ratio', '|T|² of all sensors, unsigned'),
+      (s) => known(s)?.magnitudeSquared,
+    ],
+    [
+      metrics.gauge('kairos_global_collapsed_ratio', '1 when the sensors are locked, unsigned'),
+      (s) => toNumber(known(s)?.collapsed),
+    ],
+    [
+      metrics.gauge('kairos_global_unknown_ratio', '1 when this node is cut off'),
+      (s) => toNumber(s.global ? s.global.isUnknown === true : undefined),
+    ],
+    [metrics.gauge('kairos_global_reporting_ratio', 'Weight with fresh reports'), (s) => s.global?.weightReporting],
+    [metrics.gauge('kairos_global_agreeing_ratio', 'Weight that agrees'), (s) => s.global?.weightAgreeing],
   ]
+  const own = metrics.gauge('kairos_t_sync_ratio', 'T_sync of this node, by its source', ['source'])
+  const global = metrics.gauge('kairos_t_global_ratio', 'The signed T_global of the mesh, by its source', ['source'])
+  const locked = metrics.gauge('kairos_t_global_locked_ratio', '1 when the signed T_global is locked, by its source', [
+    'source',
+  ])
   metrics.beforeScrape(async () => {
     const status = await operations.status()
+    const { tSync, tGlobal } = status
+    for (const one of [own, global, locked]) one.reset()
+    if (tSync) own.set({ source: tSync.source }, tSync.value)
+    if (tGlobal) global.set({ source: tGlobal.source }, tGlobal.value)
+    if (tGlobal) locked.set({ source: tGlobal.source }, Number(tGlobal.isLocked))
     for (const [gauge, read] of gauges) {
       const value = read(status)
       if (value === undefined) gauge.remove()
@@ -43,5 +62,8 @@ export function gossipCounter(metrics: Metrics): (topic: string, verdict: Verdic
 }
 
 type MetricGauge = ReturnType<Metrics['gauge']>
+
+/** A value that does not exist, or that a node which is cut off cannot know, has no sample. */
+const known = ({ global }: StatusDocument): StatusDocument['global'] => (global?.isUnknown ? null : global)
 
 const toNumber = (flag: boolean | undefined) => (flag === undefined ? undefined : Number(flag))

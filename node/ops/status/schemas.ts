@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { cellSummary } from '../../mesh/cell/index.ts'
 import { chainSummary } from '../../mesh/chain/index.ts'
-import { coherenceValue, globalCoherence, syncOverview } from '../../sensing/coherence/index.ts'
+import { coherenceValue, globalCoherence, syncOverview, syncValues } from '../../sensing/coherence/index.ts'
 import { count } from '../../base/http/shapes.ts'
 import { reachSummary } from '../../mesh/network/index.ts'
 import { pinSummary } from '../../files/pins/index.ts'
@@ -25,7 +25,8 @@ export const statusDocument = nodeDocument
     network: reachSummary,
     operators: z.object({ total: count, toleratedFaults: count }),
     coherence: coherenceValue.nullable().describe('null on a node that runs no transducer (witness, relay)'),
-    global: globalCoherence,
+    global: globalCoherence.nullable().describe('The provisional value of the sensors; null if the mesh has none'),
+    ...syncValues.shape,
     overview: syncOverview
       .exactOptional()
       .describe('T_sync and T_global as people are shown them. Its `nodes` are a few of those that are not in step'),

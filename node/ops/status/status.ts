@@ -34,7 +34,7 @@ export function identityOf({ membership, network }: Parts): NodeDocument {
 }
 
 export async function statusOf(parts: Parts, features: Features, uptimeSeconds: number): Promise<StatusDocument> {
-  const { network, pool } = parts
+  const { network, headline } = parts
   const { ready, reasons } = readinessOf(parts, features)
   const lines = features.flatMap((feature) => feature.status?.() ?? [])
   const waiting = features.flatMap((feature) => feature.waiting?.() ?? [])
@@ -50,7 +50,8 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     network: network.reachSummary(),
     operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
     coherence: sync === null ? (emissary ?? master) : valueOf(sync),
-    global: pool.global(),
+    global: headline.sensors(),
+    ...headline.values(),
     overview: briefOf(parts.overviewNow()),
     cells: cellSummaries(parts),
     pins: (await parts.pins?.summary()) ?? null,

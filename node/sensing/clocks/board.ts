@@ -76,6 +76,11 @@ export class ClockBoard {
     return this.#entries.get(peerId)?.report
   }
 
+  ageMs(peerId: string): number | undefined {
+    const entry = this.#entries.get(peerId)
+    return peerId === this.#init.self.peerId ? 0 : entry && this.#init.now() - entry.heardAt
+  }
+
   /** Whether this node was connected to the peer, and has not heard of it since it went. */
   isGone(peerId: string): boolean {
     const { heardAt = 0, lostAt = Infinity } = this.#entries.get(peerId) ?? {}

@@ -17,7 +17,7 @@ const without = (state: Verdict['state'], reason: Verdict['reason']): Verdict =>
 })
 
 /** Lists this node, the members of the chain, and the other machines that this node hears. */
-export function listRows(node: Node, board: ClockBoard): ClockRow[] {
+export function listRows(node: Node, board: ClockBoard, peerIds?: readonly string[]): ClockRow[] {
   const { chain, membership } = node
   const { self } = membership
   const members = new Map(
@@ -25,7 +25,7 @@ export function listRows(node: Node, board: ClockBoard): ClockRow[] {
       [...board.readCell(operator)].map(([peerId, value]) => [peerId, { cell: operator.cell, value }] as const),
     ),
   )
-  return [...new Set([self.peerId, ...members.keys(), ...board.listPeers()])].flatMap((peerId) => {
+  return (peerIds ?? [...new Set([self.peerId, ...members.keys(), ...board.listPeers()])]).flatMap((peerId) => {
     const [isSelf, counted] = [peerId === self.peerId, members.get(peerId)]
     const { name = peerId, cell = counted?.cell, role = 'full' } = isSelf ? self : (membership.recall(peerId) ?? {})
     if (cell === undefined || (!isSelf && !ROLES[role].emissary)) return []

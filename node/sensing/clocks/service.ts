@@ -73,12 +73,16 @@ class ClocksService implements Clocks {
     }
   }
 
-  rows(): ReturnType<Clocks['rows']> {
-    return listRows(this.#node, this.#board)
+  rows(peerIds?: readonly string[]): ReturnType<Clocks['rows']> {
+    return listRows(this.#node, this.#board, peerIds)
   }
 
-  ownSync(): number | null {
-    return judgeSelf(this.#node, this.#board).tSync
+  own(): ReturnType<Clocks['own']> {
+    return judgeSelf(this.#node, this.#board)
+  }
+
+  ageMs(peerId: string): number | undefined {
+    return this.#board.ageMs(peerId)
   }
 
   async start(): Promise<void> {

@@ -18,8 +18,9 @@ export interface ClockRow {
 
 /** What the feature provides to others. */
 export interface Clocks {
-  /** This node comes first, even if its role reports no clock. */
-  rows(): ClockRow[]
-  /** The T_sync of this machine's clock, or null if it is not known. */
-  ownSync(): number | null
+  /** Without `peerIds`, this node comes first, even if its role reports no clock. */
+  rows(peerIds?: readonly string[]): ClockRow[]
+  own(): Pick<ClockRow, 'tSync' | 'state'>
+  /** How long ago a node has last told its T_sync; undefined if this node knows it only from others. */
+  ageMs(peerId: string): number | undefined
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, noteCut, type Io } from '../../base/cli/io.ts'
-import { countArgument, durationArgument, examples } from '../../base/cli/program.ts'
+import { countArgument, durationArgument, examples, longFlag } from '../../base/cli/program.ts'
 import { writeOutput } from '../../base/cli/output.ts'
 import { printable, table } from '../../base/cli/text.ts'
 import { describeGap, journalHistory, journalStatus, type HistoryRow } from '../journal/index.ts'
@@ -10,6 +10,7 @@ import { timeArgument } from '../../base/cli/time-argument.ts'
 import { showId } from '../../base/http/identity-routes.ts'
 import { coherenceHistory } from './routes.ts'
 import type { CoherencePoint } from './schemas.ts'
+import { formatT } from './overview/words.ts'
 
 interface Flags {
   since?: number
@@ -23,9 +24,8 @@ interface Flags {
 
 /** The last hour comes from the node's memory, and earlier times come from its journal. */
 export function registerHistory(coherence: Command, io: Io): void {
-  const command = coherence
-    .command('history')
-    .description('show past coherence, oldest first')
+  const command = longFlag(coherence.command('history'), io, 'also show |T|² of the sensors')
+    .description('show the past T_sync and T_global, oldest first')
     .option('--since <duration>', 'start this long ago', durationArgument)
     .option('--limit <n>', 'most points', countArgument(1), 100)
     .option('--from <time>', 'read the journal from this time, or from this long ago; one day by default', timeArgument)
@@ -39,7 +39,8 @@ export function registerHistory(coherence: Command, io: Io): void {
       if (svg !== undefined) return draw(io, svg, range)
       if (flags.from !== undefined || flags.to !== undefined || flags.peer !== undefined) return showRange(io, range)
       const document = await createClient(io).ask(coherenceHistory, { since: begin, limit })
-      await io.document(document, () => table(['TIME', '|T|²', '', 'MESH |T|²', ''], document.points.map(pointColumns)))
+      const rows = document.points.map((point) => [...pointColumns(point), ...(io.isLong ? sensorColumns(point) : [])])
+      await io.document(document, () => table([...HEADER, ...(io.isLong ? SENSOR_HEADER : [])], rows))
       noteCut(io, restOf(document.points, limit, begin))
     })
   examples(
@@ -64,7 +65,7 @@ const DAY_MS = 86_400_000
 type Range = Pick<Flags, 'to' | 'points' | 'peer'> & { from: number }
 
 async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void> {
-  const header = 'FROM                      VALUES  |T|² MEAN  LEAST  GREATEST  PHASE-LOCKED\n'
+  const header = 'FROM                      VALUES  T_SYNC  LEAST  GREATEST  IN STEP  MADE FROM\n'
   await io.write(io.flags.json === true ? '' : header)
   let count = 0
   for await (const row of createClient(io).rows(journalHistory, { ...range, points })) {
@@ -76,16 +77,18 @@ async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void
     advise(io, 'no coherence was noted in that time; `kairos journal head` tells when the journal begins')
 }
 
-function rangeText({ from, count, mean, min, max, collapsed }: HistoryRow): string {
-  const share = `${Math.round(100 * collapsed)} %`
-  const powers = `${mean.toFixed(3).padStart(9)}  ${min.toFixed(3)}  ${max.toFixed(3).padStart(8)}`
-  return `${from}  ${String(count).padStart(6)}  ${powers}  ${share.padStart(9)}\n`
+function rangeText({ from, count, mean, min, max, collapsed, source }: HistoryRow): string {
+  const [usual, least, greatest] = [mean, min, max].map((square) => Math.sqrt(square).toFixed(2))
+  const values = `${usual!.padStart(6)}  ${least!.padStart(5)}  ${greatest!.padStart(8)}`
+  return `${from}  ${String(count).padStart(6)}  ${values}  ${`${Math.round(100 * collapsed)} %`.padStart(7)}  ${source}\n`
 }
 
 async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...range }: Range): Promise<void> {
   const client = createClient(io)
-  const rows: HistoryRow[] = []
-  for await (const row of client.rows(journalHistory, { ...range, to, points })) rows.push(row)
+  const all: HistoryRow[] = []
+  for await (const row of client.rows(journalHistory, { ...range, to, points })) all.push(row)
+  // One line must not join two sources.
+  const rows = all.some(({ source }) => source === 'sensors') ? all.filter(({ source }) => source === 'sensors') : all
   noteCut(io, await describeGap(client.ask(journalStatus), range.from))
   if (rows.length === 0)
     throw new CodedError('E_JOURNAL_EMPTY', 'no coherence was noted in that time, so there is nothing to draw', {
@@ -98,13 +101,22 @@ async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...ra
   await io.document({ file, points: rows.length }, () => `saved to ${printable(file)}\n`)
 }
 
-function pointColumns({ time, magnitudeSquared, collapsed, global }: CoherencePoint): string[] {
-  const flag = (value: boolean | null) => (value === true ? 'phase-locked' : '')
+const HEADER = ['TIME', 'T_SYNC', '', 'T_GLOBAL', '']
+const SENSOR_HEADER = ['|T|²', 'MESH |T|²']
+
+function pointColumns({ time, tSync, tGlobal }: CoherencePoint): string[] {
   return [
     new Date(time).toISOString(),
+    formatT(tSync?.value),
+    tSync ? `${tSync.signal ?? 'clock'} ${tSync.isInStep ? 'in step' : 'not in step'}` : '',
+    formatT(tGlobal?.value),
+    tGlobal ? `${tGlobal.signal ?? tGlobal.source} ${tGlobal.isLocked ? 'locked' : 'not locked'}` : '',
+  ]
+}
+
+function sensorColumns({ magnitudeSquared, global }: CoherencePoint): string[] {
+  return [
     magnitudeSquared?.toFixed(3) ?? '-',
-    flag(collapsed),
-    global.isUnknown ? 'unknown' : global.magnitudeSquared.toFixed(3),
-    flag(global.collapsed),
+    global?.isUnknown ? 'unknown' : (global?.magnitudeSquared.toFixed(3) ?? '-'),
   ]
 }

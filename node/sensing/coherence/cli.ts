@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { formatOverview } from './overview/screen.ts'
 import { showCoherence, showOverview } from './routes.ts'
-import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
+import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow, SensorsDocument } from './schemas.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { chance, coherenceText, globalText, outlookText, lockStatusText } from './text.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -29,7 +29,7 @@ function registerLive(coherence: Command, io: Io): void {
     'also show the transducers and the reports of the sensors',
   )
     .description('show this node’s T_sync, the signed T_global, and which node is out of step')
-    .option('--clocks', 'show the machines’ clocks, even if sensors feed the chain')
+    .option('--clocks', 'show the machines’ clocks, even if the sensors make the headline')
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
     .action(async (flags: { clocks?: true; watch?: true; every: number }) => {
@@ -37,16 +37,22 @@ function registerLive(coherence: Command, io: Io): void {
       await watch(io, flags, async () => {
         const document = await client.ask(showCoherence)
         const overview = await client.ask(showOverview, flags.clocks ? { source: 'clocks' } : {})
-        const hasDetails = io.isLong && overview.source === 'sensors'
+        const isBeside = !flags.clocks && overview.source === 'clocks' && overview.feedsChain
+        const below = isBeside ? await client.ask(showOverview, { source: 'sensors' }) : undefined
+        const { global } = document
         const text = (width: number | undefined): string =>
-          formatOverview(overview, width) + (hasDetails ? `\n${describe(document, width)}` : '')
+          [
+            formatOverview(overview, width),
+            ...(below ? [formatOverview(below, width, true)] : []),
+            ...(io.isLong && !flags.clocks && global ? [describe({ ...document, global }, width)] : []),
+          ].join('\n')
         return { document: { ...document, overview }, text }
       })
     })
   examples(command, 'kairos coherence', 'kairos coherence --clocks', 'kairos coherence --json')
 }
 
-function describe(document: CoherenceDocument, width?: number): string {
+function describe(document: SensorsDocument, width?: number): string {
   const { emissary, master, sync, standing, global, outlook, reports, cells } = document
   const own = (value: CoherenceValue | null) =>
     value === null ? (emissary ? 'does not run in this role' : 'has no sensor on this node') : coherenceText(value)

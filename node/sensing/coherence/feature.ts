@@ -13,7 +13,8 @@ export const coherence = defineFeature({
   verbs: { coherence: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  routePaths: ['/api/v1/coherence'],
+  peerRoutes: () => import('./peer-routes.ts'),
+  routePaths: ['/api/v1/coherence', '/peer/coherence/'],
   events: ['coherence', 'collapse', 'signal'],
   eventRights: {
     coherence: { action: 'coherence.read' },

@@ -14,6 +14,8 @@ const STEPS = [
 ]
 /** Values arrive every ten seconds. A longer pause than this is drawn as a gap. */
 const LEAST_GAP_MS = MINUTE
+/** A clock that stays as it is has a value every ten minutes. */
+const CLOCK_GAP_MS = 11 * MINUTE
 
 interface Picture {
   /** whose coherence it is */
@@ -32,7 +34,8 @@ export function historyPicture(history: readonly HistoryRow[], { name, from, to,
   const x = (time: number): number => round(PLOT.left + ((time - from) / (to - from)) * (PLOT.right - PLOT.left))
   const y = (power: number): number => round(PLOT.bottom - power * (PLOT.bottom - PLOT.top))
   const middle = ({ begin, end }: Row): number => x((begin + end) / 2)
-  const parts = unbroken(rows, Math.max(LEAST_GAP_MS, (1.5 * (to - from)) / points))
+  const isOfClock = rows[0]?.source === 'clocks'
+  const parts = unbroken(rows, Math.max(isOfClock ? CLOCK_GAP_MS : LEAST_GAP_MS, (1.5 * (to - from)) / points))
   const curves = parts.map((part) => {
     const upper = part.map((row) => `${middle(row)},${y(row.max)}`)
     const lower = part.map((row) => `${middle(row)},${y(row.min)}`).reverse()
@@ -54,7 +57,7 @@ export function historyPicture(history: readonly HistoryRow[], { name, from, to,
     ({ time, label }) =>
       `<path class="grid" d="M${x(time)} ${PLOT.top}V${PLOT.bottom}"/><text class="middle" x="${x(time)}" y="290">${label}</text>`,
   )
-  const title = `Coherence of ${escaped(name)}`
+  const title = `Coherence of ${isOfClock ? 'the clock of ' : ''}${escaped(name)}`
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title}">
 <style>${STYLE}</style>
 <rect class="page" width="${WIDTH}" height="${HEIGHT}"/>

@@ -3,13 +3,15 @@ import type { EventLog } from '../../base/host/events.ts'
 import type { CoherencePoint } from './schemas.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import { LockChanges } from './lock-changes.ts'
-import type { ReportPool } from './reports/reports.ts'
+import type { Headline } from './headline.ts'
 import type { CoherenceService } from './service.ts'
 
 /** Points kept: an hour at one report a second. */
 export const MAX_POINTS = 3600
 
 const UNKNOWN: CoherencePoint['global'] = { t: [0, 0], magnitudeSquared: 0, collapsed: false, isUnknown: true }
+/** A lock also ends when the last site goes. */
+const GONE = { t: null, magnitudeSquared: null, collapsed: false, isUnknown: undefined }
 
 /** The lock of the signal that feeds the chain has begun or ended. */
 export interface OwnLockChange {
@@ -41,13 +43,13 @@ export interface History {
 export interface HistoryInit {
   config: Config
   coherence: CoherenceService
-  pool: ReportPool
+  headline: Pick<Headline, 'sensors' | 'values'>
   events: EventLog
   now: () => number
 }
 
 /** Stores this node's and the mesh's coherence once per report period, and publishes the changes of their locks as events. */
-export function createHistory({ config, coherence, pool, events, now }: HistoryInit): History {
+export function createHistory({ config, coherence, headline, events, now }: HistoryInit): History {
   const kept: CoherencePoint[] = []
   const everyMs = config.phase.rate_s * 1000
   let wasMeshPhaseLocked = false
@@ -60,7 +62,9 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
   coherence.onChange(noteLock)
 
   function globalNow(): CoherencePoint['global'] {
-    const { isUnknown, t, magnitudeSquared, collapsed } = pool.global()
+    const sensors = headline.sensors()
+    if (sensors === null) return null
+    const { isUnknown, t, magnitudeSquared, collapsed } = sensors
     return isUnknown ? UNKNOWN : { t, magnitudeSquared, collapsed }
   }
 
@@ -69,6 +73,7 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
     const heard = coherence.isLive
     const point: CoherencePoint = {
       time: now(),
+      ...headline.values(),
       t: heard ? [t.re, t.im] : null,
       magnitudeSquared: heard ? t.re ** 2 + t.im ** 2 : null,
       collapsed: heard ? collapsed : null,
@@ -86,9 +91,10 @@ export function createHistory({ config, coherence, pool, events, now }: HistoryI
     noteMeshLock(now.global)
   }
 
-  function noteMeshLock(global = globalNow()): void {
+  function noteMeshLock(sensors = globalNow()): void {
+    const { isUnknown, ...global } = sensors ?? GONE
     // A node that is cut off has not seen the mesh's phase lock end.
-    if (global.isUnknown || wasMeshPhaseLocked === global.collapsed) return
+    if (isUnknown || wasMeshPhaseLocked === global.collapsed) return
     wasMeshPhaseLocked = global.collapsed
     events.publish('collapse', { scope: 'mesh', ...global })
   }

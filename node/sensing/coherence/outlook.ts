@@ -26,6 +26,8 @@ export interface HeardSites {
   describeTogether(): Pick<CoherenceDocument, 'together' | 'togetherText'>
   /** Compares the sites of that signal. */
   compare(): SiteLags | undefined
+  /** Whether a signal feeds the chain here; undefined while the signals start. It waits for a change that is under way. */
+  hasFeed(): Promise<boolean | undefined>
   /** Whether any node has a signal, even one that does not feed the chain. */
   hasSignals(): boolean
 }

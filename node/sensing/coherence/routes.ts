@@ -22,9 +22,9 @@ export const showOverview = defineRoute({
   action: 'coherence.read',
   peers: FOR_OWNERS,
   summary:
-    'T_sync and T_global for people to read: of the sensors if any feeds the chain, and otherwise of the clocks.',
+    'T_sync and T_global for people to read: of the sensors once two thirds of the weight have a site, else of the clocks.',
   params: z.strictObject({
-    source: syncOverview.shape.source.exactOptional().describe('Show these, whatever feeds the chain'),
+    source: syncOverview.shape.source.exactOptional().describe('Show these, whatever the headline is made from'),
   }),
   answers: { document: syncOverview },
 })

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { roleSchema } from '../../../protocols/admission/names.ts'
 import { complex, count, errorDocument } from '../../base/http/shapes.ts'
+import { tGlobal } from '../../mesh/chain/index.ts'
 
 const magnitudeSquared = z.number().describe('|T|², 0 to 1')
 const share = z.number().describe('0 to 1')
@@ -22,6 +23,22 @@ export const coherenceValue = z
   .meta({ id: 'CoherenceValue' })
 /** A T value as it is shown to users, always with its false-alarm rate. */
 export type CoherenceValue = z.output<typeof coherenceValue>
+
+export const tSync = z
+  .object({
+    ...tGlobal.pick({ source: true, signal: true }).shape,
+    value: z.number().describe('|T_sync|, 0 to 1'),
+    isInStep: z.boolean(),
+  })
+  .meta({ id: 'TSync' })
+/** A node's T_sync is that of its signal while one feeds the chain, and otherwise that of its clock. */
+export type TSync = z.output<typeof tSync>
+
+export const syncValues = z.object({
+  tSync: tSync.nullable().describe('Of this node; null if it has nothing to compare, or its sensor is silent'),
+  tGlobal: tGlobal.nullable().describe('The signed headline of the mesh; null if no epoch describes the present'),
+})
+export type SyncValues = z.output<typeof syncValues>
 
 const leftS = z.number().nullable().describe('While warming up: the least time until the phase lock, in seconds')
 
@@ -124,6 +141,7 @@ export type CellRow = z.output<typeof cellRow>
 export const coherenceDocument = z
   .object({
     time: z.number().describe('Unix milliseconds'),
+    ...syncValues.shape,
     signal: signalDocument,
     emissary: coherenceValue.nullable().describe('null where the role runs none'),
     master: coherenceValue.nullable(),
@@ -131,7 +149,7 @@ export const coherenceDocument = z
       .extend({ deltaMagnitude: z.number(), deltaArgument: z.number(), realignments: count })
       .nullable(),
     standing: standing.nullable().exactOptional().describe('That of this node’s signal'),
-    global: globalCoherence,
+    global: globalCoherence.nullable().describe('The provisional value of the sensors; null if the mesh has none'),
     reference: z.enum(['oscillator', 'mesh']).exactOptional().describe('What the sites compare their signals with'),
     outlook: outlook.exactOptional(),
     signalName: z.string().exactOptional().describe('The signal that feeds the chain here, or else at most sites'),
@@ -143,13 +161,17 @@ export const coherenceDocument = z
   .meta({ id: 'CoherenceDocument' })
 export type CoherenceDocument = z.output<typeof coherenceDocument>
 
+/** The same without the headline, and with a value of the sensors even if there are none. It is never shown. */
+export type SensorsDocument = Omit<CoherenceDocument, keyof SyncValues | 'global'> & { global: GlobalCoherence }
+
 export const coherencePoint = z
   .object({
     time: z.number().describe('Unix milliseconds'),
-    t: complex.nullable(),
+    ...syncValues.shape,
+    t: complex.nullable().describe('This and the following fields are those of the sensors'),
     magnitudeSquared: magnitudeSquared.nullable(),
     collapsed: z.boolean().nullable(),
-    global: z.object({ t: complex, magnitudeSquared, collapsed: z.boolean(), isUnknown }),
+    global: z.object({ t: complex, magnitudeSquared, collapsed: z.boolean(), isUnknown }).nullable(),
   })
   .meta({ id: 'CoherencePoint' })
 export type CoherencePoint = z.output<typeof coherencePoint>

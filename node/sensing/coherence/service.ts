@@ -51,6 +51,7 @@ export class CoherenceService implements Service {
   /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
   isMuted = false
   readonly #lockListeners: ((timeS?: number) => void)[] = []
+  readonly #feedListeners: (() => void)[] = []
   readonly #init: CoherenceInit
   #staleAfterMs = 0
   #attachedAt = 0
@@ -96,6 +97,7 @@ export class CoherenceService implements Service {
     this.#attachedAt = performance.now()
     Object.assign(this.signal, { state: 'running', samples: 0 })
     this.#init.onAttached()
+    for (const listener of this.#feedListeners) listener()
   }
 
   detach(): void {
@@ -105,6 +107,12 @@ export class CoherenceService implements Service {
     this.feed = undefined
     this.signal.state = 'none'
     this.#init.resumption?.forget()
+    for (const listener of this.#feedListeners) listener()
+  }
+
+  /** Calls `listener` when a signal has been attached or detached. */
+  onFeed(listener: () => void): void {
+    this.#feedListeners.push(listener)
   }
 
   /** @returns the samples that count, without those from before a restart */

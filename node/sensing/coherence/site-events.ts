@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { convertToHertz } from '../../../consensus/chain/events.ts'
+import { hasSensors, hasSite } from '../../../consensus/chain/headline.ts'
 import { MAX_OMEGA } from '../../../consensus/chain/limits.ts'
 import { nominalHzOf } from '../../../consensus/chain/reference.ts'
 import { isSummary, sitesIn, summariesIn, type SignedSummary } from '../../../consensus/chain/summaries/summary.ts'
@@ -56,7 +57,7 @@ export class SiteEvents {
     this.#nameSignal = nameSignal
     if (state.reference?.used === 'mesh') this.#enqueue(() => this.#catchUp(startHeight, state.height))
     this.#unsubscribe = node.chain.onFinal(({ block }) => {
-      if (block.header.reference?.used === 'mesh') this.#enqueue(() => this.#follow(block))
+      if (block.header.reference?.used === 'mesh' && hasSensors(block.header)) this.#enqueue(() => this.#follow(block))
       else this.#present.clear()
     })
   }
@@ -104,7 +105,7 @@ export class SiteEvents {
       await this.#follow((await chain.wholeEpoch(height)).block)
   }
 
-  async #follow({ header: { mesh, height, time: timeMs, decision }, reports }: EpochBlock): Promise<void> {
+  async #follow({ header: { mesh, height, time: timeMs, decision, headline }, reports }: EpochBlock): Promise<void> {
     this.isPartial ||= reports.length === 0 && decision.reportingWeight > 0
     const single = reports.filter((bytes) => !isSummary(bytes)).map(reportIn)
     const summaries = summariesIn(mesh, reports)
@@ -115,7 +116,11 @@ export class SiteEvents {
     const heard = new Set([...single, ...summaries.flatMap(({ names }) => names)].map(({ author }) => peerIdOf(author)))
     for (const [key, { site, cell, timeMs: seenMs }] of this.#present) {
       const isCellHeard = summaries.some((one) => one.cell === cell && (site === undefined || one.names.length === 0))
-      if (heard.has(key) || isCellHeard || Math.abs(timeMs - seenMs) > SILENT_MS) this.#present.delete(key)
+      // A site that has been removed is no longer missed in the summary of its cell, or its cell has no site left.
+      const operator = headline && this.#node.chain.state.operators.find((one) => one.cell === cell)
+      const isRemoved =
+        summaries.some((one) => one.cell === cell && one.size === one.sites) || (operator && !hasSite(operator))
+      if (heard.has(key) || isCellHeard || isRemoved || Math.abs(timeMs - seenMs) > SILENT_MS) this.#present.delete(key)
     }
     for (const claim of claims) this.#present.set(makeSiteKey(claim), { ...claim, height, timeMs })
     for (const claim of claims) await this.#note({ ...claim, height, timeMs, signal: this.#nameSignal() })

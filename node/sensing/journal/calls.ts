@@ -20,7 +20,7 @@ export function watchCalls(node: NodeContext, say: Journal['say'], notePhase: ()
   let [pairedAt, countedAt] = [-Infinity, performance.now()]
   let leftOut = { writes: 0, reads: 0 }
   const readSync = (source: CallState['source']): number | null => {
-    if (source === 'clocks') return node.ifRunning(clocks)?.ownSync() ?? null
+    if (source === 'clocks') return node.ifRunning(clocks)?.own().tSync ?? null
     return coherence.isLive ? magnitude(coherence.engine.own.t) : null
   }
   node.api.watchCalls({

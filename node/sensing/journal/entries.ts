@@ -10,6 +10,7 @@ export const KINDS = Object.keys(LAYERS) as EntryKind[]
 
 const Q30_ONE = 2 ** 30
 const part = z.int().min(-Q30_ONE).max(Q30_ONE)
+const length = z.int().min(0).max(Q30_ONE)
 /** As in phase reports: value = n / 2³⁰ (docs/internals/coherence.md P11). */
 const complex = z.tuple([part, part])
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is not bytes')
@@ -35,6 +36,16 @@ export const phaseEntry = z.strictObject({
   meshCollapsed: z.boolean(),
   /** The number of nodes whose reports were fresh. If this and `mesh` are zero, the mesh's coherence was unknown. */
   reporting: z.int().min(0),
+  // A node writes the following fields once its chain has version 9, because release 0.8.0 cannot read them.
+  /** The T_sync of this machine's clock, and whether it was in step. */
+  clock: z.tuple([length, z.boolean()]).exactOptional(),
+  /** The source, the value and the lock of the headline of that epoch; null if no epoch described the present. */
+  global: z
+    .tuple([z.enum(['clocks', 'sensors']), length, z.boolean()])
+    .nullable()
+    .exactOptional(),
+  /** The name of the signal that fed the chain. */
+  signal: z.string().max(64).exactOptional(),
 })
 
 /** Replaces `z.json()`, which is recursive and would prevent zod from compiling the entry schema. */

@@ -25,21 +25,34 @@ function recordOf(data: unknown): Record<string, unknown> {
 export function valuesOf(entry: PhaseEntry): Omit<MemoryDocument, 'index' | 'time'> {
   const { own, emissary, master, collapsed, mesh, meshCollapsed, height, reporting } = entry
   const isUnknown = reporting === 0 && power(mesh) === 0
+  const hasSensors = !isUnknown || own !== null || entry.global?.[0] === 'sensors'
   return {
+    ...readSync(entry),
     t: own && valueOf(own),
     magnitudeSquared: own && power(own),
-    collapsed,
+    collapsed: own && collapsed,
     emissary: emissary && valueOf(emissary),
     master: master && valueOf(master),
-    mesh: {
-      t: valueOf(mesh),
-      magnitudeSquared: power(mesh),
-      collapsed: meshCollapsed,
-      ...(isUnknown && { isUnknown }),
-    },
+    mesh: hasSensors
+      ? { t: valueOf(mesh), magnitudeSquared: power(mesh), collapsed: meshCollapsed, ...(isUnknown && { isUnknown }) }
+      : null,
     height,
     reporting,
   }
+}
+
+/** An entry from before version 9 has no headline, so its `tGlobal` is absent. */
+function readSync(entry: PhaseEntry): Pick<MemoryDocument, 'tSync' | 'tGlobal'> {
+  const { own, collapsed, clock, global, signal = null, height: epoch } = entry
+  const tSync: MemoryDocument['tSync'] = own
+    ? { source: 'sensors', signal, value: Math.min(1, Math.sqrt(power(own))), isInStep: collapsed }
+    : clock
+      ? { source: 'clocks', signal: null, value: clock[0] / Q30_ONE, isInStep: clock[1] }
+      : null
+  if (!global) return global === null ? { tSync, tGlobal: null } : { tSync }
+  const [source, length, isLocked] = global
+  const value = length / Q30_ONE
+  return { tSync, tGlobal: { source, signal: source === 'sensors' ? signal : null, value, isLocked, epoch } }
 }
 
 type Q30 = readonly [re: number, im: number]

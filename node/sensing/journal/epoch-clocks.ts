@@ -1,18 +1,21 @@
+import { hasSensors } from '../../../consensus/chain/headline.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { describeClocks } from '../../mesh/chain/index.ts'
+import { describeClocks, describeTGlobal } from '../../mesh/chain/index.ts'
 import type { MemoryDocument } from './schemas.ts'
 
-/** Adds the clocks from the epoch that a state names. The entry has no field for them. */
+/** Adds the clocks from the epoch that a state names, and its headline if the entry is too old to have one. */
 export async function withClocks<State extends { height?: number | undefined }>(
   { chain, membership }: Pick<NodeContext, 'chain' | 'membership'>,
   state: State,
-): Promise<State & Pick<MemoryDocument, 'clocks' | 'hasSensors'>> {
+): Promise<State & Pick<MemoryDocument, 'clocks' | 'hasSensors' | 'tGlobal'>> {
   const header = state.height ? await chain.findHeader(state.height) : undefined
-  if (header?.clocks === undefined) return state
+  if (header === undefined) return state
+  const headed = { tGlobal: describeTGlobal(header), ...state }
+  if (header.clocks === undefined) return headed
   const named = (key: Uint8Array) => ({
     peerId: peerIdOf(key),
     name: membership.recall(peerIdOf(key))?.name ?? peerIdOf(key),
   })
-  return { ...state, clocks: describeClocks(header.clocks, { named }), hasSensors: header.decision.reportingWeight > 0 }
+  return { ...headed, clocks: describeClocks(header.clocks, { named }), hasSensors: hasSensors(header) }
 }

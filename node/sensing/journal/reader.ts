@@ -5,7 +5,7 @@ import { rowOf, valueOf } from './entry-row.ts'
 import type { Journal } from './journal.ts'
 import type { HistoryRow, JournalRow } from './schemas.ts'
 import type { ReadableJournal } from './remote.ts'
-import { joined, summaryOf, type Summary } from './summary.ts'
+import { isOfClock, joined, summaryOf, type Summary } from './summary.ts'
 
 /** The most entries that one query reads. A year has three million. */
 const MAX_READ = 4_194_304
@@ -163,8 +163,9 @@ export function formatHistoryRow(summary: Summary): HistoryRow {
   const { from, to, count, re, im, min, max, power, collapsed, nEff, alarm } = summary
   const t = valueOf([re / count, im / count])
   const times = { from: new Date(from).toISOString(), to: new Date(to).toISOString() }
-  const known = Number.isFinite(nEff) ? { nEff: nEff / 1000 / count, falseAlarm: Math.exp(alarm / count) } : UNKNOWN
-  return { ...times, count, t, mean: power / count, min, max, collapsed: collapsed / count, ...known }
+  const source = isOfClock(summary) ? 'clocks' : 'sensors'
+  const known = nEff >= 0 ? { nEff: nEff / 1000 / count, falseAlarm: Math.exp(alarm / count) } : UNKNOWN
+  return { ...times, source, count, t, mean: power / count, min, max, collapsed: collapsed / count, ...known }
 }
 
 interface Signed {

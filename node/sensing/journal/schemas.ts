@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { complex, count, isoTime } from '../../base/http/shapes.ts'
 import { signedClocks } from '../../mesh/chain/index.ts'
+import { syncValues, tSync } from '../coherence/index.ts'
 
 const callState = z.object({
   source: z.enum(['clocks', 'sensor']).describe('What T_sync was made from'),
@@ -41,28 +42,41 @@ export const journalHead = z
   .meta({ id: 'JournalHead' })
 export type JournalHead = z.output<typeof journalHead>
 
+export const nodeSync = tSync.extend({
+  peerId: z.string().max(128),
+  name: z.string().max(128),
+  ageMs: count.describe('How old the value was when the snapshot was taken'),
+})
+export type NodeSync = z.output<typeof nodeSync>
+
 /** A node's state at a given time. */
 export const memoryDocument = z
   .object({
     index: count,
     time: isoTime.describe('Refers to the last entry before the requested time'),
-    t: complex.nullable().describe('T of this node; null without a signal'),
+    tSync: syncValues.shape.tSync,
+    tGlobal: syncValues.shape.tGlobal.exactOptional().describe('Absent for an old entry whose epoch is not at hand'),
+    t: complex.nullable().describe('T of this node’s sensor; null without a signal, like the next two fields'),
     magnitudeSquared: z.number().nullable(),
-    collapsed: z.boolean(),
+    collapsed: z.boolean().nullable(),
     emissary: complex.nullable(),
     master: complex.nullable(),
-    mesh: z.object({
-      t: complex,
-      magnitudeSquared: z.number(),
-      collapsed: z.boolean(),
-      isUnknown: z.literal(true).exactOptional().describe('The node was cut off, or no site reported'),
-    }),
+    mesh: z
+      .object({
+        t: complex,
+        magnitudeSquared: z.number(),
+        collapsed: z.boolean(),
+        isUnknown: z.literal(true).exactOptional().describe('The node was cut off, or no site reported'),
+      })
+      .nullable()
+      .describe('The provisional value of the sensors; null if the node knew of none'),
     height: count.describe('Of the last epoch that was final here, which has the T of each peer'),
     clocks: signedClocks.exactOptional().describe('What that epoch says about the clocks, if this node still has it'),
-    hasSensors: z.boolean().exactOptional().describe('With `clocks`: whether that epoch counts any sensor'),
+    hasSensors: z.boolean().exactOptional().describe('With `clocks`: whether that epoch has any sensor'),
     reporting: count.describe('Nodes whose coherence was known then'),
     note: z.string().exactOptional().describe('The note of a snapshot'),
     record: z.record(z.string(), z.unknown()).exactOptional().describe('The record that was kept with a snapshot'),
+    nodes: z.array(nodeSync).exactOptional().describe('In a snapshot: the T_sync of every node that its author knew'),
     origin: z.string().exactOptional().describe('The journal of the entry, if the current one does not have it'),
     cid: z.string().exactOptional().describe('The block of a snapshot'),
     isPinned: z.boolean().exactOptional().describe('Whether a member of the cell holds a pinned copy of that block'),
@@ -75,13 +89,17 @@ export const historyRow = z
   .object({
     from: isoTime,
     to: isoTime,
+    source: z.enum(['clocks', 'sensors']).describe('An interval with values of a sensor leaves out those of the clock'),
     count: count.describe('Number of values in this interval'),
     t: complex.describe('Their mean'),
     mean: z.number().describe('Mean |T|²'),
     min: z.number().describe('Least |T|²'),
     max: z.number().describe('Greatest |T|²'),
     collapsed: z.number().describe('Share of them that were phase-locked, 0 to 1'),
-    nEff: z.number().nullable().describe('Mean effective samples; null where an older release summed them up'),
+    nEff: z
+      .number()
+      .nullable()
+      .describe('Mean effective samples; null for a clock, and where an older release summed them up'),
     falseAlarm: z
       .number()
       .nullable()

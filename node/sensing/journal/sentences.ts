@@ -2,6 +2,7 @@
 import type { CallState, JournalRow } from './schemas.ts'
 
 type Data = JournalRow['data']
+type SyncValue = { source: string; value: number }
 /** Unlike `string`, this lets the tables below keep the types of their texts. */
 type AnyText = '' | (string & {})
 /** A text, and the values for its `{0}`, `{1}` and so on. */
@@ -118,9 +119,21 @@ const OTHERS = {
       : ['{0} called {1}, which failed with {2}', caller, what, outcome]
   },
   seen: ({ origin, size }) => ['This node checked {1} entries of the journal of {0}', ownerOf(origin), size],
-  phase: ({ magnitudeSquared, mesh }) => {
+  phase: ({ magnitudeSquared, mesh, tSync, tGlobal }) => {
+    const [own, signed] = [tSync, tGlobal] as (SyncValue | null | undefined)[]
+    const valueOf = (source: string, one?: SyncValue | null) => (one?.source === source ? one.value.toFixed(2) : '-')
+    if (signed?.source === 'sensors')
+      return ['The sensors had T_sync {0} and T_global {1}', valueOf('sensors', own), valueOf('sensors', signed)]
+    if (signed && own?.source === 'sensors')
+      return [
+        'The sensor had T_sync {0}, and the clocks had T_global {1}',
+        valueOf('sensors', own),
+        valueOf('clocks', signed),
+      ]
+    if (signed || own?.source === 'clocks')
+      return ['The clocks had T_sync {0} and T_global {1}', valueOf('clocks', own), valueOf('clocks', signed)]
     const { isUnknown, magnitudeSquared: global } = (mesh ?? {}) as Data
-    if (isUnknown && magnitudeSquared === null) return ['This node knew of no sensor']
+    if ((isUnknown || !mesh) && magnitudeSquared === null) return ['This node knew of no sensor']
     return [
       'The sensors had T_sync {0} and T_global {1}',
       lengthOf(magnitudeSquared),

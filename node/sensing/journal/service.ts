@@ -26,6 +26,8 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Journals } from './feature.ts'
 import { pinnedMemory } from './past/past.ts'
+import { isVersion9 } from '../../../consensus/chain/sites.ts'
+import { listKnownNodes } from './known-nodes.ts'
 
 /** A site signs its next report after one epoch. The second epoch names that report, and the third carries it. */
 const EPOCHS_TO_CARRY = 3
@@ -170,9 +172,11 @@ async function snapshot(
   const [{ journal }, { note, record }] = [running, params]
   const { origin, store } = journal
   const remark = { note, ...(record && { record: JSON.stringify(record) }) }
-  const state = await withClocks(node, await running.snapshot(remark))
+  // Release 0.8.0 cannot read a snapshot that lists the nodes.
+  const known = isVersion9(node.chain.state.policy) && { nodes: listKnownNodes(node) }
+  const state = { ...(await withClocks(node, await running.snapshot(remark))), ...known }
   const [entry] = await store.read(state.index)
-  const taken = { origin, index: state.index, entry: entry!, note: params.shareNote ? params.note : '' }
+  const taken = { origin, index: state.index, entry: entry!, ...known, note: params.shareNote ? params.note : '' }
   try {
     const pinned = await (await node.load(pinnedMemory)).pinSnapshot(taken, signal)
     journal.say({ kind: 'event', type: SNAPSHOT_BLOCK, data: { index: state.index, cid: pinned.cid ?? null } })

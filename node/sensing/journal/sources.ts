@@ -1,8 +1,10 @@
 import { JOURNAL_PACE_S, quantise } from '../phase/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { watchCalls } from './calls.ts'
-import { LAYERS, type EntryKind, type UntimedEntry } from './entries.ts'
+import { LAYERS, type EntryKind, type PhaseEntry, type UntimedEntry } from './entries.ts'
 import type { Journal } from './journal.ts'
+import { isVersion9 } from '../../../consensus/chain/sites.ts'
+import { clocks } from '../clocks/index.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 1000 * JOURNAL_PACE_S
@@ -13,7 +15,10 @@ export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat', 'register'])
 
-type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'log'>
+type Sources = Pick<
+  NodeContext,
+  'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'log' | 'headline' | 'ifRunning'
+>
 
 /**
  * Records everything that the configuration selects.
@@ -33,10 +38,15 @@ export function listen(node: NodeContext, say: Journal['say']): { stop(): void; 
   const stopped = new AbortController()
   const isDue = { emissary: paced(node.config, 'emissary'), master: paced(node.config, 'master') }
   let notedAt = -Infinity
-  let wasUnknown: true | undefined
+  let notedState = ''
+  // A change of these is noted at once, because the next periodic entry may be ten minutes away.
+  const describeState = (): string => {
+    const { tGlobal } = node.headline.values()
+    return `${node.pool.global().isUnknown} ${tGlobal?.source} ${tGlobal?.isLocked}`
+  }
   const notePhase = (isPeriodic = false): void => {
     notedAt = performance.now()
-    wasUnknown = node.pool.global().isUnknown
+    notedState = describeState()
     note(phaseOf(node, isDue), isPeriodic)
   }
   const countLeftOut = noted.has('call') ? watchCalls(node, write, notePhase) : undefined
@@ -45,7 +55,7 @@ export function listen(node: NodeContext, say: Journal['say']): { stop(): void; 
     const silentMs = performance.now() - notedAt
     const isHeard = node.coherence.isLive || node.pool.freshReports > 0
     const pauseMs = node.coherence.isLive ? 0 : isHeard ? LISTENING_MS : SILENT_MS
-    if (wasUnknown !== node.pool.global().isUnknown) notePhase()
+    if (notedState !== describeState()) notePhase()
     else if (silentMs > pauseMs - PHASE_MS / 2) notePhase(true)
   }
   void noteEvents(node, stopped.signal, (type, data) => {
@@ -99,9 +109,10 @@ function paced({ kairos, ...config }: Sources['config'], transducer: 'emissary' 
 
 /** Returns the entry of the present coherence, by default with the values of both transducers. */
 export function phaseOf(
-  { coherence, pool, chain }: Sources,
+  node: Sources,
   isDue = { emissary: (): boolean => true, master: (): boolean => true },
 ): UntimedEntry {
+  const { coherence, pool, chain } = node
   const { emissary, master } = coherence.document()
   const { t, nEff, collapsed } = coherence.engine.own
   const global = pool.global()
@@ -116,6 +127,17 @@ export function phaseOf(
     mesh: global.isUnknown ? [0, 0] : q30(global.t),
     meshCollapsed: global.collapsed,
     reporting: global.isUnknown ? 0 : pool.freshReports,
+    ...(isVersion9(chain.state.policy) && describeSync(node)),
+  }
+}
+
+function describeSync(node: Sources): Pick<PhaseEntry, 'clock' | 'global' | 'signal'> {
+  const [{ tSync, tGlobal }, clock] = [node.headline.values(), node.ifRunning(clocks)?.own()]
+  const signal = tSync?.signal ?? tGlobal?.signal
+  return {
+    ...(typeof clock?.tSync === 'number' && { clock: [quantise(clock.tSync), clock.state === 'in-step'] }),
+    global: tGlobal && [tGlobal.source, quantise(tGlobal.value), tGlobal.isLocked],
+    ...(signal && { signal }),
   }
 }
 

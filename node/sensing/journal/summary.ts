@@ -9,7 +9,7 @@ export interface Summary {
   /** The times of the first and the last entry, in Unix ms. */
   readonly from: number
   readonly to: number
-  /** The number of phase entries with a signal, and how many of them were phase-locked. */
+  /** The number of phase entries with a T_sync, and how many of them were phase-locked. */
   readonly count: number
   readonly collapsed: number
   readonly re: number
@@ -18,7 +18,7 @@ export interface Summary {
   readonly min: number
   readonly max: number
   readonly power: number
-  /** The sum of the effective samples, in thousandths; NaN if an older release made the summary. */
+  /** The sum of the effective samples, in thousandths; negative for a clock, and NaN if an older release made the summary. */
   readonly nEff: number
   /** The sum of the logarithms of the false alarm probabilities; NaN if an older release made the summary. */
   readonly alarm: number
@@ -61,7 +61,8 @@ export function withoutValue(t: number): Summary {
 
 export function summaryOf(entry: Entry): Summary {
   const { t } = entry
-  if (entry.kind !== 'phase' || entry.own === null) return withoutValue(t)
+  if (entry.kind !== 'phase') return withoutValue(t)
+  if (entry.own === null) return entry.clock ? summarizeClock(t, entry.clock) : withoutValue(t)
   const [re, im] = entry.own
   const power = (re / Q30_ONE) ** 2 + (im / Q30_ONE) ** 2
   const { nEff } = entry
@@ -71,9 +72,20 @@ export function summaryOf(entry: Entry): Summary {
   return { from: t, to: t, count: 1, collapsed, re, im, min: power, max: power, power, nEff, alarm }
 }
 
-/** Merges one or more summaries, given in any order. */
+function summarizeClock(t: number, [re, isInStep]: readonly [number, boolean]): Summary {
+  const power = (re / Q30_ONE) ** 2
+  return { ...withoutValue(t), count: 1, collapsed: Number(isInStep), re, min: power, max: power, power, nEff: -1 }
+}
+
+export function isOfClock({ nEff }: Summary): boolean {
+  return nEff < 0
+}
+
+/** Merges one or more summaries, given in any order. Two sources are never mixed: a sensor displaces the clock. */
 export function joined(all: readonly Summary[]): Summary {
-  return all.reduce((a, b) => ({
+  const hasSensor = all.some((one) => one.count > 0 && !isOfClock(one))
+  const kept = all.map((one) => (hasSensor && isOfClock(one) ? { ...one, ...NO_VALUE } : one))
+  return kept.reduce((a, b) => ({
     from: Math.min(a.from, b.from),
     to: Math.max(a.to, b.to),
     count: a.count + b.count,

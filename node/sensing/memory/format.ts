@@ -10,7 +10,16 @@ import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { codeOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { decrypt, encrypt, formatIdentity, parseIdentities, type Identity } from '../../files/folders/index.ts'
-import { phaseEntry, readEntry, refuseStretch, Stretch, summarize, summedLabel } from '../journal/index.ts'
+import {
+  MAX_NODES,
+  nodeSync,
+  phaseEntry,
+  readEntry,
+  refuseStretch,
+  Stretch,
+  summarize,
+  summedLabel,
+} from '../journal/index.ts'
 
 const BLOCK_BYTES = 1_000_000
 export const STRETCHES_OF_ROOT = 1200
@@ -32,6 +41,7 @@ const snapshot = stretchLabel.pick({ origin: true, name: true }).extend({
   index: z.int().min(0),
   phase,
   note: z.string().max(300),
+  nodes: z.array(nodeSync).max(MAX_NODES).exactOptional(),
   signature: bytes(64),
 })
 const stretch = stretchLabel.omit({ root: true }).extend({

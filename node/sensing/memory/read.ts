@@ -88,7 +88,7 @@ export function isSigned({ signature, ...body }: SnapshotBlock): boolean {
 }
 
 function readSnapshot(block: SnapshotBlock, cid: string): Omit<MemoryContent, 'cid' | 'signers'> {
-  const { kind, origin, index, phase, note } = block
+  const { kind, origin, index, phase, note, nodes } = block
   if (!isSigned(block))
     throw new CodedError('E_JOURNAL_TAMPERED', `the snapshot ${cid} does not match the signature of its node`, {
       hint: 'do not rely on it',
@@ -101,6 +101,7 @@ function readSnapshot(block: SnapshotBlock, cid: string): Omit<MemoryContent, 'c
     time: iso(phase.t),
     ...valuesOf(phase),
     ...(note !== '' && { note }),
+    ...(nodes && { nodes }),
     stretches: [],
   }
 }

@@ -1,5 +1,5 @@
-import { counted, humanDuration, humanSize, list, printable, someOf, table } from '../../base/cli/text.ts'
-import { formatClocks } from '../../mesh/chain/index.ts'
+import { humanDuration, humanSize, list, printable, someOf, table } from '../../base/cli/text.ts'
+import { formatClocks, formatTGlobal } from '../../mesh/chain/index.ts'
 import type { MemoryDocument } from '../journal/index.ts'
 import { SITE_ROUND_BYTES, type KeptMemory, type MemoryContent } from './routes.ts'
 
@@ -16,25 +16,39 @@ const VERIFIED = {
 const formatLines = (lines: Line[]): string =>
   list(lines.flatMap(([label, text]): [string, string][] => (text ? [[label, text]] : [])))
 
-function formatPower(
-  state: { magnitudeSquared?: number | null | undefined; collapsed?: boolean | undefined } | null,
-): string {
-  if (typeof state?.magnitudeSquared !== 'number') return 'no signal'
-  return `|T|² ${state.magnitudeSquared.toFixed(3)}${state.collapsed ? ', phase-locked' : ''}`
+function formatTSync(tSync: MemoryDocument['tSync'] | undefined): string {
+  if (!tSync) return '-'
+  const source = tSync.source === 'clocks' ? 'the clock' : (tSync.signal ?? 'the sensor')
+  return `${tSync.value.toFixed(2)} of ${source}, ${tSync.isInStep ? 'in step' : 'not in step'}`
+}
+
+function formatNodes({ nodes = [] }: MemoryDocument | MemoryContent): string {
+  const rows = nodes.map((node) => [
+    printable(node.name),
+    printable(formatTSync(node)),
+    humanDuration(node.ageMs / 1000),
+  ])
+  return rows.length < 2 ? '' : `\n${table(['NODE', 'T_SYNC', 'AGE'], rows)}`
 }
 
 function listState(state: MemoryDocument | MemoryContent): Line[] {
-  const { time, mesh, height, reporting, index, note, origin, clocks } = state
-  const hasSensors = mesh !== undefined && (state.hasSensors !== false || !mesh.isUnknown || state.t !== null)
+  const { time, tSync, tGlobal, mesh, height, reporting, index, note, origin, clocks } = state
   const hasPeers = clocks !== undefined || (reporting ?? 0) > 0
+  const isOfClocks = tGlobal?.source === 'clocks'
+  const sensors = mesh && !mesh.isUnknown && { value: Math.sqrt(mesh.magnitudeSquared), isLocked: mesh.collapsed }
   return [
     ['time', time],
-    ['node', hasSensors && formatPower(state)],
+    ['T_sync', tSync ? formatTSync(tSync) : undefined],
     [
-      'mesh',
-      hasSensors && (mesh.isUnknown ? 'unknown' : `${formatPower(mesh)}, by ${counted(reporting ?? 0, 'node')}`),
+      'T_global',
+      tGlobal
+        ? isOfClocks && clocks
+          ? formatClocks(clocks)
+          : formatTGlobal(tGlobal)
+        : tGlobal === null && 'not signed',
     ],
-    [hasSensors ? 'clocks' : 'T_global', clocks && formatClocks(clocks)],
+    ['clocks', tGlobal?.source === 'sensors' && clocks && formatClocks(clocks)],
+    ['sensors', tGlobal?.source !== 'sensors' && !!sensors && formatTGlobal({ source: 'sensors', ...sensors })],
     [
       'epoch',
       height && hasPeers
@@ -50,11 +64,10 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
 
 export function formatState(state: MemoryDocument): string {
   const { cid, isPinned, reason } = state
-  return formatLines([
-    ...listState(state),
-    ['cid', cid],
-    ['pin', isPinned ? 'pinned' : reason && `not pinned: ${reason}`],
-  ])
+  return (
+    formatLines([...listState(state), ['cid', cid], ['pin', isPinned ? 'pinned' : reason && `not pinned: ${reason}`]]) +
+    formatNodes(state)
+  )
 }
 
 export function formatContent(content: MemoryContent): string {
@@ -69,13 +82,13 @@ export function formatContent(content: MemoryContent): string {
     ['verified', VERIFIED[hasStranger ? 'stranger' : content.verified]],
   ])
   const rows = content.stretches.map(({ cid, origin, name, from, to, phases, state, verified }) =>
-    [cid, name, origin.split('/')[2] ?? '', from, to, String(phases), state ? formatPower(state) : '-', verified].map(
-      (text) => printable(text),
+    [cid, name, origin.split('/')[2] ?? '', from, to, String(phases), formatTSync(state?.tSync), verified].map((text) =>
+      printable(text),
     ),
   )
   return rows.length === 0
-    ? head
-    : `${head.trimEnd()}\n\n${table(['STRETCH', 'NAME', 'PEER', 'FROM', 'TO', 'PHASES', 'STATE', 'VERIFIED'], rows)}`
+    ? head + formatNodes(content)
+    : `${head.trimEnd()}\n\n${table(['STRETCH', 'NAME', 'PEER', 'FROM', 'TO', 'PHASES', 'T_SYNC', 'VERIFIED'], rows)}`
 }
 
 function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {

@@ -24,7 +24,7 @@ export function create({ store, history, clock, config, coherence }: NodeContext
     for (const { time, t, global } of points) {
       // A silent signal is a gap. So is a mesh in which nobody reports, whose T is exactly 0.
       if (t !== null) series.node.take({ time, t })
-      if (global.t[0] !== 0 || global.t[1] !== 0) series.mesh.take({ time, t: global.t })
+      if (global && (global.t[0] !== 0 || global.t[1] !== 0)) series.mesh.take({ time, t: global.t })
     }
     for (const one of all()) await one.save(slice)
   }

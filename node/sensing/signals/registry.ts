@@ -66,6 +66,7 @@ export class Registry {
     { secretHash: string | undefined; disconnect(): void; onRemoved?(): Promise<void> }
   >()
   readonly #changes = new Semaphore(1)
+  #isRunning = false
   #configured: ConfiguredInput | undefined
 
   constructor(
@@ -88,7 +89,13 @@ export class Registry {
       if (this.own.has(DEFAULT_SIGNAL)) await this.#attach({ name: DEFAULT_SIGNAL }, false)
       for await (const [, value] of this.#store.entries())
         await this.#run(JSON.parse(Buffer.from(value).toString()) as Stored)
+      this.#isRunning = true
     })
+  }
+
+  /** @see HeardSites.hasFeed */
+  hasFeed(): Promise<boolean | undefined> {
+    return this.#changes.run(async () => (this.#isRunning ? this.#node.coherence.feed !== undefined : undefined))
   }
 
   #runConfigured(): void {

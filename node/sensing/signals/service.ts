@@ -42,6 +42,8 @@ import type { Signals, SignalTransfer, SlotEvent } from './types.ts'
 import { readings, rollups } from './optional.ts'
 import { togetherText } from './text.ts'
 import type { HeardSites } from '../coherence/index.ts'
+import { hasSite } from '../../../consensus/chain/headline.ts'
+import { isVersion9 } from '../../../consensus/chain/sites.ts'
 
 /** Adding a kept signal waits this long for the cell. */
 const CELL_MS = 10_000
@@ -63,7 +65,12 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
     (...found) => acting.disturb(...found),
   )
   node.admit(admitSecrets(registry))
-  const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
+  const peers = new PeerSites({
+    nameOf: authorNames(node),
+    onSlot,
+    now: () => performance.now(),
+    hasLeftChain: (...peer) => hasLeftChain(node, ...peer),
+  })
   const reference: MeshReference = new MeshReference(node, registry.own, peers)
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const signals = serviceOf(node, registry, peers, listeners)
@@ -97,7 +104,17 @@ export function create(node: NodeContext): RunningFeature<Signals & SignalTransf
   }
 }
 
-function describeSites(node: NodeContext, { reference, signals }: Parts, peers: PeerSites): HeardSites {
+/** A silent peer is no site if its cell has none, or if all sites of its cell report. */
+function hasLeftChain({ chain, membership, pool }: NodeContext, peerId: string, isDefault: boolean): boolean {
+  const member = membership.recall(peerId)
+  const operator = chain.state.operators.find(({ cell }) => cell === member?.cell)
+  // The signal `default` does not say whether it counts, and that of a light node need not.
+  if (operator === undefined || !isVersion9(chain.state.policy) || (isDefault && member?.role !== 'full')) return false
+  const isWhole = pool.summaries.fresh().some(({ cell, size, sites }) => cell === operator.cell && size === sites)
+  return !hasSite(operator) || isWhole
+}
+
+function describeSites(node: NodeContext, { reference, registry, signals }: Parts, peers: PeerSites): HeardSites {
   const feed = (): string | undefined => node.coherence.feed?.name ?? peers.usualFeed()
   const compare = (): SignalComparison | undefined => signals.compare(feed() ?? DEFAULT_SIGNAL)
   return {
@@ -112,6 +129,7 @@ function describeSites(node: NodeContext, { reference, signals }: Parts, peers: 
       return compared ? { together: compared.together, togetherText: togetherText(compared) } : { together: null }
     },
     compare,
+    hasFeed: () => registry.hasFeed(),
     hasSignals: () => signals.names().length > 0,
   }
 }

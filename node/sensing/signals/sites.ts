@@ -76,6 +76,8 @@ export interface PeerSitesInit {
   /** The name of a member. Undefined for a peer that is not one, or no longer. */
   nameOf(peerId: string): string | undefined
   onSlot(event: SlotEvent): void
+  /** Whether the chain shows that a peer is no declared site, although it would be one if it fed the chain. */
+  hasLeftChain?(peerId: string, isDefault: boolean): boolean
   /** Monotonic milliseconds. */
   now(): number
 }
@@ -185,8 +187,19 @@ export class PeerSites {
   }
 
   #forget(): void {
-    for (const [peerId, { heardAt }] of this.#peers)
-      if (this.#init.now() - heardAt > FORGET_MS || this.#init.nameOf(peerId) === undefined) this.#remove(peerId)
+    for (const [peerId, peer] of this.#peers)
+      if (this.#init.now() - peer.heardAt > FORGET_MS || this.#init.nameOf(peerId) === undefined) this.#remove(peerId)
+      else if (this.#isSilent(peer)) this.#forgetEndedSite(peerId, peer)
+  }
+
+  /** The message that a signal was removed may be lost, or never sent. That signal would be shown as stalled for a day. */
+  #forgetEndedSite(peerId: string, { signals }: Peer): void {
+    for (const [name, { feed }] of signals) {
+      const isDefault = name === DEFAULT_SIGNAL
+      if (!(isDefault || feed?.counts) || this.#init.hasLeftChain?.(peerId, isDefault) !== true) continue
+      signals.delete(name)
+      this.#series -= 1
+    }
   }
 
   #remove(peerId: string): void {

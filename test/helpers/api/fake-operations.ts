@@ -46,6 +46,10 @@ const node: NodeDocument = {
   protocolVersion: 1,
 }
 const value: CoherenceValue = { t: [0.6, 0.7], magnitudeSquared: 0.85, collapsed: false, nEff: 20, falseAlarm: 1e-9 }
+const sync = {
+  tSync: { source: 'sensors', signal: 'mains', value: 0.92, isInStep: false },
+  tGlobal: CHAIN.tGlobal,
+} as const
 const global: GlobalCoherence = {
   t: [0.6, 0.7],
   magnitudeSquared: 0.85,
@@ -145,6 +149,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
         network: FAKE_REACH,
         operators: { total: 4, toleratedFaults: 1 },
         coherence: value,
+        ...sync,
         global,
         cells: [cellSummary],
         pins: { agreed: 12, pinned: 7, underWay: 1, failed: 2, repair: true },
@@ -172,6 +177,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
       said('coherence', {
         time: 1_700_000_000_000,
         signal: { state: 'running', samples: 10, badSamples: 0, passes: 1 },
+        ...sync,
         emissary: value,
         master: value,
         sync: { ...value, deltaMagnitude: 0.01, deltaArgument: 0.02, realignments: 0 },
@@ -198,6 +204,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
         'coherenceHistory',
         Array.from({ length: Math.min(limit, 3) }, (_, i) => ({
           time: 1_700_000_000_000 + i * 1000,
+          ...sync,
           t: [0.6, 0.7] as [number, number],
           magnitudeSquared: 0.85,
           collapsed: false,

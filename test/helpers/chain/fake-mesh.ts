@@ -91,7 +91,12 @@ export function fakeChain(
     },
     finish(state, evidence = [], round = 0) {
       mesh.state = state
-      const header = { time: state.time, t: [2 ** 29, 0], decision: { collapsed: false } }
+      const header = {
+        height: state.height,
+        time: state.time,
+        t: [2 ** 29, 0],
+        decision: { collapsed: false, reportingWeight: 1 },
+      }
       const final = { block: { header, reports: [KEY_1, KEY_2], evidence }, certificate: { round } }
       for (const listener of listeners) listener(final as unknown as FinalEpoch, state)
     },

@@ -71,7 +71,7 @@ export class FourSites {
     return this.epochThat(
       'counts and locks all sites',
       ({ reports, decision, frequency }) =>
-        reports === NAMES.length && decision.agreeing === 1 && frequency !== undefined,
+        reports === NAMES.length && decision?.agreeing === 1 && frequency !== undefined,
     )
   }
 

@@ -16,6 +16,8 @@ export function overviewOfClocks(fields: Partial<SyncOverview> = {}): SyncOvervi
   return {
     time: Date.parse(time),
     source: 'clocks',
+    headline: 'clocks',
+    sensors: null,
     hasSensors: false,
     feedsChain: false,
     reference: 'median',

@@ -15,13 +15,15 @@ describe('a site that hears a tone, stops, and starts again with noise', () => {
     await mesh.run('site', TONE)
     await mesh.join('watcher', 'site', 'light')
     await mesh.run('watcher', { KAIROS_SIGNAL_SOURCE: 'none' })
-    await eventually('the watcher records the collapse', async () => /mesh:.*phase-locked/.test(await remembered()))
+    await eventually('the watcher records the collapse', async () =>
+      /T_global:.* of the sensors, locked/.test(await remembered()),
+    )
     await mesh.end('site')
   })
   after(() => mesh.close())
 
   it('leaves a node that is cut off with an unknown mesh, in its status and in its journal', async () => {
-    await eventually('the journal says unknown', async () => /mesh: +unknown/.test(await remembered()))
+    await eventually('the journal says unknown', async () => /T_global: +not signed/.test(await remembered()))
     expect((await mesh.status('watcher'))!.global).to.include({ isUnknown: true, collapsed: false })
     expect(await mesh.stage.did('watcher', ['coherence'])).to.match(
       /^T_global +- +not signed, because the chain waits for site$/m,

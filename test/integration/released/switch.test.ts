@@ -98,7 +98,7 @@ describe('the switch of a stored chain to today’s rules', () => {
       expect(next.reportRows).to.have.length(4)
       expect((await verify('beta', 'reports.proof')).reports).to.equal(4)
       await eventually('all four sites count again', async () => {
-        return (await stage.json('alpha', ['epoch', 'show'])).decision.reporting === 1
+        return (await stage.json('alpha', ['epoch', 'show'])).decision?.reporting === 1
       })
       await verifyLatest('gamma')
     })

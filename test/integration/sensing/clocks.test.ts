@@ -30,7 +30,7 @@ describe('the clocks of three machines without a sensor', function () {
 
   it('do not lock anything that a program reads about signals', async () => {
     const { global, reports } = await document<any>(mesh.stage.path('desk'), 'coherence')
-    expect(global).to.deep.include({ collapsed: false, weightReporting: 0 })
+    expect(global).to.equal(null)
     expect(reports).to.deep.equal([])
   })
 

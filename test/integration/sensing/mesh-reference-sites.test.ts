@@ -80,7 +80,7 @@ describe('four sites under the rules of a large mesh', function () {
     sites.sensors.waves.set('east', wanderingMains(origin, LAGS.east, { islandAt: Date.now() / 1000 }))
     const { dissent } = await sites.epochThat(
       'locks the other three',
-      (epoch) => epoch.dissent?.islands === 1 && epoch.decision.agreeing === 0.75,
+      (epoch) => epoch.dissent?.islands === 1 && epoch.decision?.agreeing === 0.75,
     )
     expect(dissent!.named.map(({ name }) => name)).to.eql(['east'])
   })

@@ -42,7 +42,7 @@ describe('a new mesh whose sites measure mains that run fast', () => {
     await Promise.all(SITES.map((name, at) => sensors.add(name, 120 * at)))
     const epoch = await epochThat(
       'locks all sites',
-      ({ decision, frequency }) => decision.agreeing === 1 && !!frequency,
+      ({ decision, frequency }) => decision?.agreeing === 1 && !!frequency,
     )
     expect(epoch).to.include({ reference: 'mesh', collapsed: true }).and.not.have.property('dissent')
     expect(epoch.frequency!.hz).to.be.closeTo(50.03, 0.001)
@@ -78,7 +78,7 @@ describe('a new mesh whose sites measure mains that run fast', () => {
     await mesh.setPolicy(['alpha', 'beta'], { reference: 'oscillator' })
     const epoch = await epochThat(
       'counts the oscillator',
-      (one) => one.reference === 'oscillator' && one.decision.reporting === 1,
+      (one) => one.reference === 'oscillator' && one.decision?.reporting === 1,
     )
     expect(epoch).to.not.have.property('frequency')
   })

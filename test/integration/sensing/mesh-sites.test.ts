@@ -88,19 +88,19 @@ describe('three sites of one cell that are 120° apart', () => {
       /\(50 Hz\) and count as zero: one, three, two/.test((await mesh.status('one'))!.warnings.join()),
     )
     await move('1s')
-    await epochThat('counts all', ({ decision }) => decision.reporting === 1)
+    await epochThat('counts all', ({ decision }) => decision?.reporting === 1)
   })
 
   it('keep the share of a dead site at zero until a command removes the site', async () => {
     const remove = () => mesh.stage.kairos('one', ['validators', 'remove-site', 'three'])
     expect((await remove()).stderr).to.include('E_SITE_REPORTS')
     await mesh.kill('three')
-    await epochThat('lacks a third', ({ decision }) => decision.reporting === 2 / 3)
+    await epochThat('lacks a third', ({ decision }) => decision?.reporting === 2 / 3)
     await eventually('doctor names it', async () =>
       (await mesh.stage.kairos('one', ['doctor', '--all'])).stdout.includes('silent and count as zero: three'),
     )
     await eventually('it is removed', async () => (await remove()).code === 0)
-    await epochThat('is whole with two', ({ reports, decision }) => reports === 2 && decision.reporting === 1)
+    await epochThat('is whole with two', ({ reports, decision }) => reports === 2 && decision?.reporting === 1)
     expect(await sites()).to.have.members(['one', 'two'])
     expect((await remove()).stderr).to.include('E_SITE_UNKNOWN')
   })

@@ -96,7 +96,7 @@ describe('a mesh whose cell has full and light sites', () => {
     const lacking = await epochThat('lacks the sensor', (epoch) => alphaIn(epoch)?.reports === 2)
     expect(alphaIn(lacking)!.sites).to.equal(3)
     expect((await remove()).code).to.equal(0)
-    await epochThat('is whole again', (epoch) => alphaIn(epoch)?.sites === 2 && epoch.decision.reporting === 1)
+    await epochThat('is whole again', (epoch) => alphaIn(epoch)?.sites === 2 && epoch.decision?.reporting === 1)
   })
 
   it('leaves a trace of that removal in the log of the other full node', async () => {

@@ -68,7 +68,7 @@ describe('named signals on two nodes', function () {
     await eventually('an epoch has collapsed', async () => {
       const ticks = Array.from({ length: Math.floor(Date.now() / 5) - next }, () => next++)
       await push(site, ticks.map((k) => `w v=${[9, 0, -9, 0][k % 4]} ${k * 5}000000`).join('\n'))
-      return /^T_global: .*, phase-locked/m.test((await stage.kairos('one', ['epoch', 'show'])).stdout)
+      return /^T_global: .* of the sensors, locked/m.test((await stage.kairos('one', ['epoch', 'show'])).stdout)
     })
     const second = await stage.kairos('one', 'signal add other --push --rhythm 1Hz --chain'.split(' '))
     expect(second.stderr).to.contain('the signal mains already feeds the chain')

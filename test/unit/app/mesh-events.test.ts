@@ -20,7 +20,8 @@ describe('events of the chain', () => {
     chain.finish({ ...MESH_STATE, height: 8, head }, [], 2)
     const cid = CID.decode(head).toString()
     const epoch = { height: 8, cid, time: MESH_STATE.time, round: 2, reports: 2, t: [0.5, 0], collapsed: false }
-    expect(told).to.deep.equal([['epoch', epoch]])
+    const tGlobal = { source: 'sensors', signal: null, value: 0.5, isLocked: false, epoch: 8 }
+    expect(told).to.deep.equal([['epoch', { ...epoch, tGlobal }]])
   })
 
   it('tell when a motion is opened and carried, when it holds, and when it is closed without', () => {

@@ -50,7 +50,9 @@ declare module '../../../base/host/events.ts' {
       signed: (SignedClocks & { epoch: number }) | null
     }
     /** A lock of the sensors has begun or ended. The clocks never cause this event. */
-    collapse: ({ scope: 'node' } & OwnLockChange) | ({ scope: 'mesh' } & NonNullable<CoherencePoint['global']>)
+    collapse:
+      | ({ scope: 'node' } & OwnLockChange)
+      | ({ scope: 'mesh'; collapsed: boolean } & Pick<CoherencePoint, 't' | 'magnitudeSquared'>)
     /** News from the input of the signal in the configuration. */
     signal:
       | { type: 'loop'; pass: number; time: number }

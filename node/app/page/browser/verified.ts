@@ -12,8 +12,7 @@ import type { exportEpoch, showTrust } from '../../../mesh/chain/routes.ts'
 import type { showId, showStatus } from '../../../ops/status/routes.ts'
 import { bytes, get, isAway, refusalOf } from './api.ts'
 import { keep, recall } from './kept.ts'
-
-const Q30_ONE = 2 ** 30
+import { readTGlobal } from '../../../../consensus/chain/headline.ts'
 
 export interface VerifiedEpoch {
   height: number
@@ -137,8 +136,7 @@ export interface CheckedFile {
   mesh: string
   /** Unix ms */
   time: number
-  collapsed: boolean
-  magnitudeSquared: number
+  tGlobal: ReturnType<typeof readTGlobal>
   /** Whether the genesis is too old to prove the epoch, which is then trusted because the node has the same one. */
   byNode: boolean
   /** The last break of the chain before it. */
@@ -150,13 +148,12 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
   const [mesh, content] = [await meshOf(), new Uint8Array(await file.arrayBuffer())]
   try {
     const { verified, byNode } = await verifyFile(content, mesh)
-    const { height, time, decision, t } = verified.header
+    const { height, time } = verified.header
     return {
       height,
       time,
       mesh: verified.name,
-      collapsed: decision.collapsed,
-      magnitudeSquared: (t[0] / Q30_ONE) ** 2 + (t[1] / Q30_ONE) ** 2,
+      tGlobal: readTGlobal(verified.header),
       signed: signedPartOf(verified),
       byNode,
       recovery: verified.header.recovery,

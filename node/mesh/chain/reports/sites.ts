@@ -1,5 +1,6 @@
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
-import { hasSummaries } from '../../../../consensus/chain/sites.ts'
+import { chooseHeadline, isSameHeadline } from '../../../../consensus/chain/headline.ts'
+import { hasSummaries, isVersion9 } from '../../../../consensus/chain/sites.ts'
 import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -33,6 +34,12 @@ export function registerSite({ chain, cellState, coherence, pool, membership, lo
     return signalSites.get(cellState.tree, peerId) === undefined && isInCell(cellState.tree, peerId)
   }
   const stopWaking = chain.pace.wakeWhile(() => isUnlisted() && operatorOf(cell, chain.state) !== undefined)
+  // An attestation changes the state, and only the epoch after it has the new headline.
+  const stopHurrying = chain.pace.wakeWhile(
+    () =>
+      isVersion9(chain.state.policy) &&
+      !isSameHeadline(chain.last?.block.header.headline ?? chooseHeadline(chain.state), chooseHeadline(chain.state)),
+  )
   const unsubscribe = chain.onFinal(() => {
     if (cellState === undefined || isSubmitting || !isUnlisted()) return
     const reporting = pool.reporting(cell)
@@ -47,6 +54,7 @@ export function registerSite({ chain, cellState, coherence, pool, membership, lo
   })
   return () => {
     stopWaking()
+    stopHurrying()
     unsubscribe()
   }
 }
@@ -88,4 +96,18 @@ export function checkSites({ chain, membership, pool, cellState }: Parts): Findi
   if (silent.length === 0) return [good('chain sites', `all signal sites of the cell ${cell} report`)]
   const remedy = suggest`check their signals; for a site that is gone for good, run ${command('validator remove-site', [silent[0]!], { if: 'lost' })}`
   return [warning('chain sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
+}
+
+/**
+ * Takes a node off the list of sites at its own request. While its last report is fresh, a member would list it again.
+ *
+ * @returns whether the node is known to be gone from the list, so that it need not ask again
+ */
+export async function unlistSite({ cellState, pool }: Parts, peerId: string): Promise<boolean> {
+  if (cellState === undefined || pool.isSiteReporting(peerId)) return false
+  await cellState.read()
+  const isLight = lightSites.get(cellState.tree, peerId) !== undefined
+  if (!isLight && signalSites.get(cellState.tree, peerId) === undefined) return true
+  await cellState.submit(requestOf(isLight ? lightSiteRemove : siteRemove, { peerId }))
+  return false
 }

@@ -1,11 +1,12 @@
 import { convertToHertz } from '../../../../consensus/chain/events.ts'
+import { hasSensors, readTGlobal } from '../../../../consensus/chain/headline.ts'
 import { MAX_OMEGA } from '../../../../consensus/chain/limits.ts'
 import { dissentersAmong, hertzOf, nominalHzOf, type WeighedSite } from '../../../../consensus/chain/reference.ts'
 import type { AgreedEvent, EpochHeader, Policy, SiteValue } from '../../../../consensus/chain/types.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
 import { Q30_ONE } from '../../../../wasm/index.ts'
 import type { Naming } from '../documents.ts'
-import type { Dissenter, SignedEvent, Verdict } from '../schemas.ts'
+import type { Dissenter, EpochRow, SignedEvent, TGlobal, Verdict } from '../schemas.ts'
 import { describeClocks } from './lock-rows.ts'
 
 type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
@@ -28,10 +29,24 @@ export function describeEvent({
   }
 }
 
+/** An epoch does not name its signal. */
+export function describeTGlobal(header: EpochHeader | undefined, signal: string | null = null): TGlobal | null {
+  const signed = header && readTGlobal(header)
+  return signed ? { ...signed, signal: signed.source === 'sensors' ? signal : null, epoch: header.height } : null
+}
+
+/** The values of an epoch's sensors, which are null if it has none. */
+export function describeSensors(header: EpochHeader): Pick<EpochRow, 't' | 'magnitudeSquared' | 'collapsed'> {
+  if (!hasSensors(header)) return { t: null, magnitudeSquared: null, collapsed: null }
+  const [re, im] = [header.t[0] / Q30_ONE, header.t[1] / Q30_ONE]
+  return { t: [re, im], magnitudeSquared: re * re + im * im, collapsed: header.decision.collapsed }
+}
+
 /** What a header says beside T. */
 export function verdictRow(header: EpochHeader, naming: Names): Verdict {
   const { reference, frequency, dissent, event, split, clocks } = header
   return {
+    tGlobal: describeTGlobal(header),
     reference: reference?.used ?? 'oscillator',
     ...(frequency && {
       frequency: {

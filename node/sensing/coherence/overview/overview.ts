@@ -1,11 +1,11 @@
-import { isQuorum, totalPower } from '../../../../consensus/chain/validators.ts'
-import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { readTGlobal, sourceOf } from '../../../../consensus/chain/headline.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import { countLock } from '../../../mesh/chain/index.ts'
 import { clocks, type ClockRow } from '../../clocks/index.ts'
 import { dequantise } from '../../phase/index.ts'
 import type { HeardSites } from '../outlook.ts'
-import type { CoherenceDocument } from '../schemas.ts'
+import type { Headline } from '../headline.ts'
+import type { SensorsDocument } from '../schemas.ts'
 import type { SignedSync, SyncOverview, SyncRow, UnsignedSync } from './schema.ts'
 import { listSiteRows } from './site-rows.ts'
 
@@ -17,7 +17,8 @@ const URGENCY = { 'out-of-step': 0, silent: 0, unknown: 1, warming: 2, 'in-step'
 
 export interface OverviewInit {
   node: EarlyContext
-  document: CoherenceDocument
+  headline: Headline
+  document: SensorsDocument
   /** The ω of this node's signal that feeds the chain. */
   omega: number | undefined
   sites: HeardSites | undefined
@@ -29,19 +30,16 @@ type Part = Pick<SyncOverview, 'reference' | 'signal' | 'rhythmHz' | 'lagBehind'
   outcome: SignedSync | UnsignedSync
 }
 
-/** Chooses what people see: the sensors where any feeds the chain, and otherwise the clocks. */
+/** What people see: the source of the mesh's headline, or the one that they ask for. */
 export function overviewOf(init: OverviewInit, wanted?: SyncOverview['source']): SyncOverview {
   const { node, document, sites } = init
   const { state, last } = node.chain
-  const feedsChain =
-    init.omega !== undefined ||
-    document.reports.length + document.cells.length > 0 ||
-    state.operators.some((operator) => operator.sites !== undefined) ||
-    (last?.block.header.decision.reportingWeight ?? 0) > 0
-  const source = wanted ?? (feedsChain ? 'sensors' : 'clocks')
-  const clockRows = node.use(clocks).rows()
-  const { rows, outcome, ...part } = source === 'clocks' ? describeClocks(node, clockRows) : describeSensors(init)
-  const halt = findHalt(node, clockRows)
+  const feedsChain = init.headline.hasSensors
+  const headline = last === undefined ? 'clocks' : sourceOf(last.block.header)
+  const source = wanted ?? headline
+  const { rows, outcome, ...part } = source === 'clocks' ? describeClocks(node) : describeSensors(init)
+  const absent = init.headline.findAbsent()
+  const halt: UnsignedSync | undefined = absent && { reason: 'halted', nodes: nameSome(node, absent) }
   const listed = rows.filter(({ reason }) => reason !== 'role' && reason !== 'no-sensor')
   const rank = (row: SyncRow): number => (row.isSelf ? -1 : 2 * URGENCY[row.state] + Number(!row.counts))
   const nodes = listed.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_ROWS)
@@ -50,19 +48,22 @@ export function overviewOf(init: OverviewInit, wanted?: SyncOverview['source']):
   return {
     time: document.time,
     source,
+    headline,
     hasSensors: feedsChain || sites?.hasSignals() === true,
     feedsChain,
     ...part,
     lockedFrom: Math.sqrt(dequantise(state.policy.collapseThreshold)),
     self: rows[0]!,
     signed: 'reason' in result ? null : result,
+    sensors: (source === 'clocks' && halt === undefined && readSignedSensors(node)) || null,
     unsigned: 'reason' in result ? result : null,
     nodes: nodes.sort((a, b) => a.name.localeCompare(b.name)),
     moreNodes: listed.length - nodes.length,
   }
 }
 
-function describeClocks(node: EarlyContext, rows: readonly ClockRow[]): Part {
+function describeClocks(node: EarlyContext): Part {
+  const rows = node.use(clocks).rows()
   const validators = node.chain.state.operators.flatMap((operator) => operator.validators)
   return {
     reference: validators.length === 1 ? 'median' : 'mesh-time',
@@ -97,39 +98,25 @@ function describeSensors(init: OverviewInit): Part {
     rhythmHz: omega === undefined ? null : Math.abs(omega) / (2 * Math.PI),
     lagBehind: comparison?.reference ?? null,
     rows: listSiteRows(init, comparison),
-    outcome: readSignedSensors(node) ?? { reason: 'pending', nodes: [] },
+    outcome: readSignedSensors(node) ?? { reason: init.headline.hasSensors ? 'pending' : 'no-sites', nodes: [] },
   }
 }
 
 function readSignedSensors({ chain }: EarlyContext): SignedSync | undefined {
   if (chain.last === undefined || !chain.isCurrent) return undefined
   const { block } = chain.last
-  const { t, decision, frequency, height, time } = block.header
+  const { decision, frequency, height, time } = block.header
+  const signed = readTGlobal(block.header, 'sensors')
+  if (signed === undefined) return undefined
   return {
-    tGlobal: Math.hypot(...t.map(dequantise)),
-    isLocked: decision.collapsed,
+    tGlobal: signed.value,
+    isLocked: signed.isLocked,
     weightInStep: decision.agreeingWeight / Math.max(1, decision.totalWeight),
     count: countLock(block, chain.state) ?? null,
     frequencyHz: frequency?.hz ?? null,
     epoch: height,
     time: new Date(time).toISOString(),
   }
-}
-
-/** The last epoch of a halted chain says nothing about the present. A sole validator needs nobody. */
-function findHalt(node: EarlyContext, rows: readonly ClockRow[]): UnsignedSync | undefined {
-  const { chain, network, membership } = node
-  const validators = chain.state.validators.map((one) => ({ ...one, peerId: peerIdOf(one.key) }))
-  const others = validators.filter(({ peerId }) => peerId !== membership.self.peerId)
-  const silent = new Set(rows.flatMap(({ peerId, state }) => (state === 'silent' ? peerId : [])))
-  const total = totalPower(validators)
-  const gone = others.filter(({ peerId }) => silent.has(peerId))
-  if (others.length === 0 || (isQuorum(total - totalPower(gone), total) && !chain.contact.isCutOff)) return undefined
-  // Only a validator connects to all the others, so another node cannot tell which of several are absent.
-  const knowsAll = others.length < validators.length || others.length === 1
-  const absent = knowsAll ? others.filter(({ peerId }) => network.status(peerId) === undefined) : gone
-  const peerIds = absent.map(({ peerId }) => peerId)
-  return { reason: 'halted', nodes: nameSome(node, peerIds) }
 }
 
 function nameSome({ membership }: EarlyContext, peerIds: readonly string[]): string[] {

@@ -63,7 +63,7 @@ export type SignedSync = z.output<typeof signedSync>
 
 const unsignedSync = z.object({
   reason: z
-    .enum(['alone', 'off', 'pending', 'halted'])
+    .enum(['alone', 'off', 'pending', 'halted', 'no-sites'])
     .describe('`off`: the chain has not switched to today’s rules. `pending`: the next epochs sign a value'),
   nodes: z.array(z.string()).describe('The names of the absent validators'),
 })
@@ -73,6 +73,9 @@ export const syncOverview = z
   .object({
     time: z.number().describe('Unix milliseconds'),
     source: z.enum(['clocks', 'sensors']).describe('What T_sync is made from'),
+    headline: z
+      .enum(['clocks', 'sensors'])
+      .describe('The source of the mesh’s T_global. It is `source`, unless the other one was asked for'),
     hasSensors: z.boolean().describe('Whether this node knows of any signal, even one that does not feed the chain'),
     feedsChain: z.boolean().describe('Whether a signal feeds the chain'),
     reference: z
@@ -84,6 +87,9 @@ export const syncOverview = z
     lockedFrom: z.number().describe('The least |T_sync| that is locked, which is the root of the threshold'),
     self: syncRow,
     signed: signedSync.nullable().describe('What the newest epoch says; null if `unsigned` is set'),
+    sensors: signedSync
+      .nullable()
+      .describe('Beside the clocks: what that epoch says about the sensors, if there are any'),
     unsigned: unsignedSync.nullable().describe('Why no epoch says anything about the present'),
     nodes: z.array(syncRow).describe('At most 64, by name. This node and those that are not in step are chosen first'),
     moreNodes: count.describe('The number of nodes that this node knows of and that `nodes` leaves out'),

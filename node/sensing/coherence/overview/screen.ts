@@ -1,6 +1,5 @@
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { counted, folded, printable } from '../../../base/cli/text.ts'
-import { chance } from '../text.ts'
 import type { SyncOverview } from './schema.ts'
 import {
   describeGlobal,
@@ -15,20 +14,19 @@ import {
 /** The label and the value come before the words. */
 const INDENT = 'T_global  0.00  '.length
 
-/** The screen of `kairos coherence`. It has the same shape for clocks and for sensors. */
-export function formatOverview(overview: SyncOverview, width: number | undefined): string {
+/** The screen of `kairos coherence`. It has the same shape for clocks and for sensors, which may stand below the clocks. */
+export function formatOverview(overview: SyncOverview, width: number | undefined, isBelow = false): string {
   const { self, signed, nodes, moreNodes } = overview
   const fold = (text: string, room = width): string[] =>
     room === undefined ? [printable(text)] : folded(printable(text), Math.max(20, room))
   const line = (label: string, value: string, words: string): string =>
     `${label.padEnd(8)}  ${value.padStart(4)}  ${fold(words, width && width - INDENT).join(`\n${' '.repeat(INDENT)}`)}\n`
-  const doubt = self.falseAlarm === null ? '' : ` (|T|² ${(self.tSync! ** 2).toFixed(3)}, ${chance(self.falseAlarm)})`
   const more =
     moreNodes === 0 ? '' : `(${counted(moreNodes, 'more node')}; \`kairos query coherence --all\` asks each)\n`
   const parts = [
     `${fold(describeSource(overview)).join('\n')}\n`,
-    line('T_sync', formatT(self.tSync), describeSelf(overview) + doubt) +
-      line('T_global', formatT(signed?.tGlobal), describeGlobal(overview)),
+    line(isBelow ? 'own' : 'T_sync', formatT(self.tSync), describeSelf(overview)) +
+      line(isBelow ? 'sensors' : 'T_global', formatT(signed?.tGlobal), describeGlobal(overview)),
     nodes.some(({ isSelf }) => !isSelf) ? formatNodes(overview, width) + more : '',
     adviseOn(overview)
       .flatMap((advice) => fold(advice))

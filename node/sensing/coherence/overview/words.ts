@@ -7,6 +7,7 @@ const SENTENCES = {
   noSensor: 'Comparing the machines’ clocks, because no node has a sensor.',
   noFeed: 'Comparing the machines’ clocks, because no sensor feeds the chain.',
   clocks: 'Comparing the machines’ clocks.',
+  fewSites: 'Comparing the machines’ clocks, until operators with two thirds of the weight have a sensor.',
   sites: 'Comparing the sensors of {0} with each other.',
   oscillator: 'Comparing the sensors of {0} with a fixed oscillator, so a site must keep its angle too.',
   theSites: 'the sites',
@@ -51,6 +52,7 @@ const SENTENCES = {
   unsignedAlone: 'not signed, because there is no other machine to compare with',
   unsignedOff: 'not signed until the chain has switched to the rules of this release',
   unsignedPending: 'not signed yet; the next epochs will have it',
+  unsignedNoSites: 'not signed, because no sensor feeds the chain',
   unsignedHalted: 'not signed, because this node hears of no new epoch',
   unsignedAbsent: 'not signed, because the chain waits for {0}',
   offset: 'offset',
@@ -89,6 +91,7 @@ const UNSIGNED = {
   off: SENTENCES.unsignedOff,
   pending: SENTENCES.unsignedPending,
   halted: SENTENCES.unsignedHalted,
+  'no-sites': SENTENCES.unsignedNoSites,
 }
 
 const UNITS = { operators: SENTENCES.operators, voters: SENTENCES.voters, sites: SENTENCES.siteCount }
@@ -100,7 +103,8 @@ export function formatT(value: number | null | undefined, { decimal } = ENGLISH)
 
 /** The sentence that says what T_sync is made from. */
 export function describeSource(overview: Omit<SyncOverview, 'nodes'>, { t, rhythm } = ENGLISH): string {
-  const { source, reference, signal, rhythmHz, hasSensors, feedsChain } = overview
+  const { source, headline, reference, signal, rhythmHz, hasSensors, feedsChain } = overview
+  if (source === 'clocks' && headline === 'clocks' && feedsChain) return t(SENTENCES.fewSites)
   if (source === 'clocks') return t(feedsChain ? SENTENCES.clocks : hasSensors ? SENTENCES.noFeed : SENTENCES.noSensor)
   const what = `${signal ?? t(SENTENCES.theSites)}${rhythmHz ? ` (${rhythm(rhythmHz)})` : ''}`
   return t(reference === 'sites' ? SENTENCES.sites : SENTENCES.oscillator, what)

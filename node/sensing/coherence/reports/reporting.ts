@@ -18,13 +18,15 @@ import { reportTime } from './report-time.ts'
 import { ReportPool } from './reports.ts'
 import { Resumption } from '../resumption.ts'
 import { SavedState } from '../saved-state.ts'
-import type { CoherenceDocument } from '../schemas.ts'
+import type { CoherenceDocument, SensorsDocument } from '../schemas.ts'
 import { CoherenceService, type CoherenceInit } from '../service.ts'
 import { SignedEvents } from '../signed-events.ts'
 import { SiteEvents } from '../site-events.ts'
 import { hearsSummaries, mayBeSite, SummaryExchange } from '../summaries/exchange.ts'
 import { warningsOf } from '../warnings.ts'
 import { laterFields } from './report-generations.ts'
+import { Headline } from '../headline.ts'
+import { hasStoredState } from '../../../base/host/stored-state.ts'
 
 /** The first epoch lets a site sign again, the votes for the second name the report, and the third counts it. */
 const EPOCHS_TO_COUNT = 3
@@ -38,10 +40,11 @@ export interface Reporting {
   /** The latest report of each member. */
   pool: ReportPool
   history: History
+  headline: Headline
   signedEvents: Pick<SignedEvents, 'list' | 'findCoverage'>
   siteEvents: Pick<SiteEvents, 'list' | 'present' | 'isPartial'>
   coherenceNow(): CoherenceDocument
-  /** What people are shown. It is made from the sensors if any feeds the chain, and otherwise from the clocks. */
+  /** What people are shown. By default it is made from the source of the headline. */
   overviewNow(source?: SyncOverview['source']): SyncOverview
   /** The feature `signals` hands over what it hears of the sites, once it has loaded. */
   hearSites(sites: HeardSites): void
@@ -51,6 +54,8 @@ export interface Reporting {
   referenceFacts(): { rhythmSites: number; isComparable: boolean }
   /** How far the sites of the signal that feeds the chain move together. */
   describeTogether: HeardSites['describeTogether']
+  /** Whether a signal is set to feed the chain here. It is undefined while the signals start or change. */
+  hasFeed(): Promise<boolean | undefined>
   countKernelFault(kind: string): void
   /** The peer ids of the sites that this node knows to have a signal. */
   sitesOfSignal(name: string): string[]
@@ -74,29 +79,25 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const proofs = new ReportProofs(node)
   const summaries = new SummaryExchange({ node, pool, proofs, authors })
   let sites: HeardSites | undefined
-  const lists = createLists(node, proofs, () => coherence.feed?.name ?? sites?.signal())
+  const nameSignal = (): string | undefined => coherence.feed?.name ?? sites?.signal()
+  const lists = createLists(node, proofs, nameSignal)
+  const headline = new Headline(node, coherence, pool, nameSignal)
   const publisher: ReportPublisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
-  const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
+  const history = createHistory({ config, coherence, headline, events, now: node.clock.now })
+  const views = { coherence, pool, history, headline, proofs }
+  const read = (): SensorsDocument => documentOf(node, coherence, pool, sites)
   onNews(coherence, history, () => void (nextReference(chain.state) === 'mesh' && publisher.changed()))
   return {
     provides: {
-      coherence,
-      pool,
-      history,
-      coherenceNow: () => documentOf(node, coherence, pool, sites),
+      ...views,
+      coherenceNow: () => withHeadline(read(), headline),
       overviewNow: (source) =>
-        overviewOf(
-          { node, document: documentOf(node, coherence, pool, sites), omega: coherence.feed?.omega, sites },
-          source,
-        ),
+        overviewOf({ node, headline, document: read(), omega: coherence.feed?.omega, sites }, source),
       hearSites: (heard) => void (sites = heard),
       reference: () => nextReference(chain.state),
-      referenceFacts: () => ({ rhythmSites: sites?.rhythmSites() ?? 0, isComparable: sites?.reading() !== undefined }),
+      ...askSites(node, () => sites),
       ...lists,
-      describeTogether: () => sites?.describeTogether() ?? { together: null },
       countKernelFault: createFaultCounter(node),
-      sitesOfSignal: (name) => sites?.sitesOf(name) ?? [],
-      proofs,
       firstReportedEpoch: () => summaries.firstReportedEpoch,
       uncountedEpochs: () => summaries.uncountedEpochs,
       announceHead: (head) => void heads.push(head),
@@ -122,6 +123,25 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await publisher.stop()
       await summaries.stop()
       await coherence.stop()
+    },
+  }
+}
+
+/** The feature `signals` loads on demand, so each question has an answer without it. */
+function askSites(
+  node: EarlyContext,
+  sites: () => HeardSites | undefined,
+): Pick<Reporting, 'referenceFacts' | 'describeTogether' | 'sitesOfSignal' | 'hasFeed'> {
+  return {
+    referenceFacts: () => ({
+      rhythmSites: sites()?.rhythmSites() ?? 0,
+      isComparable: sites()?.reading() !== undefined,
+    }),
+    describeTogether: () => sites()?.describeTogether() ?? { together: null },
+    sitesOfSignal: (name) => sites()?.sitesOf(name) ?? [],
+    async hasFeed() {
+      const willLoad = node.config.signal.source !== 'none' || (await hasStoredState(node, 'signals'))
+      return sites()?.hasFeed() ?? (willLoad ? undefined : false)
     },
   }
 }
@@ -170,12 +190,16 @@ function createCoherence(node: EarlyContext, init: Pick<CoherenceInit, 'onAttach
   })
 }
 
+function withHeadline({ outlook, ...document }: SensorsDocument, headline: Headline): CoherenceDocument {
+  return { ...headline.values(), ...document, ...(headline.hasSensors ? outlook && { outlook } : { global: null }) }
+}
+
 function documentOf(
   { clock, membership, chain }: EarlyContext,
   coherence: CoherenceService,
   pool: ReportPool,
   sites: HeardSites | undefined,
-): CoherenceDocument {
+): SensorsDocument {
   const [global, own] = [pool.global(), coherence.standing()]
   const reports = pool.rows().map((row) => {
     const standing = row.peerId === membership.self.peerId ? own : sites?.lockStatusOf(row.peerId)

@@ -16,6 +16,7 @@ import { Archive } from './archive.ts'
 import { findDatabases, listJournalsIn, readMeta, writeMeta, type JournalOwner } from './databases.ts'
 import { asHolding, Coverage, cutJournal, findWriter, overlaps } from './parts.ts'
 import type { Part, StoredJournal, Times } from './parts.ts'
+import type { NodeSync } from '../schemas.ts'
 
 /** What the journal uses of the optional feature `memory`. */
 export interface PinnedMemory {
@@ -33,6 +34,7 @@ export interface TakenSnapshot {
   index: number
   entry: Uint8Array
   note: string
+  nodes?: NodeSync[]
 }
 
 export const pinnedMemory = optionalService<PinnedMemory>('memory')

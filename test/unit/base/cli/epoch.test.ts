@@ -8,18 +8,20 @@ import { fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { CHAIN, EPOCH, EPOCH_ROW } from '../../../helpers/chain/fake-chain-operations.ts'
 import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
 
+const LOCKED = { ...CHAIN.tGlobal!, isLocked: true }
+
 describe('the chain in text', () => {
   it('is one line of status: height, T_global, finality, who votes, and what it rests on', () => {
     expect(chainText(CHAIN)).to.equal(
-      'epoch 1234 of 2026-01-01T00:00:00.000Z, T_global agreed |T|² 0.850, final after 52 ms (p99 110 ms) ' +
+      'epoch 1234 of 2026-01-01T00:00:00.000Z, T_global agreed 0.92 of the sensors, not locked, final after 52 ms (p99 110 ms) ' +
         '(one of 6 validators; rests on the genesis)',
     )
   })
 
   it('says what is not as it should be', () => {
     const problem = { code: 'E_NO_QUORUM', message: 'validators are missing' }
-    const text = chainText({ ...CHAIN, role: 'follower', behind: 12, trust: 'checkpoint', collapsed: true, problem })
-    expect(text).to.match(/\|T\|² 0.850, phase-locked.* 12 behind \(follows 6 validators; rests on the checkpoint\)/)
+    const text = chainText({ ...CHAIN, role: 'follower', behind: 12, trust: 'checkpoint', tGlobal: LOCKED, problem })
+    expect(text).to.match(/0.92 of the sensors, locked.* 12 behind \(follows 6 validators; rests on the checkpoint\)/)
     expect(text).to.match(/; validators are missing \(E_NO_QUORUM\)$/)
   })
 
@@ -31,16 +33,16 @@ describe('the chain in text', () => {
   it('lists epochs with who proposed them by name, else by peer id', () => {
     const [head, first, second] = epochsText([
       EPOCH_ROW,
-      { ...EPOCH_ROW, height: 9, proposerName: '', collapsed: true },
+      { ...EPOCH_ROW, height: 9, proposerName: '', tGlobal: LOCKED },
     ]).split('\n')
-    expect(head).to.match(/^HEIGHT +TIME +ROUND +PROPOSER +REPORTS +\|T\|² +STATE +CHANGES +EVIDENCE +CID$/)
-    expect(first).to.match(/^ +1234 .* 0 +alpha-1 +2 +0.850 +no lock +1 +0 +bafy/)
-    expect(second).to.contain(EPOCH_ROW.proposer).and.contain('phase-locked')
+    expect(head).to.match(/^HEIGHT +TIME +ROUND +PROPOSER +REPORTS +T_GLOBAL +STATE +CHANGES +EVIDENCE +CID$/)
+    expect(first).to.match(/^ +1234 .* 0 +alpha-1 +2 +0.92 +sensors not locked +1 +0 +bafy/)
+    expect(second).to.contain(EPOCH_ROW.proposer).and.contain('sensors locked')
   })
 
   it('shows of one epoch who signed and which reports counted, attestations, changes and evidence', () => {
     const text = epochText(EPOCH)
-    expect(text).to.match(/^T_global: +0.6000 \+ 0.7000i, \|T\|² 0.850$/m)
+    expect(text).to.match(/^T_global: +0.92 of the sensors, not locked\nmean: +0.6000 \+ 0.7000i, \|T\|² 0.850$/m)
     expect(text).to.contain('Signed by 66.7 % of the power, in round 0:')
     expect(text).to.contain('Reports of epoch 1233 (100 % of the weight reports, 50 % agrees):')
     expect(text).to.match(/^beta-1 +beta +0.890 +no$/m)
@@ -63,9 +65,11 @@ describe('the chain in text', () => {
   })
 
   it('of other nodes is a line each, whatever they say', () => {
-    expect(queryHeader('epochs')).to.match(/^NODE +HEIGHT +TIME +ROUND +\|T\|² +STATE +CID$/)
+    expect(queryHeader('epochs')).to.match(/^NODE +HEIGHT +TIME +ROUND +T_GLOBAL +LOCKED +MADE FROM +CID$/)
     const row = { peerId: EPOCH_ROW.proposer, name: 'beta-1' }
-    expect(queryLine('epochs', { ...row, data: EPOCH_ROW })).to.match(/^beta-1 +1234 +2026-\S+ +0 +0.850 no lock +bafy/)
+    expect(queryLine('epochs', { ...row, data: EPOCH_ROW })).to.match(
+      /^beta-1 +1234 +2026-\S+ +0 +0.92 +no +sensors +bafy/,
+    )
     expect(queryLine('epochs', { ...row, data: { height: 'x\u001b', collapsed: 7 } })).to.not.contain('\u001b')
   })
 })

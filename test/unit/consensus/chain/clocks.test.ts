@@ -84,7 +84,7 @@ describe('the clocks in an epoch', () => {
     expect(epochText(epoch)).to.include('0.67 of the clocks, locked, with 2 of 3 voters in step; a-3 is out of step')
   })
 
-  it('take the place of the sensors only in a mesh without any', async () => {
+  it('are the headline of a mesh without enough sites, and its sensors follow', async () => {
     const mesh = meshOf({ a: 3 })
     vote(mesh, () => GOOD)
     const file = await buildExport(mesh, mesh.advance().header.height)
@@ -92,9 +92,16 @@ describe('the clocks in an epoch', () => {
     const epoch = { ...verified, reference: 'oscillator' as const }
     expect(epochText(epoch)).to.match(/^T_global: +1\.00 of the clocks/m)
     expect(epochsText([epoch])).to.include('locked, 3 of 3 voters')
-    const compared = { ...epoch, reference: 'mesh' as const }
-    expect(epochText(compared)).to.match(/^clocks: +T_global 1\.00 .*\nT_global: .*\|T\|² 0\.000[^]*^median: /m)
-    expect(epochsText([compared])).to.match(/ 0\.000 +no lock /)
+    const compared = {
+      ...epoch,
+      t: [0, 0],
+      magnitudeSquared: 0,
+      median: [0, 0],
+      decision: { collapsed: false },
+    } as never
+    expect(epochText(compared)).to.match(
+      /^T_global: +1\.00 of the clocks.*\nsensors: +0\.00 of the sensors, not locked/m,
+    )
     const uneven = { ...epoch, clocks: { ...epoch.clocks!, weightInStep: 0.8 } }
     expect(epochText(uneven)).to.include('in step (80 % of the weight)')
     const partial = { ...epoch.clocks!, count: { inStep: 0, of: 2, unit: 'operators' as const }, weightInStep: 0.17 }

@@ -37,7 +37,7 @@ describe('coherence history', () => {
           return isLive
         },
       } as unknown as HistoryInit['coherence'],
-      pool: { global: () => global } as unknown as HistoryInit['pool'],
+      headline: { sensors: () => global, values: () => ({}) } as unknown as HistoryInit['headline'],
       events: log,
       now: Date.now,
     })

@@ -10,7 +10,6 @@ export interface LightState {
   connected: string[]
   /** The number of signals that the light node hears itself, and the mesh's |T|² computed from them. */
   signals: number
-  magnitudeSquared: number
   /** The newest epoch that the light node has verified itself. */
   epoch: LightEpoch | null
   /** What is wrong; null when all is well */

@@ -82,7 +82,6 @@ export class LightNode {
       peerId: libp2p.peerId.toString(),
       connected: connected.sort(),
       signals: this.#summaries.reports,
-      magnitudeSquared: this.#mesh === undefined ? 0 : this.#summaries.global().magnitudeSquared,
       epoch: this.#epochs.last ?? null,
       problem: this.#refusal ?? this.#epochs.problem ?? null,
     }

@@ -3,7 +3,7 @@ import type { inviteMember } from '../../../../mesh/membership/routes.ts'
 import type { showPeerOverview } from '../../../../mesh/network/routes.ts'
 import type { showId, showStatus } from '../../../../ops/status/routes.ts'
 import { ApiError, get, post } from '../api.ts'
-import { clock, count, decimal, list, plural } from '../format.ts'
+import { clock, count, list, plural } from '../format.ts'
 import { Action } from '../live.ts'
 import { problem, sentence } from '../room.ts'
 import { saveFile } from './fetch-button.ts'
@@ -78,12 +78,12 @@ class LightPanel extends PageElement {
     void this.#doing.run(() => saveFile(path))
   }
 
-  #inside({ name, connected, signals, magnitudeSquared, epoch, problem: why }: LightState): TemplateResult {
+  #inside({ name, connected, signals, epoch, problem: why }: LightState): TemplateResult {
     const heard = plural(signals, t('signal'), t('signals'))
     return html`<p>
         <b>${name}</b>
         ${t('is a light node. It is connected to {0}.', plural(connected.length, t('node'), t('nodes')))}
-        ${signals === 0 ? t('It receives no signal.') : t('It receives reports from {0}, |T|² {1}.', heard, decimal(magnitudeSquared, 2))}
+        ${signals === 0 ? t('It receives no signal.') : t('It receives reports from {0}.', heard)}
       </p>
       ${epoch === null ? nothing : verified(epoch)} ${wrong(why)}
       <p class="quiet">

@@ -25,7 +25,6 @@ const NOT_JOINED: LightState = {
   peerId: null,
   connected: [],
   signals: 0,
-  magnitudeSquared: 0,
   epoch: null,
   problem: null,
 }

@@ -117,6 +117,9 @@ export const deJournal = {
   '{0} called {1}, which failed with {2}': '{0} hat {1} aufgerufen, was mit {2} scheiterte',
   'This node checked {1} entries of the journal of {0}': 'Dieser Knoten hat {1} Einträge im Journal von {0} geprüft',
   'This node knew of no sensor': 'Dieser Knoten wusste von keinem Sensor',
+  'The clocks had T_sync {0} and T_global {1}': 'Die Uhren hatten T_sync {0} und T_global {1}',
+  'The sensor had T_sync {0}, and the clocks had T_global {1}':
+    'Der Sensor hatte T_sync {0}, und die Uhren hatten T_global {1}',
   'The sensors had T_sync {0} and T_global {1}': 'Die Sensoren hatten T_sync {0} und T_global {1}',
   'The node noted the event “{0}” ({1})': 'Der Knoten hat das Ereignis „{0}“ notiert ({1})',
   'This node’s clock had T_sync {0}': 'Die Uhr dieses Knotens hatte T_sync {0}',

@@ -4,6 +4,9 @@ export const deSync = {
     'Verglichen werden die Uhren der Rechner, weil kein Knoten einen Sensor hat.',
   'Comparing the machines’ clocks, because no sensor feeds the chain.':
     'Verglichen werden die Uhren der Rechner, weil kein Sensor an die Kette meldet.',
+  'Comparing the machines’ clocks, until operators with two thirds of the weight have a sensor.':
+    'Verglichen werden die Uhren der Rechner, bis Betreiber mit zwei Dritteln des Gewichts einen Sensor haben.',
+  'not signed, because no sensor feeds the chain': 'nicht signiert, weil kein Sensor die Kette speist',
   'Comparing the machines’ clocks.': 'Verglichen werden die Uhren der Rechner.',
   'Comparing the sensors of {0} with each other.': 'Die Sensoren für {0} werden miteinander verglichen.',
   'Comparing the sensors of {0} with a fixed oscillator, so a site must keep its angle too.':

@@ -107,7 +107,7 @@ export const de = {
   signals: 'Signale',
   'is a light node. It is connected to {0}.': 'ist ein leichter Knoten. Er ist mit {0} verbunden.',
   'It receives no signal.': 'Er hört kein Signal.',
-  'It receives reports from {0}, |T|² {1}.': 'Er hört {0}, |T|² {1}.',
+  'It receives reports from {0}.': 'Er hört {0}.',
   'It is looking for other nodes.': 'Er sucht die anderen.',
   'Connected: {0}.': 'Verbunden: {0}.',
   'It has verified epoch {0} of {1}, {2}.': 'Er hat Epoche {0} von {1} geprüft, {2}.',

@@ -7,7 +7,6 @@ import { create } from '../../../../../node/ops/status/monitoring/service.ts'
 import { createLog } from '../../../../../node/base/telemetry/log.ts'
 import { createMetrics } from '../../../../../node/base/telemetry/metrics.ts'
 import { ask as askWith } from '../../../../helpers/api/start-api.ts'
-import { readSurface } from '../../../../helpers/releases.ts'
 import { ROOT } from '../../../../helpers/kairos.ts'
 import { freePort, holdPort } from '../../../../helpers/ports.ts'
 
@@ -53,11 +52,11 @@ describe('monitoring', () => {
     expect(failure).to.have.property('code', 'E_PORT_TAKEN')
   })
 
-  it('has alerts and a dashboard about metrics that the last release has', () => {
+  it('has alerts and a dashboard about metrics that a node has', () => {
     const files = ['alerts.yml', 'grafana/kairos.json'].map((file) =>
       readFileSync(join(ROOT, 'bootstrap/monitoring', file), 'utf8'),
     )
-    const known = Object.keys(readSurface().metrics)
+    const known = readFileSync(join(ROOT, 'docs/reference/metrics.md'), 'utf8').match(/\bkairos_[a-z_]+/g)!
     const used = new Set(
       files
         .join()

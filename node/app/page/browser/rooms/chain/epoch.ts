@@ -10,7 +10,7 @@ import { missing, problem } from '../../room.ts'
 import { save } from '../../save.ts'
 import { LANGUAGE } from '../../sync.ts'
 import { t } from '../../words.ts'
-import { describeSigned, signedIn, sourceOf, titleOf } from './signed.ts'
+import { describeSigned, signedIn, titleOf } from './signed.ts'
 
 /** One epoch: what the operators agreed on, and who signed it. */
 class EpochDialog extends Dialog {
@@ -95,13 +95,15 @@ class EpochDialog extends Dialog {
 function signedFacts(epoch: EpochDocument): [string, string][] {
   const { clocks, decision } = epoch
   const facts: [string, string][] = []
-  if (sourceOf([epoch]) === 'sensors') {
+  if (decision !== null) {
     const why = describeCount({ count: epoch.inStep ?? null, weightInStep: decision.agreeing }, LANGUAGE)
     facts.push([titleOf('sensors'), `${describeSigned(signedIn(epoch, 'sensors')!)}; ${why}`])
   }
   if (clocks === undefined) return facts
   const named = clocks.named.map((clock) => `${clock.name}: ${formatSyncState(clock, LANGUAGE)}`)
-  return [...facts, [titleOf('clocks'), [describeSigned(clocks), describeCount(clocks, LANGUAGE), ...named].join('; ')]]
+  const text = [describeSigned(clocks), describeCount(clocks, LANGUAGE), ...named].join('; ')
+  // The headline comes first.
+  return facts.toSpliced(epoch.tGlobal?.source === 'clocks' ? 0 : 1, 0, [titleOf('clocks'), text])
 }
 
 function verdictFacts({ frequency, dissent }: EpochDocument): [string, string][] {

@@ -16,7 +16,7 @@ import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
 import { hrefOf, placeAt } from '../content/places.ts'
 import { percent, type EpochDialog } from './epoch.ts'
-import { describeSigned, signedIn, sourceOf, titleOf } from './signed.ts'
+import { describeHeadline, describeSigned, titleOf } from './signed.ts'
 import { t } from '../../words.ts'
 
 type Motion = DocumentOf<typeof listMotions>['motions'][number]
@@ -81,8 +81,13 @@ export default class ChainRoom extends Room {
 
   #table(epochs: readonly EpochRow[]): TemplateResult {
     if (epochs.length === 0) return html`<p class="quiet">${t('No epoch is final yet.')}</p>`
-    const source = sourceOf(epochs)
-    const values = epochs.map((epoch) => signedIn(epoch, source))
+    // Each epoch keeps the headline of its time, so a row names its source if that is not the one of the column.
+    const source = epochs.find(({ tGlobal }) => tGlobal)?.tGlobal!.source ?? 'clocks'
+    const values = epochs.map(({ tGlobal }) =>
+      tGlobal?.source === source
+        ? describeSigned({ ...tGlobal, tGlobal: tGlobal.value })
+        : tGlobal && describeHeadline(tGlobal),
+    )
     const hasValues = values.some(Boolean)
     const more = () => {
       this.#limit = Math.min(MOST, this.#limit * 3)
@@ -104,7 +109,7 @@ export default class ChainRoom extends Room {
                 <th scope="row"><button class="link" @click=${() => this.#open(height)}>${count(height)}</button></th>
                 <td>${Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time)}</td>
                 <td class=${hasValues ? 'wide' : ''}>${proposerName}</td>
-                ${hasValues ? html`<td>${values[at] && describeSigned(values[at])}</td>` : nothing}
+                ${hasValues ? html`<td>${values[at]}</td>` : nothing}
               </tr>`,
           )}
         </tbody>
@@ -209,16 +214,7 @@ function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): Templa
     </p>`
 }
 
-function checked({
-  height,
-  time,
-  collapsed,
-  magnitudeSquared,
-  signed,
-  mesh,
-  byNode,
-  recovery,
-}: CheckedFile): TemplateResult {
+function checked({ height, time, tGlobal, signed, mesh, byNode, recovery }: CheckedFile): TemplateResult {
   const reason =
     recovery === undefined
       ? t('The genesis is too old to prove this epoch, so it was compared with the node’s own copy.')
@@ -226,7 +222,7 @@ function checked({
   return html`<p>
     <span class="good">${t('The file is genuine.')}</span>
     ${t('Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.', count(height), mesh, date(time), percent(signed))}
-    ${magnitudeSquared === 0 ? nothing : `${titleOf('sensors')}: ${describeSigned({ tGlobal: Math.sqrt(magnitudeSquared), isLocked: collapsed })}.`}
+    ${tGlobal === undefined ? nothing : `${describeHeadline(tGlobal)}.`}
     ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
     ${byNode ? reason : nothing}
   </p>`

@@ -1,4 +1,4 @@
-import type { EpochRow } from '../../../../../mesh/chain/schemas.ts'
+import type { EpochRow, TGlobal } from '../../../../../mesh/chain/schemas.ts'
 import type { SyncOverview } from '../../../../../sensing/coherence/overview/schema.ts'
 import { decimal } from '../../format.ts'
 import { t } from '../../words.ts'
@@ -8,17 +8,10 @@ export interface SignedValue {
   isLocked: boolean
 }
 
-type Signing = Pick<EpochRow, 'magnitudeSquared' | 'collapsed' | 'clocks'>
-
 /** @returns undefined if the epoch signs no T_global of this source */
-export function signedIn(epoch: Signing, source: SyncOverview['source']): SignedValue | undefined {
-  if (source === 'sensors') return { tGlobal: Math.sqrt(epoch.magnitudeSquared), isLocked: epoch.collapsed }
-  return epoch.clocks
-}
-
-/** An epoch has the value 0 for its sensors if there are none. */
-export function sourceOf(epochs: readonly Signing[]): SyncOverview['source'] {
-  return epochs.some(({ magnitudeSquared }) => magnitudeSquared > 0) ? 'sensors' : 'clocks'
+export function signedIn(epoch: EpochRow, source: SyncOverview['source']): SignedValue | undefined {
+  if (source === 'clocks') return epoch.clocks
+  return epoch.t === null ? undefined : { tGlobal: Math.hypot(...epoch.t), isLocked: epoch.collapsed === true }
 }
 
 export const titleOf = (source: SyncOverview['source']): string =>
@@ -26,4 +19,9 @@ export const titleOf = (source: SyncOverview['source']): string =>
 
 export function describeSigned({ tGlobal, isLocked }: SignedValue): string {
   return t(isLocked ? '{0}, locked' : '{0}, not locked', decimal(tGlobal, 2))
+}
+
+/** Gives for example `T_global of the clocks: 1.00, locked`. */
+export function describeHeadline({ source, value, isLocked }: Omit<TGlobal, 'signal' | 'epoch'>): string {
+  return `${titleOf(source)}: ${describeSigned({ tGlobal: value, isLocked })}`
 }

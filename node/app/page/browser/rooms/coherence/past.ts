@@ -24,7 +24,8 @@ export async function pastOf(name: string, range: Range, signal: AbortSignal): P
   const params = { ...range, points: POINTS, peer: name }
   try {
     const rows = await list<typeof journalHistory>('/api/v1/journal/history', params, signal)
-    return { name, rows, error: undefined }
+    // These charts are those of the sensors. The clocks have the chart of T_global.
+    return { name, rows: rows.filter(({ source }) => source === 'sensors'), error: undefined }
   } catch (error) {
     if (error instanceof ApiError && !isAway(error)) return { name, rows: [], error }
     throw error

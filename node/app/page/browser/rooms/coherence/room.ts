@@ -68,8 +68,10 @@ export default class CoherenceRoom extends Room {
     this,
     async (signal) => {
       const { global } = await get<typeof showStatus>('/api/v1/status', {}, signal)
-      if (global.weightReporting > 0) return true
-      return (await list<typeof journalHistory>('/api/v1/journal/history', { from: 0, points: 1 }, signal)).length > 0
+      if (global !== null && global.weightReporting > 0) return true
+      return (await list<typeof journalHistory>('/api/v1/journal/history', { from: 0, points: 1 }, signal)).some(
+        ({ source }) => source === 'sensors',
+      )
     },
     { kept: 'has rhythm', everyMs: 15_000 },
   )

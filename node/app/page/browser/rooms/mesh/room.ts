@@ -151,7 +151,10 @@ export default class MeshRoom extends Room {
 
   #steps({ status, peers }: OverviewData, nodes: readonly MeshNode[]): TemplateResult | typeof nothing {
     if (!this.canChange || peers === undefined || !isNewcomer(status, nodes.length)) return nothing
-    return html`<first-steps .nodes=${nodes.length} .hasRhythm=${status.global.weightReporting > 0}></first-steps>`
+    return html`<first-steps
+      .nodes=${nodes.length}
+      .hasRhythm=${(status.global?.weightReporting ?? 0) > 0}
+    ></first-steps>`
   }
 
   #newest(height: number): TemplateResult {
