@@ -9,7 +9,8 @@ export { chainReasons } from './operations.ts'
 export { reassignEpochs } from './open.ts'
 export { readMemory } from './recovery/memory-file.ts'
 export { changeToAccept } from './recovery/own-cell.ts'
-export { cancelRecovery, followRecovery, recoverChain, REQUEST_WORDS } from './recovery/routes.ts'
+export { REQUEST_WORDS } from './recovery/request-words.ts'
+export { cancelRecovery, followRecovery, recoverChain } from './recovery/routes.ts'
 export { exportEpoch, listMotions, moveMotion, showValidators, voteOnMotion } from './routes.ts'
 export {
   chainSummary,

@@ -10,7 +10,7 @@ import { awaitingOthers, awaitingYou, type Finding } from '../../../base/host/fi
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { idOf } from '../motions/rows.ts'
 import { changeToAccept } from './own-cell.ts'
-import { REQUEST_WORDS } from './routes.ts'
+import { REQUEST_WORDS } from './request-words.ts'
 
 const HEAD = 'asks'
 /** Five words have 55 bits, and these rounds add ten bits to the search for other terms with the same words. */

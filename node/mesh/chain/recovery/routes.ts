@@ -95,6 +95,3 @@ export const followRecovery = defineRoute({
   }),
   answers: { document: recoveryDocument },
 })
-
-/** The five words that stand for a request of another operator. */
-export const REQUEST_WORDS = /^[a-z]{3,8}(?:-[a-z]{3,8}){4}$/
