@@ -43,6 +43,24 @@ describe('the library of a node', () => {
     await Promise.all(joined.map((node) => node.stop()))
   })
 
+  it('yields T_sync and T_global of the clocks, and then those of the program’s own phases', async () => {
+    const values = { source: 'clocks', signal: null }
+    for await (const tGlobal of south.watchTGlobal()) if (tGlobal?.isLocked) break
+    for await (const tSync of south.watchTSync()) if (tSync?.isInStep) break
+    expect(await south.tGlobal()).to.include(values)
+    expect(await south.tSync()).to.include(values)
+    const feed = await south.feed({ name: 'pulse', rhythmHz: 1, phases: true })
+    const push = () => void feed.push((2 * Math.PI * (Date.now() % 1000)) / 1000, Date.now()).catch(() => undefined)
+    const sensor = setInterval(push, 100)
+    try {
+      for await (const tSync of south.watchTSync()) if (tSync?.signal === 'pulse') break
+    } finally {
+      clearInterval(sensor)
+    }
+    await feed.remove()
+    for await (const tSync of south.watchTSync()) if (tSync?.source === 'clocks') break
+  })
+
   it('adds, pins and reads content, and tells of it in events', async () => {
     const events = north.events({ types: ['pin'] })
     const cid = await north.add('Water the tomatoes.', { name: 'notes', wait: true })
@@ -109,10 +127,13 @@ describe('the library of a node', () => {
     const options = { ...optionsOf('alone'), config: { 'phase.rate_s': 2 } }
     const settings = { name: 'pulse', rhythmHz: 1, phases: true }
     const first = keep(await foundMesh(options))
-    await first.feed(settings)
+    await first.feed({ ...settings, chain: false })
     await first.remember({ note: 'before' })
     expect(await catchCode(() => foundMesh(options))).to.equal('E_LOCKED')
-    await Promise.all([Array.fromAsync(first.events()), first.stop()])
+    const values = first.watchTGlobal()[Symbol.asyncIterator]()
+    expect(await values.next()).to.deep.equal({ done: false, value: null })
+    const [last] = await Promise.all([values.next(), Array.fromAsync(first.events()), first.stop()])
+    expect(last.done).to.equal(true)
     expect(await catchCode(() => first.add('late'))).to.equal('E_STOPPING')
 
     const again = keep(await foundMesh(options))

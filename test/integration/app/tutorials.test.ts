@@ -25,13 +25,14 @@ describe('the tutorials', () => {
   }
 })
 
-/** A `sh` block is typed, a `js` block is saved under the name in its first line, and a `text` block is output. */
+/** A `sh` block is typed, a `js` or `ts` block is saved under the name in its first line, and a `text` block is output. */
 function partsOf(page: string): { script: string; shown: string[] } {
   const commands: string[] = []
   const shown: string[] = []
   for (const [, language, text = ''] of page.matchAll(/^```(\w*)\n(.*?)\n```$/gms)) {
     if (language === 'sh') commands.push(text)
-    else if (language === 'js') commands.push(`cat >${/^\/\/ (\S+)/.exec(text)![1]} <<'END'\n${text}\nEND`)
+    else if (language === 'js' || language === 'ts')
+      commands.push(`cat >${/^\/\/ (\S+)/.exec(text)![1]} <<'END'\n${text}\nEND`)
     else if (language === 'text') shown.push(...text.split('\n'))
   }
   return { script: commands.join('\n'), shown }

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createContext, runInContext } from 'node:vm'
-import { build } from 'esbuild'
+import { build, buildSync, type BuildOptions } from 'esbuild'
 import type { Exported } from './command.ts'
 import { fail, must, ROOT, say } from './tools.ts'
 
@@ -10,6 +10,10 @@ const EXAMPLES = ['node.ts', 'client.ts', 'coherence.ts', 'verify.ts']
 /** What a page has and JavaScript alone has not; nothing of Node. */
 const OF_A_PAGE = { TextDecoder, TextEncoder, URL, console }
 const STRICT = ['--noEmit', '--strict', '--target', 'es2024', '--module', 'nodenext']
+
+const NODE_TYPES = ['--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node']
+/** A block of TypeScript, and the name in its first line. */
+const TS_BLOCK = /^```ts\n(\/\/ (\S+)\n[^]*?)^```$/m
 
 /** What both Node and a page compute from the examples, given `file` (an epoch's bytes) and `meshId`. */
 const COMPUTE = `({
@@ -27,10 +31,32 @@ export async function mistakes(mesh: Mesh) {
   for await (const event of mesh.events()) event.cursor.toUpperCase()
 }`
 
+/** This fails to compile if the events, the values or the routes of a node have no types. */
+const NODE_MISTAKES = `import type { KairosNode } from 'kairos-mesh'
+export async function mistakes(node: KairosNode) {
+  for await (const event of node.events()) {
+    if (event.type === 'epoch') event.data.height.toFixed()
+    // @ts-expect-error
+    if (event.type === 'pin') event.data.height
+  }
+  // @ts-expect-error
+  for await (const tSync of node.watchTSync()) tSync.value
+  // @ts-expect-error
+  await node.feed({ name: 'pulse', rhythm: 1 })
+  // @ts-expect-error
+  await (await node.routes()).names.set({ name: 'site' })
+}`
+
+const REQUIRED = `import type * as Kairos from 'kairos-mesh'
+const { foundMesh }: typeof Kairos = require('kairos-mesh')
+for (const other of ['client', 'coherence', 'verify']) require('kairos-mesh/' + other)
+void foundMesh({ path: 'required', profile: 'test' }).then((node) => node.stop())`
+
 /** Runs the examples of docs/operate/packages.md against the installed package, in Node and as a page would. */
 export async function checkLibraries(app: string, exported: Exported): Promise<void> {
   writeExamples(app)
   checkTypes(app)
+  checkPrograms(app)
   const computed = inNode(app, exported)
   const { steady, noise, epoch } = JSON.parse(computed)
   if (!steady.collapsed || noise.collapsed || !(epoch.signed > 2 / 3)) fail(`the examples give ${computed}`)
@@ -41,7 +67,7 @@ export async function checkLibraries(app: string, exported: Exported): Promise<v
 
 function writeExamples(app: string): void {
   const page = readFileSync(join(ROOT, 'docs/operate/packages.md'), 'utf8')
-  const found = [...page.matchAll(/^```ts\n(\/\/ (\S+)\n[^]*?)^```$/gm)]
+  const found = [...page.matchAll(new RegExp(TS_BLOCK, 'gm'))]
   const names = found.map(([, code = '', name = '']) => {
     writeFileSync(join(app, name), code)
     return name
@@ -51,15 +77,48 @@ function writeExamples(app: string): void {
 
 /** A page's have no types of Node to lean on, and every declaration behind them is checked too. */
 function checkTypes(app: string): void {
-  const tsc = (...args: string[]) =>
-    must(
-      spawnSync(process.execPath, [join(ROOT, 'node_modules/typescript-native/bin/tsc'), ...STRICT, ...args], {
-        cwd: app,
-      }),
-    )
   writeFileSync(join(app, 'mistakes.ts'), MISTAKES)
-  tsc('--lib', 'es2024,dom,esnext.disposable', 'client.ts', 'mistakes.ts', 'coherence.ts', 'verify.ts')
-  tsc('--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node', 'node.ts')
+  compile(app, '--lib', 'es2024,dom,esnext.disposable', 'client.ts', 'mistakes.ts', 'coherence.ts', 'verify.ts')
+  compile(app, ...NODE_TYPES, 'node.ts')
+}
+
+function compile(cwd: string, ...args: string[]): void {
+  const compiler = join(ROOT, 'node_modules/typescript-native/bin/tsc')
+  must(spawnSync(process.execPath, [compiler, ...STRICT, ...args], { cwd }))
+}
+
+/** Compiles and runs the tutorial's first program. The README's runs as the bundle that the manual describes. */
+function checkPrograms(app: string): void {
+  const [tutorial, readme] = [join(app, 'tutorial'), join(app, 'readme')]
+  const run = (cwd: string, file: string) => spawnSync(process.execPath, [file], { cwd, timeout: 240_000 })
+  for (const [folder, page] of [
+    [tutorial, 'docs/start/application.md'],
+    [readme, 'README.md'],
+  ] as const) {
+    const [, code = '', name = ''] = TS_BLOCK.exec(readFileSync(join(ROOT, page), 'utf8')) ?? []
+    mkdirSync(folder)
+    writeFileSync(join(folder, name), code)
+  }
+  writeFileSync(join(app, 'node-mistakes.mts'), NODE_MISTAKES)
+  writeFileSync(join(app, 'required.cts'), REQUIRED)
+  compile(app, ...NODE_TYPES, 'tutorial/step.mts', 'readme/moment.mts', 'node-mistakes.mts', 'required.cts')
+  const { stdout } = must(run(tutorial, 'step.mts'))
+  if (!/calm.* [01]\.\d\d\.$/m.test(stdout)) fail(`the tutorial prints ${stdout}`)
+
+  const bundling = {
+    absWorkingDir: readme,
+    entryPoints: ['moment.mts'],
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+  } satisfies BuildOptions
+  buildSync({ ...bundling, external: ['kairos-mesh'], outfile: 'external.mjs' })
+  if (!must(run(readme, 'external.mjs')).stdout.includes("mood: 'calm'")) fail('the README’s program remembers nothing')
+  buildSync({ ...bundling, outfile: 'whole.mjs', logLevel: 'error' })
+  const refusal = String(run(readme, 'whole.mjs').stderr)
+  if (!refusal.includes('--external:kairos-mesh')) fail(`a bundle with the package in it says ${refusal}`)
+  must(run(app, 'required.cts'))
+  say('the programs of the tutorial and the README compile and run, and require() works')
 }
 
 function inNode(app: string, { file, meshId }: Exported): string {

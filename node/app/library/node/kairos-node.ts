@@ -9,9 +9,12 @@ import { readContent } from '../../../files/content/routes.ts'
 import { contentMeant } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
 import type { PinDocument } from '../../../files/pins/schemas.ts'
+import type { TGlobal } from '../../../mesh/chain/schemas.ts'
 import { inviteMember } from '../../../mesh/membership/routes.ts'
 import { queryMesh } from '../../../ops/query/routes.ts'
 import { showStatus } from '../../../ops/status/routes.ts'
+import { showCoherence } from '../../../sensing/coherence/routes.ts'
+import type { SyncValues, TSync } from '../../../sensing/coherence/schemas.ts'
 import { glyphMeant } from '../../../sensing/glyphs/meant.ts'
 import { addGlyph, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from '../../../sensing/glyphs/routes.ts'
 import { tidied, type GlyphDraft } from '../../../sensing/glyphs/schema.ts'
@@ -105,6 +108,26 @@ export class KairosNode implements AsyncDisposable {
         client.ask(pushReadings, { name, values: listOf(values), times: times === undefined ? times : listOf(times) }),
       remove: async () => void (await client.ask(removeSignal, { name })),
     }
+  }
+
+  /** Returns this node's T_sync, or null if it has none. */
+  async tSync(options?: CallOptions): Promise<TSync | null> {
+    return (await this.#client(options).ask(showCoherence)).tSync
+  }
+
+  /** Returns the T_global that the mesh has signed, or null if no epoch describes the present. */
+  async tGlobal(options?: CallOptions): Promise<TGlobal | null> {
+    return (await this.#client(options).ask(showCoherence)).tGlobal
+  }
+
+  /** Yields the present T_sync and then each change. It ends as `events` does. */
+  watchTSync(options?: CallOptions): AsyncIterable<TSync | null> {
+    return this.#watch('tSync', options)
+  }
+
+  /** Yields the present T_global and then each change, except that of `epoch` alone. It ends as `events` does. */
+  watchTGlobal(options?: CallOptions): AsyncIterable<TGlobal | null> {
+    return this.#watch('tGlobal', options)
   }
 
   /** Yields the events from this call on, until the loop is left, the signal aborts or the node stops. */
@@ -236,6 +259,20 @@ export class KairosNode implements AsyncDisposable {
   /** Returns the node's blocks, pins and libp2p as a Helia, for libraries such as `@helia/unixfs`. */
   helia(options?: HeliaOptions): Promise<NodeHelia> {
     return this.#node.helia(options)
+  }
+
+  /** An event only says when to look, so a program that reads slowly gets the present value and no backlog. */
+  async *#watch<Key extends keyof SyncValues>(key: Key, options: CallOptions = {}): AsyncGenerator<SyncValues[Key]> {
+    const signal = this.#untilStop(options)
+    let told: string | undefined
+    while (!signal.aborted) {
+      const events = this.events({ types: ['coherence', 'epoch'], signal })
+      const value = copyOf(this.#node.operations.coherence()[key])
+      const essence = JSON.stringify(value && { ...value, epoch: 0 })
+      if (essence !== told) yield value
+      told = essence
+      for await (const _ of events) break
+    }
   }
 
   #client(options?: CallOptions): Client {
