@@ -59,7 +59,7 @@ describe('the chain on the command line, with real nodes', () => {
   it('is shown by status: a height that grows, T_global, who votes, and what it rests on', async () => {
     const chain = (await chainOf('one'))!
     expect(chain).to.include({ role: 'validator', operators: 1, toleratedFaults: 0, trust: 'genesis', problem: null })
-    expect(chain.t).to.have.length(2)
+    expect(chain).to.include({ t: null, collapsed: null })
     await atHeight('one', chain.height + 1)
     expect(await stage.did('one', ['status', '-l'])).to.match(
       /^chain: +epoch \d+ of 20\S+, .*validator[^]*^T_global: .*clocks/m,
