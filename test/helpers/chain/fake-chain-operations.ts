@@ -124,6 +124,10 @@ export function motion(changes: Partial<MotionDocument> = {}): MotionDocument {
     holdsFrom: null,
     yes: 0.25,
     no: 0,
+    deadline: '2027-01-19T12:14:00.000Z',
+    awaited: ['delta'],
+    isAwaitedHere: false,
+    isOwn: true,
     ...changes,
   }
 }
@@ -168,6 +172,7 @@ export function fakeChainOperations(calls: string[]): RecordOperations {
       calls.push(`mesh.vote ${id} ${yes}`)
       return motion()
     },
+    withdraw: async () => motion({ state: 'withdrawn' }),
   }
 }
 

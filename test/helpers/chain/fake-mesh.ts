@@ -56,6 +56,10 @@ export const MOTION_ROW: MotionRow = {
   holdsFrom: null,
   yes: 0.5,
   no: 0,
+  deadline: null,
+  awaited: [],
+  isAwaitedHere: false,
+  isOwn: true,
 }
 
 export interface FakeChain extends ChainService {
@@ -109,6 +113,7 @@ export function fakeChain(
     exportEpoch: async () => new Uint8Array(),
     validators: async () => VALIDATORS,
     motions: async () => mesh.rows,
+    motion: () => MOTION_ROW,
     async move(...given) {
       calls.push(['move', ...given])
       return MOTION_ROW

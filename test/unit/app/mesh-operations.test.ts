@@ -3,7 +3,7 @@ import { createChainOperations, chainReasons } from '../../../node/mesh/chain/op
 import type { Parts } from '../../../node/base/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ALPHA_2, fakeParts } from '../../helpers/cell/fake-cell.ts'
-import { fakeChain, KEY_1, KEY_2, MOTION_ROW, peerIdOf, type FakeChain } from '../../helpers/chain/fake-mesh.ts'
+import { fakeChain, KEY_1, KEY_2, MESH_STATE, MOTION_ROW, motionOf, peerIdOf, type FakeChain } from '../../helpers/chain/fake-mesh.ts'
 import { CHAIN, MOTION } from '../../helpers/chain/fake-chain-operations.ts'
 
 const refusal = (promise: Promise<unknown>) =>
@@ -11,6 +11,8 @@ const refusal = (promise: Promise<unknown>) =>
     () => expect.fail('it should have been refused'),
     (error: unknown) => error as CodedError,
   )
+const withMotions = (...ids: string[]) =>
+  fakeChain({ state: { ...MESH_STATE, motions: ids.map((id) => motionOf(0, { id: Buffer.from(id, 'hex') })) } })
 const partsOf = (chain: FakeChain) => ({ ...fakeParts(undefined).parts, chain }) as unknown as Parts
 
 describe('the chain as the handlers see it', () => {
@@ -45,14 +47,13 @@ describe('the chain as the handlers see it', () => {
   })
 
   it('votes on the one motion whose id begins so', async () => {
-    const chain = fakeChain()
+    const chain = withMotions(MOTION)
     await operationsOf(chain).vote('7f3', false)
     expect(chain.calls).to.deep.equal([['vote', MOTION, false]])
   })
 
   it('votes on none where no id begins so, or more than one', async () => {
-    const chain = fakeChain()
-    chain.rows = [MOTION_ROW, { ...MOTION_ROW, id: MOTION.replace('7f3a', '7f3b') }]
+    const chain = withMotions(MOTION, MOTION.replace('7f3a', '7f3b'))
     expect((await refusal(operationsOf(chain).vote('aa', true))).code).to.equal('E_MOTION_UNKNOWN')
     const two = await refusal(operationsOf(chain).vote('7f3', true))
     expect([two.code, two.hint]).to.deep.equal(['E_INVALID_INPUT', 'give a longer prefix of the id'])

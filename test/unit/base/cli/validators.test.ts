@@ -35,13 +35,13 @@ describe('validators in text', () => {
   })
 
   it('have motions: how the id begins in the list, all of it alone', () => {
-    expect(motionsText([motion()])).to.match(/^7f3a00000000 +open +25.0 % +0.0 % +2230 +- +operator delta goes$/m)
+    expect(motionsText([motion()])).to.match(/^7f3a00000000 +open +25.0 % +0.0 % +delta +2027-01-19 12:14 UTC +operator delta goes$/m)
     const carried = motionText(motion({ state: 'carried', holdsFrom: 1240 }))
     expect(carried)
       .to.contain(MOTION)
       .and.match(/^state: +carried, holds from epoch 1240$/m)
     expect(carried).to.not.contain('validator vote')
-    expect(motionText(motion())).to.match(/^next: +other validators run `kairos validator vote 7f3a00000000`$/m)
+    expect(motionText(motion())).to.match(/^next: +it waits for delta to run `kairos validator vote 7f3a00000000`$/m)
     expect(motionText(motion({ text: 'a\u001b' }))).to.not.contain('\u001b')
   })
 })
