@@ -101,7 +101,7 @@ describe('several owners', function () {
         'no connected operator',
       )
       await answer('desk', /gamma asks/, '--yes')
-      expect((await waitingAt('desk')).map(({ check }) => check)).not.to.include('request of gamma')
+      expect((await waitingAt('desk')).map(({ check }) => check)).not.to.include('request')
       await told('beta', /gamma asks/)
       await mesh.did('beta', 'recover', '--accept', ...words.toUpperCase().split('-'), '--yes')
       await answer('beta', /maxValidators 6/)

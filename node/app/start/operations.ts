@@ -1,6 +1,5 @@
 import { timeOf } from '../../../consensus/cell-state/index.ts'
 import { createCellOperations } from '../../mesh/cell/operations.ts'
-import { inviteOperator } from '../../mesh/chain/motions/admission.ts'
 import { createChainOperations } from '../../mesh/chain/operations.ts'
 import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
@@ -138,8 +137,6 @@ export function createOperations(
       requireTrustedTime(parts.clock, parts.cellState === undefined ? 0 : timeOf(parts.cellState.tree))
       return invite(parts, request)
     },
-    inviteOperator: async (cell, weight, request) =>
-      inviteOperator(parts, { cell, weight }, (terms) => operations.invite({ ...request, ...terms })),
     cell: createCellOperations(parts),
     mesh: createChainOperations(parts),
     content: pinningContent(parts),

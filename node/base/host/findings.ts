@@ -56,7 +56,7 @@ export const finding = z
       .describe('It is no problem, but a decision that people have to make'),
     about: z
       .object({
-        kind: z.enum(['signal', 'channel']),
+        kind: z.enum(['signal', 'channel', 'motion', 'request']),
         name: z.string(),
         isOfCell: z.literal(true).exactOptional().describe('Every site of the signal finds the same'),
       })
@@ -76,8 +76,13 @@ export const advice = (check: string, message: string, remedy: string | Advice, 
   ...(tip !== undefined && { tip }),
 })
 /** A decision that this owner has to make. The remedy has the command that answers it. */
-export const awaitingYou = (check: string, message: string, remedy: string | Advice): Finding => ({
-  ...warning(check, message, remedy),
+export const awaitingYou = (
+  about: NonNullable<Finding['about']>,
+  message: string,
+  remedy: string | Advice,
+): Finding => ({
+  ...warning(about.kind, message, remedy),
+  about,
   waitsFor: 'you',
 })
 export const awaitingOthers = (check: string, message: string, remedy: string | Advice): Finding => ({
@@ -91,7 +96,7 @@ export const bad = (check: string, message: string, remedy: string | Advice): Fi
 export const diagnosed = (one: Finding): Finding => ({ ...one, isDiagnosed: true })
 /** @param stays - why no command ends the warning */
 export const lasting = (one: Finding, stays: string): Finding => ({ ...one, stays })
-/** Names the signal or the channel that a finding is about. */
+/** Names what a finding is about. */
 export const withSubject = (one: Finding, about: NonNullable<Finding['about']>): Finding => ({ ...one, about })
 /** Marks a finding as an answer to the question what would be lost if this machine died now. */
 export const asRisk = (one: Finding): Finding => ({ ...one, isRisk: true })

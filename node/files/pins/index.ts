@@ -15,7 +15,7 @@ export { Errands, isCellAway } from './errands.ts'
 export { hashAtHolders, staysPut } from './copies/replacement.ts'
 export { claimDocumentOf, claimedPinOf, exportRowOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
-export { totalOf, totalText } from './copies/total.ts'
+export { totalOf, totalText } from './copies/total-text.ts'
 export { cellName, copyTotal, type HostedCopy } from './hosted-copies.ts'
 export { utf8Of } from './import/import-lines.ts'
 export {

@@ -13,7 +13,7 @@ import { ASK_MS, askHolder, MAX_ASKED_CIDS, type HolderAnswer, type ObservedCopy
 import { fileNameIn } from './marks/file-name.ts'
 import type { Observing } from './types.ts'
 import { copiesOf } from './copies/hosted.ts'
-import { totalOf } from './copies/total.ts'
+import { totalOf } from './copies/total-text.ts'
 
 /** A filter looks at so many pins in one step, and answers with a short page only after this long. */
 const FILTER_STEP = MAX_ASKED_CIDS

@@ -12,7 +12,7 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
-import { totalOf, totalText } from './copies/total.ts'
+import { totalOf, totalText } from './copies/total-text.ts'
 import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */

@@ -6,11 +6,11 @@ import { checkChain, checkSigners } from './checks.ts'
 import { publishChainEvents } from './events.ts'
 import { observeChain } from './metrics.ts'
 import { startDuties } from './motions/duties.ts'
-import { listWaitingMotions } from './motions/waiting.ts'
+import { listWaiting } from './motions/waiting.ts'
 import { keyOfMember } from './operations.ts'
 import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
-import { announceRequests, listRequests, listWaitingRequests } from './recovery/requests.ts'
+import { announceRequests } from './recovery/requests.ts'
 import type * as routes from './routes.ts'
 import { checkSites, registerSite, removeSite } from './reports/sites.ts'
 import { checkSwitch, startSwitch } from './switch.ts'
@@ -51,24 +51,14 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.voteOnMotion, ({ params: { motion, yes } }) => mesh.vote(motion, yes)),
       serve(route.withdrawMotion, ({ params }) => mesh.withdraw(params.motion)),
       serve(route.showRecovery, () => recovery.status()),
-      serve(route.recoverChain, ({ params: { without, accept } }) =>
-        recovery
-          .recover(
-            without,
-            accept.map((peer) => keyOfMember(peer, node)),
-          )
-          .finally(requests.look),
-      ),
+      serve(route.recoverChain, ({ params: { without, accept } }) => {
+        const keys = accept.map((peer) => keyOfMember(peer, node))
+        return recovery.recover(without, keys).finally(requests.look)
+      }),
       serve(route.cancelRecovery, () => recovery.cancel().finally(requests.look)),
       serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
     ],
-    waiting: () => [
-      ...listWaitingRequests(node),
-      ...listWaitingMotions(
-        node,
-        listRequests(node).map(({ cell }) => cell),
-      ),
-    ],
+    waiting: () => listWaiting(node),
     checks: async () => [
       ...(await checkChain(node, node.clock.earliest(), node.network.isLarge)),
       ...checkSigners(node),

@@ -5,6 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, ChainService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../../consensus/chain/types.ts'
+import { inviteOperator } from './motions/admission.ts'
 import { voteAsCell, withFellows, type Voter } from './motions/cell-votes.ts'
 import { unknownMotion } from './motions/motions.ts'
 import { idOf } from './motions/rows.ts'
@@ -12,7 +13,7 @@ import { withReport } from './reports/exported-reports.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { peerIdNamed } from '../membership/index.ts'
 
-type ChainParts = Voter & Pick<Parts, 'proofs'>
+type ChainParts = Voter & Pick<Parts, 'proofs' | 'clock'>
 
 /** A node this far behind, in epochs, does not know what the mesh agrees on now. */
 const LARGEST_LAG = 20
@@ -30,6 +31,7 @@ export function createChainOperations(parts: ChainParts): RecordOperations {
     move: async (change, options) =>
       documentOf(await withFellows(parts, await chain.move(changeOf(change, parts), options), true)),
     vote: async (motion, yes) => documentOf(await voteAsCell(parts, find(chain, motion), yes)),
+    inviteOperator: (terms, issue) => inviteOperator(parts, terms, issue),
     withdraw: async (motion) => documentOf(await chain.withdraw(find(chain, motion))),
   }
 }

@@ -23,7 +23,7 @@ import type {
 } from './schemas.ts'
 import type { StateView } from '../cell/index.ts'
 import type { Config } from '../../base/config/schema.ts'
-import type { Membership } from '../membership/index.ts'
+import type { InviteDocument, InviteRequest, Membership } from '../membership/index.ts'
 import type { RoleServices } from '../../base/host/roles.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
 
@@ -113,6 +113,11 @@ export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move
   /** @throws {CodedError} also E_MOTION_UNKNOWN; E_INVALID_INPUT for an ambiguous prefix */
   vote(motion: string, yes: boolean): Promise<MotionDocument>
   withdraw(motion: string): Promise<MotionDocument>
+  /** Has the cell record the invitation of an operator. @param issue - makes the ticket */
+  inviteOperator(
+    terms: { cell: string; weight: number | undefined },
+    issue: (grant: Pick<InviteRequest, 'cell' | 'rights'>) => Promise<InviteDocument>,
+  ): Promise<InviteDocument>
 }
 
 export type MotionRow = Omit<MotionDocument, 'change'> & { change: Change }

@@ -89,7 +89,9 @@ async function inviteWithLink(
       throw new CodedError('E_INVALID_INPUT', 'a ticket for an operator admits one full node, which is always on', {
         hint: 'give only --weight, --for and --require-tpm beside --operator; the new operator invites its other nodes itself',
       })
-    return node.operations.inviteOperator(operator, weight, params)
+    return node.operations.mesh.inviteOperator({ cell: operator, weight }, (grant) =>
+      node.operations.invite({ ...params, ...grant }),
+    )
   }
   const { document, folder } = await inviteWithFolder(node, params, signal)
   const { self, genesis } = node.membership

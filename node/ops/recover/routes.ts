@@ -219,6 +219,7 @@ export const fetchRequest = defineRoute({
   policy: 'admin',
   summary: 'Fetches the line for which these words stand from the operator who asks for a recovery.',
   params: z.strictObject({ words: z.string().regex(REQUEST_WORDS, 'five words with hyphens between them') }),
+  subject: ['words'],
   answers: { document: z.object({ line: z.string() }) },
 })
 

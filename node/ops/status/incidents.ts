@@ -36,7 +36,7 @@ export function listIncidents(node: NodeContext, findings: readonly Finding[]): 
       !isSilenced &&
       cause === null &&
       // A decision that is awaited is no incident, and `status` has its own line for it.
-      !/^(motion|request-of)-/.test(id) &&
+      !['motion', 'request'].includes(id.split('/')[0]!) &&
       !told.some(({ check }) => text.startsWith(`${check}: `)),
   )
   const connected = firing.length === 0 ? [] : connectedFellows(node)

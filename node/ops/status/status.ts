@@ -59,7 +59,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     memory: { rssBytes: process.memoryUsage.rss() },
     warnings: [
       ...twinTexts(parts),
-      ...(needsRecovery(parts, chain.problem?.code) && !waiting.some(({ check }) => check.startsWith('request of '))
+      ...(needsRecovery(parts, chain.problem?.code) && !waiting.some(({ check }) => check === 'request')
         ? [RECOVER_WARNING]
         : []),
       ...parts.refusals.ofThisNode().map((refusal) => refused(parts, refusal)),

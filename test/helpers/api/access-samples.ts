@@ -5,6 +5,7 @@ import type { Route } from '../../../node/base/http/route.ts'
 const SAMPLES: Record<string, object> = {
   'POST /api/v1/time/stamp': { sha256: 'a'.repeat(64) },
   'GET /api/v1/query': { what: 'status' },
+  'GET /api/v1/recovery/request': { words: 'one-two-three-four-five' },
   'GET /api/v1/kv/get': { key: 'a' },
   'GET /api/v1/kv/watch': { key: 'a' },
   'POST /api/v1/kv/put': { key: 'a', value: 'a' },

@@ -3,7 +3,16 @@ import { createChainOperations, chainReasons } from '../../../node/mesh/chain/op
 import type { Parts } from '../../../node/base/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ALPHA_2, fakeParts } from '../../helpers/cell/fake-cell.ts'
-import { fakeChain, KEY_1, KEY_2, MESH_STATE, MOTION_ROW, motionOf, peerIdOf, type FakeChain } from '../../helpers/chain/fake-mesh.ts'
+import {
+  fakeChain,
+  KEY_1,
+  KEY_2,
+  MESH_STATE,
+  MOTION_ROW,
+  motionOf,
+  peerIdOf,
+  type FakeChain,
+} from '../../helpers/chain/fake-mesh.ts'
 import { CHAIN, MOTION } from '../../helpers/chain/fake-chain-operations.ts'
 
 const refusal = (promise: Promise<unknown>) =>

@@ -14,7 +14,7 @@ describe('what up says', () => {
     const waits: string[] = []
     const waitFor: Io['waitFor'] = (what, work) => (waits.push(what), work)
     const io = { waitFor, signal: new AbortController().signal } as Io
-    expect(await awaitReady(io, async () => answers.shift()!)).to.eql([])
+    expect((await awaitReady(io, async () => ({ reasons: answers.shift()! }))).reasons).to.eql([])
     expect(waits).to.eql(['the node to be ready (box is away)', 'the node to be ready (20 epochs behind)'])
   })
 })

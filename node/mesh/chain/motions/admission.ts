@@ -11,9 +11,10 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { weightOf } from '../../../../protocols/shared/weight.ts'
 import { ERRORS } from '../../../base/host/errors.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
-import type { InviteDocument, InviteRequest } from '../../membership/index.ts'
+import type { InviteDocument } from '../../membership/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
 import { syncClient } from '../sync/sync.ts'
+import type { RecordOperations } from '../types.ts'
 import { withFellows, type Voter } from './cell-votes.ts'
 import { invitationEnd, invitations, operatorInvite, type Invitation } from './commands.ts'
 import { idOf } from './rows.ts'
@@ -30,11 +31,10 @@ function refuse(message: string, hint: string): CodedError {
   return new CodedError('E_INVALID_INPUT', message, { hint })
 }
 
-/** @param issue - makes the ticket @throws {CodedError} E_INVALID_INPUT, E_NOT_IN_ROLE, and as the cell does */
+/** @throws {CodedError} E_INVALID_INPUT, E_NOT_IN_ROLE, and as the cell does */
 export async function inviteOperator(
   node: Inviter,
-  { cell, weight: chosen }: { cell: string; weight: number | undefined },
-  issue: (terms: Pick<InviteRequest, 'cell' | 'rights'>) => Promise<InviteDocument>,
+  ...[{ cell, weight: chosen }, issue]: Parameters<RecordOperations['inviteOperator']>
 ): Promise<InviteDocument> {
   const [{ cellState, membership }, { state }] = [node, node.chain]
   const voters = withWeight(state.operators)
@@ -113,11 +113,5 @@ export async function admitArrivals(node: Voter): Promise<void> {
       await withFellows(node, await chain.move(change, {}), true)
     }
     await cellState!.submit(requestOf(invitationEnd, { cell, nonce }))
-  }
-}
-
-declare module '../../../base/host/node-context.ts' {
-  interface Operations {
-    inviteOperator(cell: string, weight: number | undefined, request: InviteRequest): Promise<InviteDocument>
   }
 }

@@ -135,7 +135,7 @@ export class Motions {
       // Other validators have decided it meanwhile.
       const row = this.#row(last, state)
       if (row.state === wanted) resolve(row)
-      else reject(ended(row))
+      else reject(ended(row, 'E_MOTION_REFUSED'))
     })
     const late = setTimeout(() => reject(notIncluded()), INCLUSION_TIMEOUT_MS).unref()
     return promise.finally(() => {
@@ -181,10 +181,10 @@ export function unknownMotion(id: string): CodedError {
   })
 }
 
-function ended({ state }: MotionRow): CodedError {
+function ended({ state }: MotionRow, code = 'E_MOTION_UNKNOWN'): CodedError {
   const how =
     state === 'carried' ? 'has passed' : state === 'lapsed' || state === 'open' ? 'has lapsed' : `was ${state}`
-  return new CodedError('E_MOTION_REFUSED', `the motion ${how} already`, {
+  return new CodedError(code, `the motion ${how} already`, {
     hint: '`kairos validator motions` lists the open motions, and `kairos validator move` makes a new one',
   })
 }

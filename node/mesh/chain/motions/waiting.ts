@@ -7,23 +7,26 @@ import { asUnknown, awaitingOthers, awaitingYou, type Finding } from '../../../b
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isNewcomer } from '../../cell/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
+import { listRequests, listWaitingRequests } from '../recovery/requests.ts'
 import type { MotionRow } from '../types.ts'
 import { listArrivals } from './admission.ts'
 import { hasCellVoted } from './cell-votes.ts'
 import { idOf } from './rows.ts'
 import { formatDeadline, shortId } from './text.ts'
 
-/** @param apartFrom - the cells whose new members are approved by their words, and not by a plain vote */
-export function listWaitingMotions(node: NodeContext, apartFrom: readonly string[]): Finding[] {
+export function listWaiting(node: NodeContext): Finding[] {
   if (isNewcomer(node)) return [describeAdmission(node)]
+  // The new members of a cell that asks are approved by its words, and not by a plain vote.
+  const apartFrom = listRequests(node).map(({ cell }) => cell)
   const rows = node.chain.state.motions.map((motion) => node.chain.motion(idOf(motion)))
   const isApart = ({ change }: MotionRow): boolean =>
     (change.type === 'cell-generation' || change.type === 'cell-members') && apartFrom.includes(change.cell)
   return [
+    ...listWaitingRequests(node),
     ...rows.filter((row) => row.state === 'open' && !isApart(row)).flatMap((row) => describeMotion(node, row)),
     ...listArrivals(node).map(({ cell }) =>
       awaitingOthers(
-        `operator ${cell}`,
+        'invitation',
         `${cell} has used its ticket, and is proposed as an operator once its node has caught up`,
         `keep that node running; \`kairos tasks\` shows why if this lasts`,
       ),
@@ -47,13 +50,19 @@ function describeMotion(node: NodeContext, row: MotionRow): Finding[] {
           : ''
     const what = change.type === 'resolution' && document !== null ? `the resolution ${change.name}` : `"${text}"`
     const message = `${by} proposes ${what}, and your vote is awaited until ${until}`
-    return [awaitingYou(`motion ${id}`, message, suggest`${first}run ${vote}${place}, or add --no to vote against it`)]
+    return [
+      awaitingYou(
+        { kind: 'motion', name: id },
+        message,
+        suggest`${first}run ${vote}${place}, or add --no to vote against it`,
+      ),
+    ]
   }
   if (!row.isOwn) return []
   const others = awaited.filter((name) => name !== own?.name)
   const who = others.length > 0 ? someOf(others) : 'the other validators of this cell'
   const remedy = suggest`their status asks them for it; ${command('validator withdraw', [id], { if: 'chosen' })} takes the motion back`
-  return [awaitingOthers(`motion ${id}`, `"${text}" waits for the vote of ${who} until ${until}`, remedy)]
+  return [awaitingOthers('motion', `"${text}" waits for the vote of ${who} until ${until}`, remedy)]
 }
 
 function describeAdmission({ chain, membership: { self }, privateKey }: NodeContext): Finding {

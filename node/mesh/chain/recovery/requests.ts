@@ -111,7 +111,7 @@ export function listWaitingForApproval(node: NodeContext): Finding[] {
   const open = new Map(all.filter((one) => !isAnswered(node, one, all)).map((one) => [`${one.cell} ${one.words}`, one]))
   return [...open.values()].map(({ cell, words, hasNewMembers }) =>
     awaitingYou(
-      `request of ${cell}`,
+      { kind: 'request', name: cell },
       `${cell} asks you to ${hasNewMembers ? 'accept its restored cell' : 'recover the halted chain with it'}, with the words ${words}`,
       suggest`ask the owner of ${cell} in person or by phone, and if they tell you the same words, run ${command('recover', ['--accept', words], { if: 'genuine' })}`,
     ),

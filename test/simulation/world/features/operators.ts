@@ -36,7 +36,7 @@ export function createFeature(world: World): Feature {
 
   const listAsked = async (node: Node) =>
     (await world.get(node, 'status'))?.waiting?.filter(
-      ({ check, waitsFor }) => /^motion/.test(check) && waitsFor === 'you',
+      ({ check, waitsFor }) => check === 'motion' && waitsFor === 'you',
     )
 
   /** Types the vote that the status of this node asks for. */

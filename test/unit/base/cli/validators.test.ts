@@ -2,7 +2,6 @@ import { expect } from 'chai'
 import { motionsText, motionText } from '../../../../node/mesh/chain/motions/text.ts'
 import { validatorsText } from '../../../../node/mesh/chain/text.ts'
 import { motion, MOTION, VALIDATORS } from '../../../helpers/chain/fake-chain-operations.ts'
-import { inFull } from '../../../helpers/in-full.ts'
 import { verbStarter } from '../../../helpers/verb-starter.ts'
 
 const PEER = VALIDATORS.operators[0]!.members[0]!.peerId
@@ -35,7 +34,9 @@ describe('validators in text', () => {
   })
 
   it('have motions: how the id begins in the list, all of it alone', () => {
-    expect(motionsText([motion()])).to.match(/^7f3a00000000 +open +25.0 % +0.0 % +delta +2027-01-19 12:14 UTC +operator delta goes$/m)
+    expect(motionsText([motion()])).to.match(
+      /^7f3a00000000 +open +25.0 % +0.0 % +delta +2027-01-19 12:14 UTC +operator delta goes$/m,
+    )
     const carried = motionText(motion({ state: 'carried', holdsFrom: 1240 }))
     expect(carried)
       .to.contain(MOTION)
@@ -72,10 +73,8 @@ describe('verbs of validators', () => {
     expect(await moved(line)).to.deep.equal([`mesh.move ${JSON.stringify(change)} {"effectiveAt":90}`])
   })
 
-  inFull.it('count the time of --for in epochs', async () => {
-    const { run } = await start()
-    const { epochMs } = JSON.parse((await run('validators', { flags: { json: true } })).stdout).policy
-    expect((await moved('remove-operator delta --for 1h')).at(-1)).to.contain(`{"expiresIn":${3_600_000 / epochMs}}`)
+  it('pass the time of --for on', async () => {
+    expect((await moved('remove-operator delta --for 1h')).at(-1)).to.contain('{"expiresInSeconds":3600}')
   })
 
   it('move that an operator goes', async () => {
@@ -102,7 +101,7 @@ describe('verbs of validators', () => {
     const { run, calls } = await start()
     const wrong = [
       'operator --name Delta --cell delta',
-      'operator --name Delta --cell delta --weight 0',
+      'operator --name Delta --cell delta --weight -1',
       'remove-operator',
       'remove-operator delta --effective-at 0',
       'policy',

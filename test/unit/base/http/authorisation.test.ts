@@ -39,6 +39,8 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/epochs': { from: 7, limit: 2 },
   '/api/v1/motions/move': { change: { type: 'operator-remove', cell: 'delta' } },
   '/api/v1/motions/vote': { motion: '7f3a' },
+  '/api/v1/motions/withdraw': { motion: '7f3a' },
+  '/api/v1/recovery/request': { words: 'one-two-three-four-five' },
   '/api/v1/validators/remove-site': { peer: 'alpha-2' },
   '/api/v1/cell/voters': { most: 7 },
   '/api/v1/members/rm': { peer: 'alpha-2' },

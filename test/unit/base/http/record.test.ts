@@ -82,7 +82,7 @@ describe('API of the chain', () => {
     const changes: unknown[] = [
       undefined,
       { type: 'set-all', cell: 'delta' },
-      { ...operator, weight: 0 },
+      { ...operator, weight: -1 },
       { ...operator, weight: 1.5 },
       { ...operator, weight: 2 ** 33 },
       { ...operator, cell: 'Delta!' },

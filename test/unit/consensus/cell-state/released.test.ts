@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { expect } from 'chai'
 import { commandCodec, root } from '../../../../consensus/cell-state/index.ts'
-import { COMMANDS } from '../../../../node/app/start/agreed-commands.ts'
+import { COMMANDS } from '../../../helpers/cell/agreed-commands.ts'
 import { bytes, commandOf, peer, Replica, type Body } from './cell.ts'
 import { cidOf } from './pins.ts'
 

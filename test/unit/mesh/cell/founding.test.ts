@@ -121,7 +121,7 @@ describe('cell: its founding where the genesis does not know it', () => {
     expect(isFirstOfRecord(place(first), { operators: [{ ...operator, members: [] }] })).to.equal(false)
   })
 
-  it('waits for a motion, and names the command that moves it', async () => {
+  it('waits for the motion that admits its operator', async () => {
     const stopped = new AbortController()
     const told = Promise.withResolvers<{ hint: string }>()
     const identity = new RaftIdentity({
@@ -131,7 +131,7 @@ describe('cell: its founding where the genesis does not know it', () => {
     } as unknown as ConstructorParameters<typeof RaftIdentity>[0])
     identity.recorded({ operators: [] })
     const joined = identity.join(stopped.signal)
-    expect((await told.promise).hint).to.include(`--cell beta --weight 1 --member ${peerIdOf(first)}`)
+    expect((await told.promise).details).to.deep.equal({ kind: 'not-admitted' })
     stopped.abort()
     expect(await joined).to.equal(undefined)
   })

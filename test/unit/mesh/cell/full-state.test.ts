@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { MAX_ENTRIES, pinOf, size, storedClaims } from '../../../../consensus/cell-state/index.ts'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
-import { COMMANDS } from '../../../../node/app/start/agreed-commands.ts'
+import { COMMANDS } from '../../../helpers/cell/agreed-commands.ts'
 import { editClaims } from '../../../../node/files/pins/claims/claim-writer.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'

@@ -67,8 +67,8 @@ describe('a new generation of a cell', () => {
     const old = after(...joins)
     const judged = ({ tree }, generation, isLeader = false) => {
       const operators = [
-        { cell: 'home', members: [new Uint8Array(32)], generation },
-        { cell: 'other', members: [], generation: 9 },
+        { cell: 'home', members: [new Uint8Array(32)], generation, weight: 1 },
+        { cell: 'other', members: [], generation: 9, weight: 1 },
       ]
       return successorOf({ cell: 'home', tree, operators, isLeader })?.number
     }

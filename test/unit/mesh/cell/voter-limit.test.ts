@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { Departures, nextChanges } from '../../../../consensus/raft/reconcile.ts'
-import { COMMANDS } from '../../../../node/app/start/agreed-commands.ts'
+import { COMMANDS } from '../../../helpers/cell/agreed-commands.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
 import { voterLimitOf, voterLimitSet } from '../../../../node/mesh/cell/members/voter-limit.ts'
 import { cellOf } from '../../consensus/cell-state/pins.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { findTicket, listTickets, REDEMPTION_GRACE_MS } from '../../../../consensus/cell-state/index.ts'
-import { COMMANDS } from '../../../../node/app/start/agreed-commands.ts'
+import { COMMANDS } from '../../../helpers/cell/agreed-commands.ts'
 import { IssuedTickets } from '../../../../node/mesh/membership/tickets/issued-tickets.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 

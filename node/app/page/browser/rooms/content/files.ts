@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { repeat } from 'lit/directives/repeat.js'
-import { totalOf } from '../../../../../files/pins/copies/total.ts'
+import { totalOf } from '../../../../../files/pins/copies/total-text.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import { bytes, date } from '../../format.ts'
 import { icon } from '../../icons.ts'

@@ -1,5 +1,5 @@
 // oxlint-disable-next-line import/no-unassigned-import -- it registers the features
-import '../../features.ts'
-import { loadCommands } from '../../mesh/cell/command-table.ts'
+import '../../../node/features.ts'
+import { loadCommands } from '../../../node/mesh/cell/command-table.ts'
 
 export const COMMANDS = await loadCommands()
