@@ -70,10 +70,13 @@ function describeAdmission({ chain, membership: { self }, privateKey }: NodeCont
     ({ change }) => change.type === 'operator-set' && includesKey(change.members, privateKey.publicKey.raw),
   )
   const row = motion && chain.motion(idOf(motion))
+  // The other validators of the inviter vote by themselves.
+  const mover = motion && chain.state.operators.find(({ members }) => includesKey(members, motion.by))
   if (row?.state === 'open') {
     const message = `${self.cell} waits for the vote of ${someOf(row.awaited)} to become an operator, until ${formatDeadline(row)}`
     const remedy = `keep this node running; their status asks them to vote on the motion ${shortId(row.id)}`
-    return awaitingOthers('admission', message, remedy)
+    const finding = awaitingOthers('admission', message, remedy)
+    return row.awaited.every((name) => name === mover?.name) ? asUnknown(finding) : finding
   }
   const terms = ['--name', self.cell, '--cell', self.cell, '--weight', '1', '--member', self.peerId]
   const move = command('validator move operator', terms, { on: 'cells' })
