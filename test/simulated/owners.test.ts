@@ -76,6 +76,23 @@ describe('several owners', function () {
       await mesh.end('delta')
     })
 
+    it('find all that in the log', async () => {
+      const expected = [
+        'beta is connected',
+        'desk leads the cell',
+        'home has made the motion',
+        'beta has voted against',
+        'was withdrawn',
+        'has lapsed',
+        'has passed',
+        'delta is no longer connected',
+      ]
+      const read = () => mesh.did('desk', 'log', 'tail', '--no-follow')
+      await eventually('the last line is there', async () => (await read()).includes(expected.at(-1)!))
+      const log = await read()
+      expect(expected.filter((text) => !log.includes(text))).to.deep.equal([])
+    })
+
     it('refuse an invitation that cannot work', async () => {
       for (const [flags, cause] of [
         ['beta', 'is an operator already'],
@@ -89,6 +106,9 @@ describe('several owners', function () {
       const { id } = await move('desk', 'maxValidators=6')
       await mesh.did('gamma', 'backup', '-o', mesh.stage.path('gamma.backup'))
       await mesh.end('gamma')
+      await eventually('the log tells of the halt', async () =>
+        /does not advance.*gamma/.test(await mesh.did('beta', 'log', 'tail', '--no-follow')),
+      )
       await mesh.did('spare', 'recover', '--backup', mesh.stage.path('gamma.backup'), '--yes')
       mesh.move('spare', 'gamma')
       await mesh.run('spare')

@@ -69,8 +69,6 @@ async function start(io: Io, overrides: Record<string, unknown>): Promise<{ node
   const isWatched = io.stderr.isTTY === true && flags.json === undefined
   const isShort = isWatched && loaded.sources['logging.format'] === 'default'
   const log = createLog({ ...config.logging, ...(isShort && { format: 'terminal' }) })
-  const { MEMBERS_LOG } = await import('../../mesh/membership/index.ts')
-  if (isWatched && config.logging.level === 'info') log.setLevel('debug', MEMBERS_LOG)
   const node = await startNode({ paths, config, log, passphrase: passphraseFrom(io) })
   return { node, config }
 }

@@ -8,13 +8,13 @@ export function formatText(line: LogLine): string {
   const shown = Object.entries(fields).map(
     ([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
   )
-  const text = [time, level.toUpperCase().padEnd(5), component, msg, ...shown].join(' ')
+  const text = printable([time, level.toUpperCase().padEnd(5), component, msg, ...shown].join(' '))
   return typeof stack === 'string' ? `${text}\n${stack.replace(/^/gm, '    ')}\n` : `${text}\n`
 }
 
 const LEVEL_WORDS: Readonly<Record<string, string>> = { warn: 'warning: ', error: 'error: ' }
 /** `kairos log tail` shows these too. They say nothing to a person who is only being informed. */
-const DETAILS = new Set(['stack', 'peerId', 'mesh', 'term', 'leader'])
+const DETAILS = new Set(['stack', 'peerId', 'mesh', 'count'])
 
 /** One line for a person who watches the node in a terminal, in local time. Peers' text cannot control the terminal. */
 export function formatForTerminal(line: LogLine): string {

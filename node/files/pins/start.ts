@@ -1,4 +1,5 @@
 import type { EarlyContext } from '../../base/host/node-context.ts'
+import { countingLog } from '../../base/telemetry/counting-log.ts'
 import type { PinCounters } from './metrics.ts'
 import { createPins, type PinService, type PinsInit } from './open.ts'
 import type { PinsetIndex } from './pinset-index.ts'
@@ -13,6 +14,7 @@ interface Opened extends Pick<PinsInit, 'content' | 'database'> {
 /** Connects the pins to a node. They start before the features, because many features pin content. */
 export function openPins(node: EarlyContext, { content, database, pinsetIndex, counts }: Opened): PinService {
   const { network, membership, cellState, clock, scheduler, config, log, events, judge } = node
+  const tell = countingLog(log.forComponent('kairos:pins'))
   return createPins({
     libp2p: network.libp2p,
     node,
@@ -27,6 +29,8 @@ export function openPins(node: EarlyContext, { content, database, pinsetIndex, c
     onEvent: (event) => {
       counts.event(event)
       events.publish('pin', { ...event })
+      if (event.change === 'failed')
+        tell(event.cid, 'warn', 'a pin has failed on this node', { cid: event.cid, reason: event.reason })
     },
     onAudit: (result) => counts.audit(result),
     onRefused: (_peer, code) => counts.refused('audit', code),

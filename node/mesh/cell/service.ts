@@ -390,11 +390,8 @@ export class NodeCell implements CellService {
     void joinCell({ ...asking, incarnation: this.#stores.log.incarnation, signal: this.#abort.signal })
   }
 
-  #noteStatus({ leader, role, term }: EngineStatus): void {
-    if (leader !== this.#leader && leader !== 0) {
-      this.#counters.leaderChanges += 1
-      this.#log.info('the cell has a leader', { leader, term, role })
-    }
+  #noteStatus({ leader }: EngineStatus): void {
+    if (leader !== this.#leader && leader !== 0) this.#counters.leaderChanges += 1
     this.#leader = leader
     this.generations.changed()
     this.#checkClock()

@@ -53,7 +53,7 @@ async function publishEvidence(chain: Watched, events: Pick<EventLog, 'publish'>
   }
 }
 
-function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: MotionChange; id: string }> {
+export function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: MotionChange; id: string }> {
   const was = byId(before.motions)
   const is = byId(now.motions)
   for (const [id, motion] of is) {

@@ -4,6 +4,7 @@ import { serve } from '../../base/http/serve.ts'
 import { answerEpochs } from './answers.ts'
 import { checkChain, checkSigners } from './checks.ts'
 import { publishChainEvents } from './events.ts'
+import { logChain } from './logging.ts'
 import { observeChain } from './metrics.ts'
 import { startDuties } from './motions/duties.ts'
 import { listWaiting } from './motions/waiting.ts'
@@ -24,13 +25,13 @@ export function create(node: NodeContext): RunningFeature {
   const stopRegistering = registerSite(node)
   const stopSwitching = startSwitch(node)
   const stopKeeping = keepTrust(node)
-  const [stopDuties, requests] = [startDuties(node), announceRequests(node)]
+  const [stopDuties, stopLogging, requests] = [startDuties(node), logChain(node), announceRequests(node)]
   return {
     async stop() {
       requests.stop()
       stopRegistering()
       stopSwitching()
-      await Promise.all([stopKeeping(), stopDuties()])
+      await Promise.all([stopKeeping(), stopDuties(), stopLogging()])
     },
     answers: { epochs: answerEpochs(mesh) },
     serveRoutes: (route: typeof routes) => [

@@ -2,7 +2,6 @@
 export { checkConfiguredAddresses } from './address-advice.ts'
 export type { CellRecord } from './cell-record.ts'
 export { setUp, setUpOptions, type SetUpFlags } from './cli/set-up.ts'
-export { MEMBERS_LOG } from './comings-and-goings.ts'
 export { genesisText, readMembership, readSleeps, requireMembership, writeSleeps } from './files.ts'
 export { folded } from './free-name.ts'
 export { foundResolution, givenFound } from './found-resolution.ts'

@@ -47,7 +47,6 @@ describe('the open tickets of a cell', function () {
   })
 
   it('are logged as they are used, with the names of who joins and connects', async () => {
-    await cell.stage.did('b', ['log', 'level', 'debug', 'kairos:members'])
     await join('pi', (await invite('a')).ticket)
     const pi = await cell.stage.run('pi')
     const logged = (text: string) =>

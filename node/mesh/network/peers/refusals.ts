@@ -1,5 +1,6 @@
 import type { EventLog } from '../../../base/host/events.ts'
 import { ERRORS } from '../../../base/host/errors.ts'
+import { countingLog, type CountingLog } from '../../../base/telemetry/counting-log.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { Metrics } from '../../../base/telemetry/metrics.ts'
 
@@ -15,8 +16,6 @@ export interface Refusal {
 /** How many peers' last refusals are kept, and for how long they are reported. */
 const MAX_KEPT = 64
 const NEWS_MS = 10 * 60_000
-/** A peer that keeps dialling must not fill the log. */
-const WARN_EVERY_MS = 60_000
 /** A failure of this node and a peer that needs an upgrade need the owner's attention, unlike a peer's fault. */
 const WARNED = new Set(['E_ADMISSION_UNAVAILABLE', 'E_VERSION_UNSUPPORTED'])
 
@@ -28,15 +27,14 @@ export class Refusals {
   readonly #kept = new Map<string, Refusal & { at: number }>()
   readonly #count: (refusal: Refusal) => void
   readonly #events: EventLog
-  readonly #log: Log
-  readonly #warnedAt = new Map<string, number>()
+  readonly #log: CountingLog
 
   constructor(init: { metrics: Metrics; events: EventLog; log: Log }) {
     const labels = ['code', 'side'] as const
     const total = init.metrics.counter('kairos_peers_refused_total', 'Connections refused, by code and side', labels)
     this.#count = ({ code, side }) => total.inc({ code: code in ERRORS ? code : 'other', side })
     this.#events = init.events
-    this.#log = init.log
+    this.#log = countingLog(init.log)
   }
 
   /** The cause stays out of the event, which other members can read in the journal. */
@@ -44,7 +42,7 @@ export class Refusals {
     this.#count(refusal)
     this.#events.publish('peer.refused', { ...refusal })
     if (refusal.side === 'local') return this.#logOwn(refusal, cause)
-    this.#log.warn('a peer refused this node', { ...refusal })
+    this.#log(`by ${refusal.peerId} ${refusal.code}`, 'warn', 'a peer refused this node', { ...refusal })
     const key = refusal.peerId ?? ''
     this.#kept.delete(key)
     this.#kept.set(key, { ...refusal, at: performance.now() })
@@ -52,16 +50,9 @@ export class Refusals {
     if (this.#kept.size > MAX_KEPT && oldest !== undefined) this.#kept.delete(oldest)
   }
 
-  #logOwn(refusal: Refusal, cause: string | undefined): void {
-    const warnedAt = this.#warnedAt.get(refusal.code) ?? -Infinity
-    if (!WARNED.has(refusal.code) || performance.now() - warnedAt < WARN_EVERY_MS)
-      return this.#log.debug('refused a peer', { ...refusal, cause })
-    this.#warnedAt.set(refusal.code, performance.now())
-    this.#log.warn('this node could not admit a peer', {
-      peerId: refusal.peerId,
-      code: refusal.code,
-      reason: cause ?? refusal.message,
-    })
+  #logOwn({ peerId, code, message }: Refusal, reason = message): void {
+    if (WARNED.has(code)) this.#log(code, 'warn', 'this node could not admit a peer', { peerId, code, reason })
+    else this.#log(`of ${peerId} ${code}`, 'info', 'this node refused a peer', { peerId, code, reason })
   }
 
   /** Forgets a peer's earlier refusal once the peer is connected. */
