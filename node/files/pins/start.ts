@@ -30,7 +30,7 @@ export function openPins(node: EarlyContext, { content, database, pinsetIndex, c
       counts.event(event)
       events.publish('pin', { ...event })
       if (event.change === 'failed')
-        tell(event.cid, 'warn', 'a pin has failed on this node', { cid: event.cid, reason: event.reason })
+        tell(event.cid!, 'warn', 'a pin has failed on this node', { cid: event.cid, reason: event.reason })
     },
     onAudit: (result) => counts.audit(result),
     onRefused: (_peer, code) => counts.refused('audit', code),

@@ -28,6 +28,8 @@ export class Refusals {
   readonly #count: (refusal: Refusal) => void
   readonly #events: EventLog
   readonly #log: CountingLog
+  /** The faults of strangers have their own count, so that they cannot crowd out a warning. */
+  readonly #logFault: CountingLog
 
   constructor(init: { metrics: Metrics; events: EventLog; log: Log }) {
     const labels = ['code', 'side'] as const
@@ -35,6 +37,7 @@ export class Refusals {
     this.#count = ({ code, side }) => total.inc({ code: code in ERRORS ? code : 'other', side })
     this.#events = init.events
     this.#log = countingLog(init.log)
+    this.#logFault = countingLog(init.log)
   }
 
   /** The cause stays out of the event, which other members can read in the journal. */
@@ -42,7 +45,7 @@ export class Refusals {
     this.#count(refusal)
     this.#events.publish('peer.refused', { ...refusal })
     if (refusal.side === 'local') return this.#logOwn(refusal, cause)
-    this.#log(`by ${refusal.peerId} ${refusal.code}`, 'warn', 'a peer refused this node', { ...refusal })
+    this.#log(`${refusal.peerId} ${refusal.code}`, 'warn', 'a peer refused this node', { ...refusal })
     const key = refusal.peerId ?? ''
     this.#kept.delete(key)
     this.#kept.set(key, { ...refusal, at: performance.now() })
@@ -52,7 +55,7 @@ export class Refusals {
 
   #logOwn({ peerId, code, message }: Refusal, reason = message): void {
     if (WARNED.has(code)) this.#log(code, 'warn', 'this node could not admit a peer', { peerId, code, reason })
-    else this.#log(`of ${peerId} ${code}`, 'info', 'this node refused a peer', { peerId, code, reason })
+    else this.#logFault(`${peerId} ${code}`, 'info', 'this node refused a peer', { peerId, code, reason })
   }
 
   /** Forgets a peer's earlier refusal once the peer is connected. */

@@ -11,7 +11,7 @@ describe('the refusals of a node', () => {
     refusals = new Refusals({
       metrics: { counter: () => ({ inc() {} }) },
       events: { publish: (_type, data) => events.push(data) },
-      log: { debug() {}, warn: (_text, fields) => warnings.push(fields) },
+      log: { info() {}, warn: (_text, fields) => warnings.push(fields) },
     } as never)
   })
 
