@@ -8,7 +8,7 @@ export { lineBytes, type LineBytes, MAX_IMPORTED_CHARS } from './ingest/lines.ts
 export { GIVE_RATE, SKIP_BAD } from './ingest/remedies.ts'
 export { bytes, FILE_AHEAD } from './ingest/sources.ts'
 export { TableReader } from './ingest/table.ts'
-export { isCalendarName } from './ingest/time-columns.ts'
+export { isCalendarName, isTimeName } from './ingest/time-columns.ts'
 export type { TimeForm } from './ingest/times.ts'
 export { until } from './ingest/transforms.ts'
 export { pipeHeader } from './pipe-header.ts'

@@ -23,14 +23,16 @@ export interface BlockParams {
   readonly step?: number | undefined
   /** amplitude at or under which a block is noise, default 0 */
   readonly noiseGate?: number
+  /** A counted block that does not span a cycle yet takes more readings, and is not refused. */
+  readonly stretches?: boolean | undefined
 }
 
 /** A block being filled. Owns its buffers, so it is advanced in place. */
 export interface BlockState {
   readonly params: BlockParams
-  readonly values: Float64Array
+  values: Float64Array
   /** seconds since the block's first slot */
-  readonly offsets: Float64Array
+  offsets: Float64Array
   used: number
   slot: number
   start: number
@@ -207,16 +209,28 @@ export function blockStep(state: BlockState, reading: Reading, units?: UnitPhaso
     slot %= block
   }
   state.slot = Math.max(slot, 0)
-  if (reading.valid && state.used < block) {
+  if (state.used === state.values.length && step === undefined)
+    [state.values, state.offsets] = [doubled(state.values), doubled(state.offsets)]
+  if (reading.valid && state.used < state.values.length) {
     state.values[state.used] = reading.value
     state.offsets[state.used++] = reading.time - state.start
   }
   if (slot < block - 1) return closed
-  if (step === undefined)
-    checkSpan(((reading.time - state.start) * block) / (block - 1), (2 * Math.PI) / state.params.omega)
+  if (step === undefined) {
+    const [pace, cycle] = [(reading.time - state.start) / slot, (2 * Math.PI) / state.params.omega]
+    if (!state.params.stretches) checkSpan(pace * block, cycle)
+    // Half a step may be lacking, so that twelve months always make a year.
+    else if (pace * (slot + 1.5) < cycle && slot < MAX_BLOCK - 1) return closed
+  }
   closed.push(close(state, units))
   state.slot = -1
   return closed
+}
+
+function doubled(numbers: Float64Array): Float64Array {
+  const longer = new Float64Array(2 * numbers.length)
+  longer.set(numbers)
+  return longer
 }
 
 /** Returns the offset in seconds of a block's first reading. It is not 0 if earlier readings were lost. */

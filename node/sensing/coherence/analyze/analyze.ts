@@ -19,13 +19,30 @@ import {
   until,
   type Wav,
 } from '../../inputs/index.ts'
-import { chooseForReadings, chooseForTable, isIncomplete, lacksRhythm, lacksWindow, type Chosen } from './choose.ts'
+import {
+  chooseForReadings,
+  chooseForTable,
+  isIncomplete,
+  lacksRhythm,
+  lacksWindow,
+  NoRhythm,
+  type Chosen,
+} from './choose.ts'
 import { readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
 import { evenRate, headOf, isEven, readHead } from './even.ts'
 import { FrequencyMeter, type RecordedFrequency } from './frequency.ts'
 import { need, signalOf, transducerOf, type AnalyzeOptions } from './options.ts'
-import { createTrace, finish, MAX_INTERVALS, MAX_POINTS, note, type SeriesPoint, type Trace } from './trace.ts'
+import {
+  countNeededBlocks,
+  createTrace,
+  finish,
+  MAX_INTERVALS,
+  MAX_POINTS,
+  note,
+  type SeriesPoint,
+  type Trace,
+} from './trace.ts'
 import { analyzeByFormat, chooseWavTiming, readWavChannel } from './wav-input.ts'
 
 export type { AnalyzeOptions } from './options.ts'
@@ -33,6 +50,8 @@ export type { SeriesPoint } from './trace.ts'
 
 /** The rhythm of a WAV file is chosen from this many samples. */
 const HEAD_SAMPLES = 2 ** 20
+/** So much of a table is searched if its beginning shows no rhythm. */
+const LONG_HEAD_BYTES = 2 ** 25
 /** Following the frequency costs more than all the rest, so a larger table gets it only if something was left to choose. */
 const MAX_FOLLOWED_BYTES = 2 ** 22
 
@@ -58,6 +77,8 @@ export interface AnalysisResult {
   readonly magnitudeSquared: number
   readonly threshold: number
   readonly collapsed: boolean
+  /** Present if the recording is too short to tell. A lock needs at least this many blocks. */
+  readonly blocksNeeded?: number
   /** seconds, of the sample (of a block: its first reading) that first closed the latch; null for never */
   readonly firstCollapse: number | null
   /** [from, to] in seconds: the sample that closed the latch, the one that opened it or the last */
@@ -138,9 +159,15 @@ async function analyzeEdfOrTable(options: AnalyzeOptions, deps: IngestDeps): Pro
 async function completeAndAnalyze(options: AnalyzeOptions, deps: Deps): Promise<AnalysisResult> {
   if (!isIncomplete(options)) return analyzeTable(options, deps)
   const live = options.file === '-' ? until(deps.stdin ?? process.stdin, deps.signal) : undefined
-  const head = live === undefined ? await headOf(options.file) : await readHead(live)
+  let head = live === undefined ? await headOf(options.file) : await readHead(live)
   deps.signal.throwIfAborted()
-  const chosen = await chooseForTable(options, head)
+  const chosen = await chooseForTable(options, head).catch(async (error: unknown) => {
+    if (!(error instanceof NoRhythm) || head.isAll) throw error
+    const more = await (live === undefined ? headOf(options.file, LONG_HEAD_BYTES) : readHead(live, LONG_HEAD_BYTES))
+    head = live === undefined ? more : { ...more, chunks: [...head.chunks, ...more.chunks] }
+    deps.signal.throwIfAborted()
+    return chooseForTable(options, head)
+  })
   const rest = { ...deps, ...(live && { stdin: replayed(head.chunks, live) }), followsFrequency: true }
   return { ...(await analyzeTable({ ...options, ...chosen }, rest)), chosen }
 }
@@ -187,7 +214,13 @@ async function run(options: AnalyzeOptions, signal: SignalConfig, deps: Deps): P
   }
   const meter = deps.followsFrequency && omega > 0 ? new FrequencyMeter(omega, options.block === undefined) : undefined
   const following = meter && { onReadings: (readings: readonly Reading[]) => meter.add(readings) }
-  for await (const batch of createIngest(signal, { ahead: FILE_AHEAD, ...deps, onEvent, ...following })) {
+  for await (const batch of createIngest(signal, {
+    ahead: FILE_AHEAD,
+    stretchesBlocks: true,
+    ...deps,
+    onEvent,
+    ...following,
+  })) {
     for (const sample of batch) {
       if (!sample.valid) heard.silent += 1
       state = step(state, sample)
@@ -235,6 +268,7 @@ interface Run {
 function resultOf(run: Run): AnalysisResult {
   const { state, trace, heard, omega } = run
   const { threshold } = state.params.latch
+  const blocksNeeded = countNeededBlocks(trace, state)
   return {
     input: heard.input,
     samples: heard.samples,
@@ -247,17 +281,19 @@ function resultOf(run: Run): AnalysisResult {
     magnitudeSquared: magnitudeSquared(state.t),
     threshold,
     collapsed: state.collapsed,
+    ...(blocksNeeded !== undefined && { blocksNeeded }),
     firstCollapse: trace.firstCollapse ?? null,
     intervals: trace.intervals,
     series: trace.series,
-    warnings: warningsOf(run),
+    warnings: warningsOf(run, blocksNeeded !== undefined),
   }
 }
 
-function warningsOf({ state, trace, heard, isRaw }: Run): string[] {
+function warningsOf({ state, trace, heard, isRaw }: Run, isTooShort: boolean): string[] {
   const { bad, silent } = heard
   const warnings = [...heard.warnings]
-  if (state.nEff < MIN_EFFECTIVE_SAMPLES) {
+  // With uneven times, the effective samples grow as the window fills.
+  if (state.nEff < MIN_EFFECTIVE_SAMPLES && !(isTooShort && state.params.nEff === undefined)) {
     warnings.push(
       `the window holds ${state.nEff.toFixed(1)} effective samples, under ${MIN_EFFECTIVE_SAMPLES}: ` +
         'noise could look like a phase lock, so none is reported; lengthen the window or sample faster',

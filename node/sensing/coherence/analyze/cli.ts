@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import type { IngestEvent } from '../../inputs/index.ts'
+import { MIN_EFFECTIVE_SAMPLES } from '../../phase/index.ts'
 import { omegaText, rhythmText } from '../../../base/cli/rhythm-text.ts'
 import { namingFlags } from './flag-words.ts'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
@@ -62,7 +63,10 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
     .option('--phase-column <name>', 'phases in rad')
     .option('--reference-column <name>', 'the column with the phase of a second signal, in rad; replaces omega')
     .option('--rate <hz>', 'samples per second, also as 1/3600', numberArgument)
-    .option('--time-column <name>', 'the column of times: seconds, Unix times or dates; DATE,TIME for two columns')
+    .option(
+      '--time-column <name>',
+      'the column of times: seconds, Unix times or dates; DATE,TIME or YEAR,MONTH,DAY for several',
+    )
     .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
     .option('--where <column=value>', 'read only the rows with this value; repeatable', more)
     .option(
@@ -173,9 +177,12 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
     ['tau', result.tau === null ? 'boxcar' : `${short(result.tau)} s`],
     ['N_eff', result.nEff.toFixed(1)],
     ['T', `${t[0].toFixed(6)} ${t[1] < 0 ? '-' : '+'} ${Math.abs(t[1]).toFixed(6)}i`],
-    ['|T|²', `${magnitudeSquared.toFixed(6)}, ${result.collapsed ? 'phase-locked' : 'not phase-locked'}`],
+    ['|T|²', `${magnitudeSquared.toFixed(6)}, ${describeLock(result)}`],
     ['false alarm', `noise alone reaches ${result.threshold} with probability ≤ ${result.falseAlarm.toPrecision(2)}`],
-    ['first phase lock', firstCollapse === null ? 'never' : moment(hasTimes, firstCollapse)],
+    [
+      'first phase lock',
+      firstCollapse === null ? (result.blocksNeeded ? 'none yet' : 'never') : moment(hasTimes, firstCollapse),
+    ],
     ...listFrequency(result),
   ])
   const rows = intervals
@@ -187,6 +194,13 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
   const width = Math.min(100, stdout.columns ?? 72)
   const plot = { title: titleOf(result), threshold: result.threshold, width, colour: colours(io, stdout) }
   return `${facts}${spans}\n${terminalPlot(curve(result), plot)}`
+}
+
+function describeLock({ collapsed, blocks, blocksNeeded, nEff, firstCollapse }: AnalysisResult): string {
+  if (collapsed) return 'phase-locked'
+  if (blocksNeeded !== undefined)
+    return `too short to tell: a lock needs at least ${blocksNeeded} blocks, and the recording has ${blocks}`
+  return nEff < MIN_EFFECTIVE_SAMPLES && firstCollapse === null ? 'the window is too short to tell' : 'not phase-locked'
 }
 
 /** Names each choice as the flag that would repeat it. */

@@ -17,19 +17,19 @@ export interface Head {
 }
 
 /** The beginning of a file. */
-export async function headOf(path: string): Promise<Head> {
+export async function headOf(path: string, most?: number): Promise<Head> {
   const source = bytes(path)
   try {
-    return await readHead(source)
+    return await readHead(source, most)
   } finally {
     await source.return(undefined)
   }
 }
 
 /** Reads the beginning of a source, and leaves the rest in it. */
-export async function readHead(source: AsyncIterator<Uint8Array>): Promise<Head> {
+export async function readHead(source: AsyncIterator<Uint8Array>, most = HEAD_BYTES): Promise<Head> {
   const chunks: Uint8Array[] = []
-  for (let length = 0; length < HEAD_BYTES;) {
+  for (let length = 0; length < most;) {
     const next = await source.next()
     if (next.done === true) return { chunks, isAll: true }
     chunks.push(next.value)
@@ -77,7 +77,7 @@ async function* from(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> 
   yield* chunks
 }
 
-function evenStep(times: readonly number[]): number | undefined {
+export function evenStep(times: readonly number[]): number | undefined {
   const [first = 0, last = 0] = [times[0], times.at(-1)]
   const steps = times.slice(1).map((time, at) => time - times[at]!)
   const usual = steps.toSorted((a, b) => a - b)[steps.length >> 1] ?? 0

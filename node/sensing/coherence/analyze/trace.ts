@@ -1,4 +1,4 @@
-import { type TransducerState, magnitudeSquared } from '../../phase/index.ts'
+import { type TransducerState, magnitudeSquared, MIN_EFFECTIVE_SAMPLES } from '../../phase/index.ts'
 
 /** T after one sample. */
 export interface SeriesPoint {
@@ -28,6 +28,8 @@ export interface Trace {
   /** The time of the first phase-locked sample, in seconds. */
   firstCollapse: number | undefined
   truncated: boolean
+  /** The time of the first sample, in seconds. */
+  start: number | undefined
 }
 
 export function createTrace(every: number | undefined): Trace {
@@ -39,12 +41,14 @@ export function createTrace(every: number | undefined): Trace {
     open: undefined,
     firstCollapse: undefined,
     truncated: false,
+    start: undefined,
   }
 }
 
 /** Notes the state after a sample. */
 export function note(trace: Trace, state: TransducerState): void {
   const { time, count, collapsed } = state
+  if (count === 1) trace.start = time
   if (collapsed && trace.open === undefined) {
     trace.open = time
     trace.firstCollapse ??= time
@@ -58,6 +62,27 @@ export function finish(trace: Trace, state: TransducerState): void {
   if (trace.open !== undefined) closeInterval(trace, trace.open, state.time)
   const isLast = trace.series.at(-1)?.n === state.count
   if (trace.every === undefined && !isLast && state.count > 0) trace.series.push(pointOf(state))
+}
+
+/**
+ * T rises from zero while the window fills, so even a perfect rhythm cannot lock in a short recording.
+ *
+ * @returns how many samples of T a lock would need; undefined if the recording is long enough to tell
+ */
+export function countNeededBlocks({ start = 0, firstCollapse }: Trace, state: TransducerState): number | undefined {
+  const { time, count, params } = state
+  const { tau, samples = 1, step = (time - start) / (count - 1) } = params
+  if (firstCollapse !== undefined) return undefined
+  if (!(step > 0)) return Math.max(samples, MIN_EFFECTIVE_SAMPLES)
+  // The first of uneven samples only starts the clock.
+  const idle = tau !== undefined && params.step === undefined ? 1 : 0
+  const held = Math.round((time - start) / step) + 1 - idle
+  const filled = tau === undefined ? Math.min(1, held / samples) : 1 - Math.exp((-held * step) / tau)
+  const [least, level] = [Math.sqrt(params.latch.threshold), Math.sqrt(magnitudeSquared(state.t)) / filled]
+  // A rhythm that is on its way to a lock needs longer than a perfect one.
+  const share = least / (level > least ? level : 1)
+  const needed = Math.ceil(tau === undefined ? share * samples : (-tau / step) * Math.log(1 - share))
+  return needed > held ? needed + idle : undefined
 }
 
 function pointOf({ count, time, t, collapsed }: TransducerState): SeriesPoint {

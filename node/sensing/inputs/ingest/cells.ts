@@ -116,10 +116,10 @@ export class CsvCells implements Cells {
     const width = this.#names.length
     if (fields.slice(width).every((field) => field.trim() === '')) return
     const isComma = this.#separator === ',' && fields.some((field) => /^\s*\d+$/.test(field))
-    throw new CodedError('E_INPUT_SYNTAX', `${fields.length} fields, but ${width} columns: ${excerpt(row)}`, {
-      hint: isComma
-        ? 'decimal commas need quotes, or semicolons between the columns'
-        : `correct the line, or ${SKIP_BAD} to skip it`,
+    const commas = isComma ? '; decimal commas need quotes, or semicolons between the columns' : ''
+    const message = `${fields.length} fields, but ${width} columns in the header: ${excerpt(row)}`
+    throw new CodedError('E_INPUT_SYNTAX', message, {
+      hint: `if the header is too short, add the missing names to it; if only this line is wrong, ${SKIP_BAD} to skip it${commas}`,
     })
   }
 }

@@ -51,6 +51,8 @@ export interface IngestDeps {
   readonly ahead?: number | undefined
   /** Called for each row that has a time, with the seconds since the previous row. If it throws, the stream ends. */
   readonly onElapsed?: ((elapsed: number) => void) | undefined
+  /** Where uneven times lie close together, a block takes more readings until it spans a cycle. */
+  readonly stretchesBlocks?: boolean
   /** The kernels for large batches. By default the ingest loads its own, which warn on the console when wasm fails. */
   readonly kernels?: KernelSource
 }

@@ -1,16 +1,17 @@
 import { CodedError, orUndefined } from '../../../../protocols/shared/errors.ts'
 import { type Cells, CsvCells, JsonCells, parseObject } from './cells.ts'
+import type { TimeColumns } from './date-parts.ts'
 import { MAX_IMPORTED_CHARS } from './lines.ts'
 import { BOOLEAN, type NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
 import { fieldsOf, type Row, type Separator } from './quotes.ts'
-import { completed, dateAndTime, findTimeColumns, isDated, type Sample, type TimeColumns } from './time-columns.ts'
+import { findTimeColumns, isDated, namedTimeColumns, type Sample } from './time-columns.ts'
 
 /** Which columns to read, by name or by number from 1. */
 export interface Wanted {
   /** Defaults to every column whose first row holds a number, except the time columns. */
   readonly values: readonly string[] | undefined
-  /** one column, or those of the date and of the time of day with a comma between them */
+  /** One column, or those of the parts of a time with commas between them. */
   readonly time: string | undefined
   /** Without `time`, the times are looked for. */
   readonly findsTime?: boolean
@@ -100,13 +101,13 @@ export function isPart(text: string): boolean {
   return /[^\s,;|\p{Cc}]/u.test(text) && !text.startsWith('```')
 }
 
-/** A name with a comma stands for two columns, unless the header has it in one. */
+/** A name with commas stands for several columns, unless the header has it in one. */
 function timeNames(time: string | undefined, lines: readonly Filled[]): string[] {
   if (time?.includes(',') !== true) return time === undefined ? [] : [time]
   const hasName = (text: string, mark: Separator) =>
     text.includes(mark) && fieldsOf(text, mark)?.some((name) => sameName(name, time))
   const isWhole = lines.slice(0, HEADER_ROWS).some(({ text }) => SEPARATORS.some((mark) => hasName(text, mark)))
-  return isWhole || time.split(',').length !== 2 ? [time] : time.split(',')
+  return isWhole ? [time] : time.split(',')
 }
 
 /** All names that are looked for, those of the time last. */
@@ -255,7 +256,7 @@ function score({ lines, wanted }: Search, { separator, names, values, from }: He
   const rows = lines.slice(from, from + SCORED_ROWS).map(({ text }) => fieldsOf(text, separator) ?? [])
   const fitting = rows.filter((fields) => {
     const cells = wanted.values === undefined ? fields : values.map((at) => fields[at] ?? '')
-    return fields.slice(names.length).every((field) => field.trim() === '') && cells.some(isNumeric)
+    return fields.slice(names.length).every((field) => field.trim() === '') && cells.some(isOneNumber)
   })
   // The number of columns breaks ties.
   return fitting.length + (wanted.values === undefined ? Math.min(names.length, 1000) / 1001 : 0)
@@ -267,6 +268,11 @@ function isNumbered(name: string): boolean {
 
 function isNumeric(cell: string): boolean {
   return /^\s*[+\-\u2212]?[.,]?\d[\d.,' \u00a0\u202f]*(?:e[+-]?\d+)?\s*$/i.test(cell)
+}
+
+/** A row that was split at the wrong separator, such as `0,10.5,3`, has only the characters of a number. */
+function isOneNumber(cell: string): boolean {
+  return isNumeric(cell) && !/[., ](?!\d{3}[., ])\d*[., ]/.test(cell.trim())
 }
 
 function plainName(name: string): string {
@@ -304,10 +310,16 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
   if (lines[from] === undefined && !isAll) return undefined
   const sample = lines.slice(from, from + SCORED_ROWS).map(({ text }) => fieldsOf(text, separator) ?? [])
   const start = lines[from]?.line ?? Infinity
+  const cells = new CsvCells(separator, names, numbers)
+  // If no row fits the header, skipping bad rows would only hide the cause. A stream may have shown too few rows.
+  const rows = lines.slice(from, from + SCORED_ROWS).filter(({ text }) => isFilled(text))
+  if ((wanted.ahead ?? 0) > 0 && rows.length > 1) refuseIfAll(rows, (text) => cells.open(text))
   const time = timeColumnsOf({ names, rows: sample, values: header.values, line: start }, header.times, wanted)
   const numeric = numericColumns(names, sample, time, wanted)
-  // Nobody could tell two columns of one name apart.
-  if (wanted.values === undefined) for (const at of numeric) columnOf(names, names[at]!, line ?? 1)
+  // Only their numbers tell columns of one name apart.
+  const isTwice = (at: number): boolean => names.indexOf(names[at]!) !== names.lastIndexOf(names[at]!)
+  const labels = names.map((name, at) => (wanted.findsTime && !wanted.values && isTwice(at) ? `${at + 1}` : name))
+  if (wanted.values === undefined) for (const at of numeric) columnOf(labels, labels[at]!, line ?? 1)
   const values = wanted.values === undefined ? numeric : header.values
   numbers.learn(sample.flatMap((fields) => values.map((at) => fields[at] ?? '')))
   const text = [
@@ -321,8 +333,8 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
   const isRow = (row: string): boolean => isMoment(fieldsOf(row, separator)?.[timeAt] ?? '')
   return {
     ...(wanted.keepsTimes && beginsWithText && separator !== ' ' && { isRow }),
-    cells: new CsvCells(separator, names, numbers),
-    names,
+    cells,
+    names: labels,
     values,
     time,
     header: line === undefined ? undefined : lines[header.from - 1]!.text,
@@ -332,9 +344,9 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
 }
 
 /** @param named - the columns that were asked for as the time */
-function timeColumnsOf(sample: Sample, [first, second]: readonly number[], wanted: Wanted): TimeColumns | undefined {
-  if (first === undefined) return wanted.findsTime === true ? findTimeColumns(sample) : undefined
-  return second === undefined ? completed(sample, first, (wanted.ahead ?? 0) > 0) : dateAndTime(first, second)
+function timeColumnsOf(sample: Sample, named: readonly number[], wanted: Wanted): TimeColumns | undefined {
+  if (named.length > 0) return namedTimeColumns(sample, named, (wanted.ahead ?? 0) > 0)
+  return wanted.findsTime === true ? findTimeColumns(sample) : undefined
 }
 
 function numericColumns(
@@ -388,7 +400,7 @@ function jsonFormat({ lines, wanted, numbers }: Search, from: number, isAll: boo
   const mayWait = wanted.keepsTimes && lines.reduce((sum, { text }) => sum + text.length, 0) < (wanted.ahead ?? 0)
   const objects = top.map(({ text }) => orUndefined(() => parseObject(text))).filter((row) => row !== undefined)
   const isEnough = isAll || (top.length >= headerRows && !mayWait)
-  if (objects.length === 0 && isEnough && top[0] !== undefined) refuseJson(top[0])
+  if (objects.length === 0 && isEnough && top[0] !== undefined) refuseIfAll(top, parseObject)
   if (objects.length === 0) return undefined
   const names = [...new Set(objects.flatMap((row) => Object.keys(row)))]
   const asked = askedOf(wanted)
@@ -405,12 +417,17 @@ function jsonFormat({ lines, wanted, numbers }: Search, from: number, isAll: boo
   return { cells: new JsonCells(names, numbers), names, values, time, from: top[0]!.line, text: 'NDJSON' }
 }
 
-function refuseJson({ line, text }: Filled): void {
-  try {
-    parseObject(text)
-  } catch (error) {
-    throw placedAt(line, error)
+/** Throws the error of the first row if no row can be opened. */
+function refuseIfAll(rows: readonly Filled[], open: (text: string) => unknown): void {
+  let first: unknown
+  for (const { line, text } of rows) {
+    try {
+      return void open(text)
+    } catch (error) {
+      first ??= placedAt(line, error)
+    }
   }
+  throw first
 }
 
 function missingColumn({ lines, separators, wanted }: Search): CodedError {

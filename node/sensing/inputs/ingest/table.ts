@@ -46,8 +46,8 @@ export interface TableSink {
   open?(names: readonly string[], unclear: readonly string[]): void
   /** @param values - NaN for a missing one; written over by the next row. @param second - see {@link TimeReader.second} */
   row(time: number, values: Float64Array, second?: number): void
-  /** a cell or a whole line that was taken as missing */
-  bad(error: CodedError, line: number): void
+  /** Reports what was taken as missing. @param value - the index of the cell among the values; absent for a whole line */
+  bad(error: CodedError, line: number, value?: number): void
   /** Reports a warning about the input. */
   warn(text: string): void
 }
@@ -176,7 +176,10 @@ export class TableReader {
 
   /** The column or the columns of the times, as the option `time` names them. */
   get timeColumn(): string | undefined {
-    return this.#format?.time?.columns.map((at) => this.names[at]).join(',')
+    const columns = this.#format?.time?.columns
+    return columns
+      ?.map((at) => (columns.length > 1 && this.names[at]!.includes(',') ? at + 1 : this.names[at]))
+      .join(',')
   }
 
   /** The series of the present row, if the table names it. */
@@ -391,24 +394,25 @@ export class TableReader {
         else this.#seen[k] = true
         if (!Number.isNaN(value)) (this.#sentinels[k] ??= new Sentinels(this.#options.isRaw === true)).add(value)
       } catch (error) {
-        this.#refuse(error, line)
+        this.#refuse(error, line, k)
       }
       this.#values[k] = value
     }
   }
 
   /** @throws the error with its line, unless bad samples are let through */
-  #refuse(error: unknown, line: number): void {
+  #refuse(error: unknown, line: number, value?: number): void {
     const placed = placedAt(line, error)
     if (this.#options.onBadSample !== 'invalid' || !(placed instanceof CodedError)) throw placed
-    this.#sink.bad(placed, line)
+    this.#sink.bad(placed, line, value)
   }
 
   /** @throws CodedError E_INPUT_EMPTY when a column had no number at all */
   #checkSeen(): void {
     const { names = [], values = [] } = this.#format ?? {}
     const empty = values.find((_, k) => this.#seen[k] !== true)
-    if (empty === undefined) return
+    // A caller that chooses among the columns needs only one of them.
+    if (empty === undefined || (this.#options.findsTime && this.#seen.includes(true))) return
     throw new CodedError('E_INPUT_EMPTY', `${names[empty]} holds no number in ${this.#count} rows`, {
       hint: 'check which column to read',
     })

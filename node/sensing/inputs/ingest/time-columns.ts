@@ -1,12 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { type Candidate, CLOCK, findParts, isPartName, MONTH, type TimeColumns } from './date-parts.ts'
 import { excerpt } from './numbers.ts'
-
-/** The columns that together hold the time of a row. */
-export interface TimeColumns {
-  readonly columns: readonly number[]
-  /** Makes one text of their cells, for the reader of times. Without it, the one cell is that text. */
-  readonly join?: (cells: readonly string[]) => string
-}
 
 /** The first rows of a table. */
 export interface Sample {
@@ -18,7 +12,6 @@ export interface Sample {
   readonly line: number
 }
 
-const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*'
 /** This matches more than can be parsed, so that a file with unsupported dates is refused and not read as undated. */
 const DATED = new RegExp(
   [
@@ -31,7 +24,6 @@ const DATED = new RegExp(
   ].join('|'),
   'iu',
 )
-const CLOCK = /^\d{1,2}:\d\d(?::\d\d(?:[.,]\d+)?)?\s*(?:[a-z.]{1,4}|[+-][\d:]+)?$/i
 /** Loggers also write 9:30 as 0930, 093000 or 09.30.00. */
 const BARE_CLOCK = /^(?:[01]\d|2[0-4])(?:[0-5]\d){1,2}$|^(?:[01]?\d|2[0-4])(?:\.[0-5]\d){2}$/
 const DIGIT_DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/
@@ -56,14 +48,6 @@ const PREFERRED = [
   /^(?:start|from)/,
   /^(?:date)?time|^date/,
 ]
-const PARTS = [
-  /^(?:year|yr|yy|yyyy)$/,
-  /^(?:month|mo|mm)$/,
-  /^(?:day|dy|dd)$/,
-  /^(?:hour|hr|hh)$/,
-  /^(?:minute|mm|mn|mi)$/,
-  /^(?:second|ss)$/,
-]
 
 /** Whether a cell looks like a date or a month, with or without a time of day. */
 export function isDated(cell: string): boolean {
@@ -73,6 +57,11 @@ export function isDated(cell: string): boolean {
 /** Whether a column counts days, weeks, months or years, to judge by its name. */
 export function isCalendarName(name: string): boolean {
   return /^(?:date|day|week|month|quarter|year|yy|yyyy|doy)$/.test(keyOf(name))
+}
+
+/** Whether a column tells when a row was taken, to judge by its name. Such a column has a perfect rhythm of no interest. */
+export function isTimeName(name: string): boolean {
+  return isPartName(keyOf(name)) || /^(?:weekday|dayofweek|dow|wday|season)$/.test(keyOf(name))
 }
 
 /**
@@ -101,12 +90,30 @@ export function findTimeColumns(sample: Sample): TimeColumns | undefined {
   return partsOf(sample) ?? (column === undefined ? undefined : completed(sample, column, true))
 }
 
+/** Reads the columns that were named as the time, by the same rules by which they would have been found. */
+export function namedTimeColumns(sample: Sample, named: readonly number[], addsDate: boolean): TimeColumns {
+  const [first = 0, second] = named
+  if (second === undefined) return completed(sample, first, addsDate)
+  const only = { ...sample, values: [...sample.names.keys()].filter((at) => !named.includes(at)) }
+  const found = [partsOf(only), completed(only, first, true)].find((time) => time?.columns.length === named.length)
+  if (found !== undefined) return found
+  if (named.length === 2 && !cellsOf(sample, first).some((cell) => /^\d{4}$/.test(cell)))
+    return dateAndTime(first, second)
+  // Names that say nothing are taken in the usual order.
+  const keys = ['year', 'month', 'day', 'hour', 'minute', 'second']
+  const parts = findParts(named.map((at, k) => ({ ...candidateOf(sample, at), key: keys[k] ?? '' })))
+  if (parts?.columns.length === named.length) return parts
+  throw new CodedError('E_INPUT_COLUMN', `line ${sample.line}: the columns that were named as the time hold no date`, {
+    hint: 'name a date and a time of day, or the year, month, day, hour, minute and second in this order',
+  })
+}
+
 /**
  * Adds the time of day to a column of dates, or the date to a column of times of day.
  *
  * @param addsDate - false for a live stream, whose times of day are fitted to their arrivals
  */
-export function completed(sample: Sample, column: number, addsDate: boolean): TimeColumns {
+function completed(sample: Sample, column: number, addsDate: boolean): TimeColumns {
   const key = (at: number): string => keyOf(sample.names[at]!)
   const parts = partsOf(sample)
   if (parts?.columns.includes(column) === true && addsDate) return parts
@@ -118,10 +125,12 @@ export function completed(sample: Sample, column: number, addsDate: boolean): Ti
   // In a table with one row a day, a time of day may be a value, such as the sunrise.
   const repeats = new Set(cellsOf(sample, column)).size < sample.rows.length
   const clock = nearest(clocks.filter((at) => CLOCK_NAME.test(key(at)))) ?? (repeats ? nearest(clocks) : undefined)
-  const hour = columnsWhere(sample, (cell) => /^\d\d?$/.test(cell)).find((at) => PARTS[3]!.test(key(at)))
-  const time = clock ?? hour
-  if (time !== undefined) return dateAndTime(column, time)
-  return (repeats ? withBareClock(sample, column) : undefined) ?? { columns: [column] }
+  if (clock !== undefined) return dateAndTime(column, clock)
+  const withHour = partsOf(sample, column)!
+  return (
+    (repeats ? withBareClock(sample, column) : undefined) ??
+    (withHour.columns.length > 1 ? withHour : { columns: [column] })
+  )
 }
 
 /** Adds a column of times of day without colons. */
@@ -136,7 +145,7 @@ function withBareClock(sample: Sample, date: number): TimeColumns | undefined {
   return { columns: [date, time], join: ([day, cell = '']) => `${day} ${clock(cell)}` }
 }
 
-export function dateAndTime(date: number, time: number): TimeColumns {
+function dateAndTime(date: number, time: number): TimeColumns {
   return { columns: [date, time], join: ([day, clock = '']) => `${day} ${clockText(clock)}` }
 }
 
@@ -144,24 +153,14 @@ function clockText(cell: string): string {
   return /^\d\d?$/.test(cell) ? `${cell}:00` : cell
 }
 
-/** Reads the columns Year, Month, Day, Hour, Minute and Second, as far as the table has them. */
-function partsOf(sample: Sample): TimeColumns | undefined {
-  const filled = columnsWhere(sample, (cell) => cell !== '')
-  // MM is the month, and a second column of that name is the minute.
-  const found: (number | undefined)[] = []
-  for (const part of PARTS) found.push(filled.find((at) => !found.includes(at) && part.test(keyOf(sample.names[at]!))))
-  const clock = columnsWhere(sample, (cell) => CLOCK.test(cell))[0]
-  if (clock !== undefined) found.splice(3, 3, clock)
-  const columns = found.slice(0, [...found, undefined].indexOf(undefined)) as number[]
-  const years = columns.length === 0 ? [] : cellsOf(sample, columns[0]!)
-  if (years.length === 0 || !years.every((year) => /^[12]\d{3}$/.test(year))) return undefined
-  // A year that repeats is only a part of the time.
-  if (columns.length === 1 && new Set(years).size < years.length) return undefined
-  const join = ([year, month = '1', day = '1', hour, ...rest]: readonly string[]): string => {
-    const time = hour === undefined ? '' : clockText([hour, ...rest.map((part) => part.padStart(2, '0'))].join(':'))
-    return `${year}-${month}-${day} ${time}`
-  }
-  return { columns, join }
+function partsOf(sample: Sample, date?: number): TimeColumns | undefined {
+  const candidates = columnsWhere(sample, () => true).map((at) => candidateOf(sample, at))
+  return findParts(candidates, date === undefined ? undefined : candidateOf(sample, date))
+}
+
+function candidateOf(sample: Sample, at: number): Candidate {
+  // A unit or a form may follow the name, as in `Hour (0-23)`.
+  return { at, key: keyOf(sample.names[at]!.replace(/(?<=.)[([].*/, '')), cells: cellsOf(sample, at) }
 }
 
 /** Whether the first column holds Unix times in order, with numbers beside them. */

@@ -74,10 +74,10 @@ function dueCount(batch: readonly Reading[], from: number, due: number): number 
  * The front end, which converts phases or Goertzel blocks of raw samples to phasors. Batches of 256 or more use the
  * kernels, and smaller ones use TypeScript. The results agree to 1e-12.
  */
-export function phasors(config: SignalConfig, kernels: KernelSource): Transform<Reading, Sample> {
+export function phasors(config: SignalConfig, kernels: KernelSource, stretches?: boolean): Transform<Reading, Sample> {
   const { block = 1 } = config
   return async function* (source) {
-    const blocks = config.block === undefined ? undefined : createBlocks(blockParams(config))
+    const blocks = config.block === undefined ? undefined : createBlocks({ ...blockParams(config), stretches })
     let units: UnitPhasors | undefined
     try {
       for await (const batch of source) {
