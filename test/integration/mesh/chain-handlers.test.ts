@@ -157,7 +157,7 @@ describe('the chain on the command line, with real nodes', () => {
 
   it('changes the policy when more than two thirds of the power vote for it, and not before', async () => {
     const moved = await stage.json<MotionDocument>('one', ['validators', 'move', 'policy', 'doubleVote=note'])
-    expect(moved).to.include({ state: 'open', yes: 0.25 })
+    expect(moved).to.include({ state: 'open', yes: 0.5 })
     for (const name of ['two', 'beta'])
       await eventually(`${name} knows of it`, async () =>
         (await stage.did(name, ['validators', 'motions'])).includes(moved.id.slice(0, 12)),

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { CID } from 'multiformats/cid'
 import { decodeExport, readEpoch } from '../../../consensus/light/file.ts'
 import { freePort } from '../../helpers/ports.ts'
@@ -58,6 +58,17 @@ describe('the switch of a stored chain to today’s rules', () => {
     return policy
   }
 
+  /** The switch waits for the members of a store that do not run here, and `doctor` names the motion that does not. */
+  async function reachVersion9([first, ...others]) {
+    const hasSwitched = async () => (await validatorsOf(first)).policy.version === 9
+    const isAdvised = async () => (await stage.kairos(first, ['doctor', '--all'])).stdout.includes('policy version=9')
+    await eventually('it has switched, or waits', async () => (await hasSwitched()) || isAdvised())
+    const { id } = await stage.json(first, ['validator', 'move', 'policy', 'version=9'])
+    for (const other of others)
+      await eventually(`${other} votes`, async () => (await stage.kairos(other, ['validator', 'vote', id])).code === 0)
+    await eventually('the chain has version 9', hasSwitched)
+  }
+
   /** The checkpoint is that of the proof's own epoch, so that the test does not age with the trusting period. */
   async function verify(node, proof) {
     const { header, cid } = readEpoch(decodeExport(readFileSync(stage.path(proof))))
@@ -68,6 +79,7 @@ describe('the switch of a stored chain to today’s rules', () => {
   }
 
   async function verifyLatest(node) {
+    rmSync(stage.path('latest.proof'), { force: true })
     await stage.did(node, ['epoch', 'export', 'latest', '-o', stage.path('latest.proof')])
     return verify(node, 'latest.proof')
   }
@@ -79,6 +91,9 @@ describe('the switch of a stored chain to today’s rules', () => {
       await start(nodes)
       const policy = await awaitSwitch(nodes[0])
       expect(policy).to.include({ ...TODAY, reference, idleEpochMs: 300_000 })
+      await verify(nodes[0], proof)
+      await verifyLatest(nodes[0])
+      await reachVersion9(nodes)
       await verify(nodes[0], proof)
       await verifyLatest(nodes[0])
       expect((await stage.kairos(nodes[0], ['doctor', '--all'])).stdout).not.to.include('earlier release')
@@ -100,6 +115,7 @@ describe('the switch of a stored chain to today’s rules', () => {
       await eventually('all four sites count again', async () => {
         return (await stage.json('alpha', ['epoch', 'show'])).decision?.reporting === 1
       })
+      await eventually('it has version 9 by itself', async () => (await validatorsOf('gamma')).policy.version === 9)
       await verifyLatest('gamma')
     })
 })
