@@ -189,7 +189,7 @@ describe('the chain on the command line, with real nodes', () => {
     const { findings } = JSON.parse((await stage.kairos('one', ['doctor', '--json'])).stdout) as { findings: Finding[] }
     const of = (check: string) => findings.find((finding) => finding.check === check)
     expect(of('chain')).to.deep.include({ ok: true })
-    expect(of('chain operators')?.remedy).to.contain('validator move operator')
+    expect(of('chain operators')?.remedy).to.contain('invite --operator')
     const asked = await request('one', '/metrics')
     expect(Number(/^kairos_mesh_height_count (\d+)$/m.exec(asked)?.[1])).to.be.greaterThan(2)
     expect(asked).to.match(/^kairos_mesh_finality_duration_seconds_count [1-9]/m)
