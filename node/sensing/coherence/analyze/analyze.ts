@@ -244,7 +244,12 @@ function hear(heard: IngestSummary, event: IngestEvent): void {
 function emptyInput(options: AnalyzeOptions, samples: number): CodedError {
   const found =
     samples === 0 ? 'no samples after the header' : `${samples} samples, less than one block of ${options.block}`
-  return new CodedError('E_INPUT_EMPTY', `${options.file} holds ${found}`, { hint: 'check the file and --block' })
+  return new CodedError('E_INPUT_EMPTY', `${options.file} holds ${found}`, {
+    hint:
+      samples === 0
+        ? 'check the file'
+        : 'it is too short to tell, because a block spans a cycle or more; check the rhythm and the file',
+  })
 }
 
 /** What the ingest reported in addition to the samples. */

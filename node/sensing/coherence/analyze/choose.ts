@@ -66,12 +66,17 @@ export async function chooseForTable(options: AnalyzeOptions, head: Head): Promi
   const { times, columns, fault, warnings, ...table } = await readCandidates(options, head)
   // The analysis would stop at this line anyway, and a choice without such lines could fail for a false reason.
   if (fault !== undefined) throw fault
-  if (times.length === 0 || columns.length === 0) throw new CodedError('E_INPUT_EMPTY', `${file} holds no samples`)
+  if (times.length === 0) throw new CodedError('E_INPUT_EMPTY', `${file} holds no samples`)
+  if (columns.length === 0) throw new CodedError('E_INPUT_EMPTY', `${file} holds no column of numbers beside its times`)
   const [isGiven, findsTime] = [(column ?? phaseColumn) !== undefined, (rateHz ?? timeColumn) === undefined]
-  if (findsTime && table.timeColumn === undefined)
-    throw new CodedError('E_USAGE', `no column of ${file} is named like a time`, {
-      hint: 'say when the samples are: --rate or --time-column',
-    })
+  if (findsTime && table.timeColumn === undefined) {
+    const parts = columns.map(({ name }) => name).filter(isTimeName)
+    const problem =
+      parts.length > 0
+        ? `${file} has no whole date with a year in ${parts.join(', ')}`
+        : `no column of ${file} is named like a time`
+    throw new CodedError('E_USAGE', problem, { hint: 'say when the samples are: --rate or --time-column' })
+  }
   const phases = isGiven || options.block !== undefined ? undefined : columns.find(({ name }) => /^phase$/i.test(name))
   const { name, values, ...best } = phases ?? chooseColumn(times, columns)
   if (best.fault !== undefined) throw best.fault

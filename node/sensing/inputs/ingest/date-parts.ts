@@ -36,8 +36,8 @@ const PARTS = {
   second: part('second|sec|ss|s|sekunde|seconde|segundo', String.raw`[0-6]?\d(?:[.,]\d+)?`),
 }
 type Part = keyof typeof PARTS
-/** These names are also those of measurements, such as a height or a minimum. */
-const DOUBTFUL = /^(?:[hmqs]|min|time)$/
+/** These names are also those of measurements, such as a height, a minimum or the hours of sunshine. */
+const DOUBTFUL = /^(?:.|min|time|(?:month|day|week|hour|hr|minute|min|second|sec)s)$/
 
 function part(names: string, cells: string): { name: RegExp; cell: RegExp } {
   return {
@@ -67,8 +67,11 @@ export function findParts(candidates: readonly Candidate[], date?: Candidate): T
   // MM is the month, and a second column of that name is the minute.
   const take = (kind: Part): boolean => {
     const { name, cell } = PARTS[kind]
-    const isPlausible = ({ key, cells }: Candidate): boolean =>
-      kind === 'year' || kind === 'month' || !DOUBTFUL.test(key) || repeats() || new Set(cells).size === 1
+    const isPlausible = ({ key, cells }: Candidate): boolean => {
+      if (kind === 'year' || !DOUBTFUL.test(key)) return true
+      if (kind === 'minute' || kind === 'second') return repeats() || new Set(cells).size === 1
+      return date === undefined && repeats()
+    }
     const column = free().find((one) => name.test(one.key) && mostly(one, cell) && isPlausible(one))
     return column !== undefined && found.set(kind, column).has(kind)
   }
