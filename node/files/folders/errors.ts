@@ -10,5 +10,7 @@ export const ERRORS: ErrorTable = {
   E_FOLDER_UNSYNCED: refused('The file on this device is not in the newest version of the folder yet.'),
   E_FOLDER_IGNORED: refused('The ignore rules of the folder exclude the file.'),
   E_FOLDER_LAST_OWNER: refused('The node cannot leave its cell, because a folder has no other owner.'),
+  E_FOLDER_HOME: refused('The folder cannot be moved to this cell.'),
+  E_FOLDER_INCOMPLETE: refused('A move of the folder might leave files behind.'),
   E_FOLDER_LIMIT: refused('The folder would exceed one of its limits.'),
 }

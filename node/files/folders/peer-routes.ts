@@ -1,6 +1,8 @@
 // docs/internals/folder-sync.md has the rules of direct sync.
+import { z } from 'zod'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { definePeerRoute } from '../../base/http/peer-route.ts'
+import { requests } from './home/schemas.ts'
 import {
   MAX_PAGE_BYTES,
   offersPage,
@@ -33,4 +35,13 @@ export const readSlice = definePeerRoute({
   summary: 'Returns the next 2 MiB of a file that is on offer to another writer.',
   params: sliceRequest,
   answers: { document: bytes(0, SLICE_BYTES) },
+})
+
+export const lendLastSeen = definePeerRoute({
+  name: 'folders/last',
+  ...WRITERS,
+  waitMs: 10_000,
+  summary: 'Lets an owner of a folder whose home cell has left fetch the last version that this device has seen.',
+  params: requests.head,
+  answers: { document: z.string().max(128).nullable() },
 })

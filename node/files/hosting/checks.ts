@@ -2,7 +2,7 @@ import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { command, phrase, suggest, type Action, type Advice } from '../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import {
   isFolder,
   isoOf,
@@ -34,6 +34,7 @@ export interface HostProblem {
 export interface CheckTimes {
   now: number
   auditPeriodMs: number
+  hasLeft(cell: string): boolean
 }
 
 /** Returns the worst trouble at each host, the bad ones first. */
@@ -45,8 +46,17 @@ export function troublesOf(rows: Iterable<CopyRow>, times: CheckTimes): HostProb
   })
 }
 
-function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): HostProblem | undefined {
+function troubleOfLeft({ subject, host }: CopyRow): HostProblem {
+  const chosen = { if: 'chosen' } as const
+  const remedy = isFolder(subject)
+    ? suggest`Name the hosts that remain with ${command('folder hosts', [subject.slice('folder:'.length).slice(0, 12), '--with', 'CELLS'], { on: 'nodes', ...chosen })} on a device that owns the folder; --with "" names none.`
+    : suggest`Give it up with ${command('pin add', [subject, '--without', host], chosen)}, and add --with CELL for a copy elsewhere.`
+  return { host, isBad: false, message: `${host} has left the mesh, so the copy of ${subject} there is lost`, remedy }
+}
+
+function troubleOf(row: CopyRow, { now, auditPeriodMs, hasLeft }: CheckTimes): HostProblem | undefined {
   const { subject, host, state, message, since, provenAt, fault } = row
+  if (hasLeft(host)) return troubleOfLeft(row)
   const look = isFolder(subject) ? '`kairos folder status`' : `\`kairos pin status ${subject}\``
   const trouble = (isBad: boolean, text: string, ask: string | Advice): HostProblem => {
     return {
@@ -111,6 +121,21 @@ export function shortageOf(tree: Tree, freeBytes: number): string | undefined {
     .reduce((sum, [, one]) => sum + (one.endsAt === null ? Math.max(0, one.spaceBytes - one.usedBytes) : 0), 0)
   if (promised <= freeBytes) return undefined
   return `${humanSize(promised)} more is allowed, but this node has room for ${humanSize(freeBytes)}`
+}
+
+/** Such a copy may be the last one, so only the owner ends it. */
+export function checkLeftTenants(tree: Tree, hasLeft: CheckTimes['hasLeft']): Finding[] {
+  const left = tenants
+    .entries(tree)
+    .filter(([cell, { endsAt, roots }]) => endsAt === null && roots > 0 && hasLeft(cell))
+  return Array.from(left, ([cell, { usedBytes }]) =>
+    advice(
+      'former tenant',
+      `${cell} has left the mesh, and this cell still keeps ${humanSize(usedBytes)} for it, which may be the last copy`,
+      suggest`Keep what you need of \`kairos pin ls\` with \`kairos pin add CID\`, and let the owners of its folders run \`kairos folder move\`. Then free the space with ${command('host rm', [cell], { if: 'chosen' })}, which also ends the earlier versions of those folders.`,
+      `decide about the copies of ${cell}, which has left`,
+    ),
+  )
 }
 
 export function checkTenants(tree: Tree, freeBytes: number): Finding[] {

@@ -7,6 +7,7 @@ import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import { copies, isFolder, isHeldBack, type Report } from '../pins/index.ts'
 import { drawChallenge, isProven, type Challenge } from './audit.ts'
 import { askHost, isAnswered } from './calls.ts'
@@ -89,7 +90,9 @@ export class CopyReconciler {
     const key = `${subject}/${host}`
     await this.#locks.run(key, signal, async () => {
       if (copies.get(this.#state.tree, key)?.isWanted !== false) return
-      await askHost(this.#node, host, releaseRoots, { subject }, signal)
+      await askHost(this.#node, host, releaseRoots, { subject }, signal).catch((error: unknown) => {
+        if (!hasLeftMesh(this.#node, host)) throw error
+      })
       await this.#node.store('host-confirmed').del(key)
       await this.change(key, 'forget')
     })
@@ -98,6 +101,7 @@ export class CopyReconciler {
   async #look(visit: Visit): Promise<[Report['state'], string]> {
     const { host, wanted, signal } = visit
     const { subject, roots, head = null, label } = wanted
+    if (hasLeftMesh(this.#node, host)) return ['unreachable', `${host} has left the mesh`]
     let holding = await askHost(this.#node, host, showHolding, { subject, roots }, signal)
     this.#compare(visit, holding)
     if (!isComplete(holding, wanted)) {

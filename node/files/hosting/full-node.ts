@@ -6,11 +6,19 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, copiesOf, copyDocument, wantedCopies, type PinStatusDocument } from '../pins/index.ts'
-import { requireOtherCell } from '../../mesh/membership/index.ts'
+import { hasLeftMesh, requireOtherCell } from '../../mesh/membership/index.ts'
 import { parseAudience, requireSharing, setShare } from '../../mesh/shares/index.ts'
 import { peerHandlers, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
-import { checkCopies, checkTenants, MORE_ROOM, shortageOf, troublesOf, type CheckTimes } from './checks.ts'
+import {
+  checkCopies,
+  checkLeftTenants,
+  checkTenants,
+  MORE_ROOM,
+  shortageOf,
+  troublesOf,
+  type CheckTimes,
+} from './checks.ts'
 import { tenants as tenantMap } from './commands.ts'
 import { findHeads } from './find.ts'
 import { RETAIN_MS, tenantDocumentOf, Tenants } from './tenants.ts'
@@ -60,13 +68,15 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
     onRewind: () => tenants.forgetCounts(),
     checks: async () => [
       ...(await checkCopies(state.tree, timesOf(node), (cid) => statusOf(node, cid))),
+      ...checkLeftTenants(state.tree, timesOf(node).hasLeft),
       ...checkTenants(state.tree, (await node.content.space()).freeBytes),
     ],
   }
 }
 
-function timesOf({ clock, config }: NodeContext): CheckTimes {
-  return { now: clock.now(), auditPeriodMs: config.pins.audit_period_s * 1000 }
+function timesOf(node: NodeContext): CheckTimes {
+  const auditPeriodMs = node.config.pins.audit_period_s * 1000
+  return { now: node.clock.now(), auditPeriodMs, hasLeft: (cell) => hasLeftMesh(node, cell) }
 }
 
 function statusOf({ operations }: NodeContext, cid: string): Promise<PinStatusDocument> {

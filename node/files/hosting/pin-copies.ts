@@ -16,7 +16,7 @@ import {
   wantedCopies,
   type Report,
 } from '../pins/index.ts'
-import { requireOtherCell } from '../../mesh/membership/index.ts'
+import { hasLeftMesh, requireOtherCell } from '../../mesh/membership/index.ts'
 import { confirmOpenings } from '../../mesh/shares/index.ts'
 import { askHost } from './calls.ts'
 import { releaseRoots, showAllowance } from './peer-routes.ts'
@@ -39,6 +39,8 @@ export class PinCopies {
   /** The hosts that are being visited. Each has its own turn, so that a slow host delays no other. */
   readonly #turns = new Map<string, Promise<void>>()
   #scanAt = 0
+  /** The number of operators at the last scan. A copy at one that leaves must cease to count at once. */
+  #operators = 0
 
   constructor(node: NodeContext, state: CellState, reconciler: CopyReconciler) {
     this.#node = node
@@ -87,13 +89,15 @@ export class PinCopies {
   /** The leader calls this often. It starts the visits that are due. */
   step(signal: AbortSignal): void {
     const now = performance.now()
-    if (now < this.#scanAt) return
+    const { length } = this.#node.chain.state.operators
+    if (now < this.#scanAt && length === this.#operators) return
+    this.#operators = length
     this.#scanAt = Infinity
     const due: [subject: string, host: string][] = []
     for (const [key, { isWanted, created }] of copies.entries(this.#state.tree)) {
       const [subject, host] = key.split('/') as [string, string]
       if (isWanted && isFolder(subject)) continue
-      const form = `${created} ${isWanted && this.#isPinned(subject)} ${isHeldBack(this.#state.tree, subject, host)}`
+      const form = `${created} ${hasLeftMesh(this.#node, host)} ${isWanted && this.#isPinned(subject)} ${isHeldBack(this.#state.tree, subject, host)}`
       if (this.#plans.get(key)?.form !== form) this.#plans.set(key, { dueAt: 0, misses: 0, form })
       const { dueAt } = this.#plans.get(key)!
       if (dueAt <= now) due.push([subject, host])
@@ -177,7 +181,7 @@ export class PinCopies {
     if (others.toArray().length >= MAX_HOSTS_OF_PIN)
       throw new CodedError('E_FEATURE_FULL', `${cid} has ${MAX_HOSTS_OF_PIN} hosts already`)
     await askHost(this.#node, host, showAllowance, {}, signal).catch((error: unknown) => {
-      if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error))) throw error
+      if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error)) || hasLeftMesh(this.#node, host)) throw error
     })
     await this.#checkLinks(cid, host, signal)
     await this.want(cid, [host])

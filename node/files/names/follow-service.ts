@@ -1,6 +1,7 @@
 import { pinOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../../mesh/cell/index.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -71,7 +72,8 @@ export function createFollowing(
     })
   return {
     tasks: follower === undefined ? [] : [follower.task],
-    checks: () => (follower === undefined ? [] : [...gate.findings(), ...follower.findings()]),
+    checks: () =>
+      follower === undefined ? [] : [...gate.findings(), ...follower.findings((cell) => hasLeftMesh(node, cell))],
     serveRoutes: (route) => [
       serve(route.listFollowed, async function* ({ params, caller }) {
         if (params.stale !== true) await cell().read()

@@ -1,4 +1,5 @@
 import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
@@ -46,13 +47,18 @@ export class Follower {
     this.#init = init
   }
 
-  /** Only the leader asks for the names of other cells, so only it has these findings. */
-  findings(): Finding[] {
-    const lost = [...this.#foreign].filter(
-      ([name, { cid }]) => cid === undefined && follows.get(this.#init.cell.tree, name),
-    )
-    return lost.map(([name]) => {
-      const [cell, own] = name.split('/')
+  /** Only the leader asks for the names of other cells, so only it knows that one was removed. */
+  findings(hasLeft: (cell: string) => boolean = () => false): Finding[] {
+    return Array.from(follows.entries(this.#init.cell.tree)).flatMap(([name, { held }]) => {
+      const [cell = '', own] = name.split('/')
+      if (own !== undefined && cell !== 'ipns' && hasLeft(cell))
+        return warning(
+          'followed',
+          `the cell ${cell} has left the mesh, so ${name} gets no new versions, and the pin keeps its last one`,
+          suggest`keep it under a name of this cell with ${command('name set', [own, held], { if: 'chosen' })}, and then stop following it with ${command('pin rm', [`@${name}`], { if: 'chosen' })}`,
+        )
+      const known = this.#foreign.get(name)
+      if (known === undefined || known.cid !== undefined) return []
       return warning(
         'followed',
         `the cell ${cell} has removed ${own} or no longer shares it, so the pin keeps its last version`,

@@ -17,13 +17,18 @@ export function keepersOf(tree: Tree, name: string, cid: string | undefined): st
 
 /**
  * Whether a host of the earlier version is to have the present one, and does not have it yet. A host that has never
- * got the earlier version, and is not getting it, skips it.
+ * got the earlier version, and is not getting it, skips it, and so does one that has left the mesh.
  */
-export function awaitsKeeper(tree: Tree, earlier: string, present: string): boolean {
+export function awaitsKeeper(
+  tree: Tree,
+  earlier: string,
+  present: string,
+  hasLeft: (cell: string) => boolean,
+): boolean {
   return wantedCopies(tree, earlier).some(({ host, state, provenAt }) => {
     const next = copies.get(tree, `${present}/${host}`)
     const mayHave = provenAt !== null || state === 'held' || state === 'fetching'
-    return mayHave && next?.isWanted === true && next.report.state !== 'held'
+    return mayHave && !hasLeft(host) && next?.isWanted === true && next.report.state !== 'held'
   })
 }
 

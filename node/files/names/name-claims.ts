@@ -4,6 +4,7 @@ import { CID } from 'multiformats/cid'
 import { MAX_CLAIMS, pinOf, strongestTerms } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import { isInline } from '../content/index.ts'
@@ -163,7 +164,8 @@ export class NameClaims {
     // The copies of the present version may not be recorded yet.
     for await (const [key, { keepers }] of this.errands.entries())
       if (key === `${name}/${present}` && keepers?.length) return false
-    return !awaitsKeeper(this.#cell.tree, earlier, present)
+    const hasLeft = (cell: string): boolean => hasLeftMesh(this.#node, cell)
+    return !awaitsKeeper(this.#cell.tree, earlier, present, hasLeft)
   }
 
   async #wantCopies({ name, cid, keepers = [] }: Version): Promise<void> {

@@ -1,5 +1,6 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import type { NameResolver } from '../content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -11,7 +12,7 @@ import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
 import { agreedNames, NAME } from './commands.ts'
 import { createHandlers, rowOf } from './handlers.ts'
-import { whenAddedAs, type PinNames, type PinOperations } from '../pins/index.ts'
+import { follows, whenAddedAs, type PinNames, type PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
@@ -133,7 +134,8 @@ function refuseCutOff(path: string, cause: unknown): never {
   })
 }
 
-function resolvingPaths({ membership, cellState, operations }: NodeContext, resolver: Resolver): NameResolver {
+function resolvingPaths(node: NodeContext, resolver: Resolver): NameResolver {
+  const { membership, cellState, operations } = node
   return async (path, signal) => {
     demandNameIn(callerOf(signal), membership.self.cell, path)
     // The name of another cell or of an IPNS key comes with a proof, whatever this node has missed of its own cell.
@@ -144,9 +146,22 @@ function resolvingPaths({ membership, cellState, operations }: NodeContext, reso
     } catch (error) {
       const isLastKnown = acceptsStale(signal) && codeOf(error) === 'E_NAME_UNPROVEN'
       const find = isLastKnown ? lastKept : pinCalled
-      return (await find(operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
+      const found = (await find(operations.pins, path.trim(), signal)) ?? (await lastOfLeft(node, path.trim(), signal))
+      return found ?? Promise.reject(error as Error)
     }
   }
+}
+
+/** Nobody can prove the name of a cell that has left, but this cell may have kept or followed it. */
+async function lastOfLeft(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
+  const [cell = '', name, ...below] = path.slice(1).split('/')
+  if (!path.startsWith('@') || name === undefined || !hasLeftMesh(node, cell)) return undefined
+  const held = node.cellState && follows.get(node.cellState.tree, `${cell}/${name}`)?.held
+  const cid = (await lastKept(node.operations.pins, `@${cell}/${name}`, signal)) ?? held
+  if (cid === undefined || acceptsStale(signal)) return cid && [cid, ...below].join('/')
+  throw new CodedError('E_NAME_UNPROVEN', `the cell ${cell} has left the mesh, so ${name} gets no new versions`, {
+    hint: `--stale reads the last version that this cell has, and \`kairos name set ${name} ${cid}\` continues it under a name of this cell`,
+  })
 }
 
 /** A pin may be called by its own name, and that may begin with @ too, as those of npm packages do. */

@@ -1,6 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { fullNodesOf, type PeerNode } from './peers.ts'
+import { fullNodesOf, hasLeftMesh, type PeerNode } from './peers.ts'
 
 /** How one feature asks cells. It is a constant, because the order of the nodes is remembered for each such object. */
 export interface AskRules {
@@ -55,6 +55,11 @@ export async function askCell<T>(
       failures.push({ name: node.membership.member(peer)?.name ?? `${peer}`, error })
     }
   }
+  const isSilent = failures.every(({ error }) => codeOf(error) === 'E_PEER_UNREACHABLE')
+  if (isSilent && cell !== node.membership.self.cell && hasLeftMesh(node, cell))
+    throw new CodedError('E_PEER_UNREACHABLE', `the cell ${cell} has left the mesh, or was never admitted`, {
+      hint: '`kairos doctor` says how to go on without it',
+    })
   throw (
     rules.failure?.(cell, failures) ??
     failures.find(({ error }) => codeOf(error) !== 'E_PEER_UNREACHABLE')?.error ??

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { isPending } from '../../../consensus/chain/governance.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -14,6 +15,19 @@ export function fullNodesOf({ chain, network, membership }: PeerNode, cell: stri
     return member?.cell === cell && member.role === 'full'
   })
   return [...connected, ...listed.filter((peer) => !connected.some((one) => one.equals(peer)))]
+}
+
+/**
+ * Whether the operator of a cell has left, was voted out, or was removed by a recovery. A cell works only while it has a
+ * seat, so for a cell that has worked, its absence from the current chain is the evidence. Nobody should wait for it.
+ */
+export function hasLeftMesh({ chain }: Pick<NodeContext, 'chain'>, cell: string): boolean {
+  if (!chain.isCurrent) return false
+  const { operators, motions, height } = chain.state
+  if (operators.some((operator) => operator.cell === cell)) return false
+  return !motions.some(
+    (one) => one.change.type === 'operator-set' && one.change.cell === cell && isPending(one, height),
+  )
 }
 
 /** Picks a full node of a cell at random, other than this node. */

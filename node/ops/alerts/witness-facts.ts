@@ -3,6 +3,7 @@ import { command, onNodes, phrase, suggest } from '../../../protocols/shared/adv
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import { journal, type WitnessRow } from '../../sensing/journal/index.ts'
 import { slug } from './tracker.ts'
 import type { Condition } from './types.ts'
@@ -62,14 +63,16 @@ function findHalt({ chain }: NodeContext): Condition[] {
   return [{ ...OF_WITNESS, id: 'chain-halted', text, action }]
 }
 
-function findUnheard({ chain, network, membership, clock }: NodeContext, followed: readonly WitnessRow[]): Condition[] {
+function findUnheard(node: NodeContext, followed: readonly WitnessRow[]): Condition[] {
+  const { chain, network, membership, clock } = node
   const connected = new Set(network.libp2p.getPeers().map(String))
   const voters = new Set(chain.state.operators.flatMap(({ members }) => members.map(peerIdOf)))
   // The rows of one node are in the order in which it began its journals.
   return [...new Map(followed.map((row) => [row.peerId, row])).values()].flatMap((row): Condition[] => {
     const { peerId, name, checked, isRevoked } = row
     if (isRevoked || connected.has(peerId)) return []
-    const role = membership.recall(peerId)?.role
+    const { role, cell } = membership.recall(peerId) ?? {}
+    if (cell !== undefined && hasLeftMesh(node, cell)) return []
     const isAlwaysOn = voters.has(peerId) || (!network.isLarge && (role === 'relay' || role === 'witness'))
     if (!isAlwaysOn && clock.now() - Date.parse(checked) < AWAY_MS) return []
     const text = `this witness no longer hears ${name}, whose journal it last checked at ${checked}`

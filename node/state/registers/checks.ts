@@ -1,5 +1,5 @@
 import { command, suggest } from '../../../protocols/shared/advice.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS, storedBytes } from './limits.ts'
 import type { Replication } from './replication.ts'
 import { fullName, type Space, type Spaces } from './spaces.ts'
@@ -8,19 +8,35 @@ import type { Views } from './views.ts'
 const CHECK = 'registers'
 const NEARLY = 0.9
 
-export function checksOf(held: Spaces, views: Views, replication: Replication): Finding[] {
+type HasLeft = (cell: string) => boolean
+
+export function checksOf(held: Spaces, views: Views, replication: Replication, hasLeft: HasLeft): Finding[] {
   const spaces = held.all()
   const findings = roomForRemovals(held.removals)
   if (spaces.length === 0) return findings
-  findings.push(...spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space))))
-  findings.push(...roomOf(spaces), ...spaces.filter((space) => replication.isWithheld(space)).map(noteWithheld))
+  findings.push(...spaces.flatMap((space) => problemsOf(space, views, replication.intake.refusalIn(space), hasLeft)))
+  findings.push(...roomOf(spaces))
+  for (const space of spaces)
+    if (space.writers.every(hasLeft)) findings.push(noteOrphan(space))
+    else if (replication.isWithheld(space)) findings.push(noteWithheld(space, hasLeft))
   const { length } = replication.neighbours()
   const summary = `spaces on this node: ${spaces.length}; connected replicas: ${length}`
   return findings.length > 0 ? findings : [good(CHECK, summary)]
 }
 
-function noteWithheld({ label, name, writers }: Space): Finding {
-  const remedy = `ask the operator of ${writers.join(' or ')} to run \`kairos space set ${name} --share\` with the name of this cell`
+export const adviceOnOrphan = (label: string): string =>
+  `its values stay readable; to go on, make a space with \`kairos space create NAME\`, copy what \`kairos reg ls ${label}\` lists, and then run \`kairos space rm ${label} --force\``
+
+function noteOrphan({ label, writers }: Space): Finding {
+  return advice(
+    CHECK,
+    `nobody can write ${label} any more, because ${writers.join(' and ')} left the mesh`,
+    adviceOnOrphan(label),
+  )
+}
+
+function noteWithheld({ label, name, writers }: Space, hasLeft: HasLeft): Finding {
+  const remedy = `ask the operator of ${writers.filter((cell) => !hasLeft(cell)).join(' or ')} to run \`kairos space set ${name} --share\` with the name of this cell`
   return {
     ...warning(CHECK, `${label} is not shared with this cell, so its values here stay as they are`, remedy),
     isAdvice: true,
@@ -47,7 +63,7 @@ function roomForRemovals(removals: Space): Finding[] {
   return [(share < 1 ? warning : bad)(CHECK, message, remedy)]
 }
 
-function problemsOf(space: Space, views: Views, limit: string | undefined): Finding[] {
+function problemsOf(space: Space, views: Views, limit: string | undefined, hasLeft: HasLeft): Finding[] {
   const { label, name, replica } = space
   const findings: Finding[] = []
   for (const [writer, forks] of Map.groupBy(replica.forks(), (fork) => fork.writer)) {
@@ -63,7 +79,11 @@ function problemsOf(space: Space, views: Views, limit: string | undefined): Find
   }
   if (replica.waitingCount > 0) {
     const message = `${replica.waitingCount} writes in ${label} wait for earlier writes that this node lacks`
-    findings.push(warning(CHECK, message, `connect this node to a node of ${space.writers.join(' or ')}`))
+    const present = space.writers.filter((cell) => !hasLeft(cell))
+    const ifLost =
+      present.length < space.writers.length ? '; if only a cell that has left had them, set those registers again' : ''
+    if (present.length > 0)
+      findings.push(warning(CHECK, message, `connect this node to a node of ${present.join(' or ')}${ifLost}`))
   }
   if (limit !== undefined) {
     const message = `this node has refused writes of others in ${label}, which has reached the limit of ${limit}`

@@ -2,6 +2,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { MetricName } from '../../base/telemetry/metrics.ts'
 import { createMayRead, listShared } from './audience.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import { checksOf } from './checks.ts'
 import { serveReplicas } from './compare.ts'
 import type { Entry } from './entry.ts'
@@ -63,6 +64,6 @@ export function create(node: NodeContext): RunningFeature<Registers> {
       { name: 'compare registers', everyMs: COMPARE_EVERY_MS, run: () => replication.compare() },
       { name: 'archive deleted registers', everyMs: COMPARE_EVERY_MS, run: () => spaces.archive() },
     ],
-    checks: () => checksOf(spaces, views, replication),
+    checks: () => checksOf(spaces, views, replication, (cell) => hasLeftMesh(node, cell)),
   }
 }

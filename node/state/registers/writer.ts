@@ -1,6 +1,8 @@
 import { MAX_VALUE_BYTES, MAX_WRITE_BYTES } from '../../../protocols/registers/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
+import { adviceOnOrphan } from './checks.ts'
 import { signEntry, toHex, type Entry } from './entry.ts'
 import { HELD_LIMITS, OWN_LIMITS } from './limits.ts'
 import { bodyFor, type Plan } from './plans.ts'
@@ -8,7 +10,7 @@ import type { Space, Spaces } from './spaces.ts'
 
 /** Signs and stores this node's own writes. It needs no other node. */
 export class Writer {
-  readonly #node: Pick<NodeContext, 'privateKey' | 'clock' | 'membership'>
+  readonly #node: Pick<NodeContext, 'chain' | 'privateKey' | 'clock' | 'membership'>
   readonly #spaces: Spaces
   readonly #send: (entry: Entry) => void
   /** The writes that are not on disk yet, by `SPACE/KEY`. */
@@ -29,9 +31,12 @@ export class Writer {
    */
   async write(space: Space, decide: () => Plan[], check: (plans: Plan[]) => Promise<void>): Promise<void> {
     const { cell } = this.#node.membership.self
+    const present = (): string => space.writers.filter((one) => !hasLeftMesh(this.#node, one)).join(' or ')
     if (!space.writers.includes(cell))
       throw new CodedError('E_SPACE_READ_ONLY', `the cell ${cell} may read the space ${space.label} but not write it`, {
-        hint: `write on a node of ${space.writers.join(' or ')}`,
+        hint: present()
+          ? `write on a node of ${present()}`
+          : `its writers have left the mesh; ${adviceOnOrphan(space.label)}`,
       })
     for (;;) {
       const plans = decide()

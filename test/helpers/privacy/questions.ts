@@ -63,6 +63,7 @@ export const ROUTES: Record<string, Question<object>> = {
   'folder-home/head': ofFolder(),
   'folder-home/history': ofFolder(() => ({ until: 8e15, limit: 100 })),
   'folder-home/hosts': ofFolder(() => ({ hosts: ['friend'] })),
+  'folder-home/kept': ofFolder(),
   'folder-home/link': ofFolder(({ version }) => ({ root: version, label: zeros(0), lifetimeMs: 60_000 })),
   'folder-home/links': ofFolder(),
   'folder-home/list': plain,
@@ -71,6 +72,7 @@ export const ROUTES: Record<string, Question<object>> = {
   'folder-home/remove': ofFolder(),
   'folder-home/unlink': ofFolder(({ version }) => ({ cid: version })),
   'folder-home/watch': ofFolder(() => ({ known: null })),
+  'folders/last': ofFolder(),
   'folders/offers': ofFolder(({ version }) => ({
     list: HASH,
     state: { cursor: CURSOR, isAway: true, version, waiting: 0 },

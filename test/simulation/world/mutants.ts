@@ -22,7 +22,11 @@ export const MUTANTS: Record<string, Mutant> = {
   },
   'keeper-is-not-awaited': {
     changes: [
-      ['node/files/names/name-claims.ts', 'return !awaitsKeeper(this.#cell.tree, earlier, present)', 'return true'],
+      [
+        'node/files/names/name-claims.ts',
+        'return !awaitsKeeper(this.#cell.tree, earlier, present, hasLeft)',
+        'return true',
+      ],
     ],
     check: /gives up a data set too early/,
   },

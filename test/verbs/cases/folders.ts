@@ -97,6 +97,7 @@ export const CASES: Cases = {
     has: 'keepSeconds',
   },
   'folder prune': { args: added, says: /now begins at/, has: 'freedBytes' },
+  'folder move': { args: added, says: /has not left the mesh/, has: false, codes: [4] },
   'folder pause': { args: added, says: /is paused/, has: 'state' },
   'folder resume': { args: added, says: /is resumed/, has: 'state' },
   'folder share': { args: async (s) => [...(await added(s)), 'two'], says: /two +writer/, has: 'members' },

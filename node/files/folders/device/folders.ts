@@ -21,7 +21,9 @@ import { closeFolder, markFolder, unmarkFolder } from '../sync/marker.ts'
 import { getFrom } from './blocks.ts'
 import { hostBlocks } from './host-search.ts'
 import { Joined, readRecords, type FolderRecord } from './joined.ts'
+import { moveFolder } from './move.ts'
 import { Neighbourhood } from './neighbourhood.ts'
+import { findNewHome } from './new-home.ts'
 import { overlaps, usableDirectory } from './paths.ts'
 import type { joinFolder } from './routes.ts'
 import { selectionOf } from './selection.ts'
@@ -57,6 +59,10 @@ function refuseGuess({ id, vault }: FoundFolder, given: string, silent: readonly
     { hint: `if you mean the folder of ${cell}, add --cell ${cell}` },
   )
 }
+
+/** A folder that was moved later has more access lists. One that was never moved ranks lowest. */
+const rankAsHome = ({ opened, address }: Vault): number =>
+  opened?.keyring.home === address.cell ? opened.version.access.hashes.length : 0
 
 function nameFor(directory: string, given: string | undefined): string {
   const words = basename(directory).toLowerCase()
@@ -193,6 +199,37 @@ export class Folders {
     })
   }
 
+  /** Makes this node's cell the home of a folder, unless another owner has moved it already. */
+  move(given: string, force: boolean, signal: AbortSignal) {
+    return this.#changing.run(async () => {
+      const folder = this.require(given)
+      const { name, id } = folder.record
+      const found = await findNewHome(this.device, folder, signal)
+      const { warnings, ...home } = found
+        ? { ...found, warnings: [] }
+        : await moveFolder(this.device, folder, force, signal)
+      await this.#rehome(folder, home)
+      return { name, id, cell: home.cell, warnings }
+    })
+  }
+
+  async followMoves(signal: AbortSignal): Promise<void> {
+    const follow = async (folder: Joined): Promise<void> => {
+      const home = await findNewHome(this.device, folder, signal)
+      if (home === undefined) return
+      await this.#changing.run(async () => this.joined.has(folder) && this.#rehome(folder, home), signal)
+    }
+    await Promise.all(Array.from(this.joined, follow))
+  }
+
+  async #rehome(folder: Joined, home: Pick<FolderRecord, 'cell' | 'lists'>): Promise<void> {
+    await this.#run(await folder.movedTo(home))
+    this.joined.delete(folder)
+    this.device.node.log
+      .forComponent('kairos:folders')
+      .info('a folder has a new home', { id: folder.record.id, cell: home.cell })
+  }
+
   remove(given: string, everywhere: boolean, signal: AbortSignal): Promise<{ name: string; id: string }> {
     return this.#changing.run(async () => {
       const { name, id } = everywhere ? await this.#removeAtHome(given, signal) : this.require(given).record
@@ -307,7 +344,10 @@ export class Folders {
     const silent: string[] = []
     if (!all.some(matches) && cell === undefined)
       all.push(...(await this.#sharedIn(this.#otherCells(), silent, signal)))
-    const found = all.filter(matches)
+    // A former home that has returned still offers the folder.
+    const isFormer = ({ id, vault }: FoundFolder): boolean =>
+      all.some((one) => one.id === id && rankAsHome(one.vault) > rankAsHome(vault))
+    const found = all.filter((one) => matches(one) && !isFormer(one))
     if (found.length === 1) return { ...found[0]!, silent }
     const choices = found.map(({ id, vault }) => `${id.slice(0, 12)} (cell ${vault.address.cell})`)
     if (found.length > 1)

@@ -84,7 +84,7 @@ async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {
 
 function obstacleOf(id: string, name: string, cause: unknown): CodedError {
   const advice = UNANSWERED.test(codeOf(cause))
-    ? `the folder ${id.slice(0, 12)} is waiting for its home cell; if that is another cell and gone for good, run \`kairos folder rm ${id.slice(0, 12)}\` on ${name}`
+    ? `the folder ${id.slice(0, 12)} is waiting for its home cell; if that is another cell and gone for good, run \`kairos folder move ${id.slice(0, 12)}\` or \`kairos folder rm ${id.slice(0, 12)}\` on ${name}`
     : `run \`kairos folder status ${id.slice(0, 12)}\` on ${name}, and mend the folder or remove it there`
   return new CodedError(codeOf(cause), `${advice} (${messageOf(cause)})`, { cause })
 }

@@ -2,18 +2,21 @@
 import { command, onNodes, phrase, suggest } from '../../../../protocols/shared/advice.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { bad, good, lasting, warning, type Finding } from '../../../base/host/findings.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Folders } from './folders.ts'
 import type { Joined } from './joined.ts'
-import { neighboursOf } from './waiting.ts'
+import { homeTroubleOf, neighboursOf } from './waiting.ts'
 
 const CHECK = 'folders'
 const BY_HAND = 'A person must decide about each of these files.'
 const STATES = ['syncing', 'in sync', 'incomplete', 'paused', 'failed'] as const
 
-export function checkFolder(folder: Joined): Finding {
+export function checkFolder(node: NodeContext, folder: Joined): Finding {
   const id = folder.record.id.slice(0, 12)
   const { state, skipped, conflicts } = folder.status()
   const look = command('folder status', [id])
+  const trouble = homeTroubleOf(node, folder)
+  if (trouble !== undefined) return bad(CHECK, `folder ${id} needs a decision: ${trouble.message}`, trouble.remedy)
   const { waitingFor } = folder.row()
   const names = waitingFor?.join(', ')
   const neighbours = names === undefined ? '' : neighboursOf(folder.directStatus()).join(', ')

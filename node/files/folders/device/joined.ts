@@ -10,6 +10,7 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { hasLeftMesh } from '../../../mesh/membership/index.ts'
 import { roleOf, type Version } from '../format/index.ts'
 import { startSync, type RunningSync } from '../sync/loop.ts'
 import { unmarkFolder } from '../sync/marker.ts'
@@ -18,6 +19,7 @@ import { catchUpWithHosts } from './catch-up.ts'
 import { FolderContents } from './contents.ts'
 import { endLinksWithoutFiles } from './links.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
+import { continuesLists } from './new-home.ts'
 import { Reporter } from './other-devices.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
@@ -54,6 +56,9 @@ export class Joined {
   readonly record: FolderRecord
   readonly vault: Vault
   readonly reporter: Reporter
+  /** The cells that were asked whether the folder has moved to them, and those whose claim contradicts this device. */
+  readonly askedCells = new Set<string>()
+  readonly rivalHomes = new Set<string>()
   /** It is present while the folder runs. */
   contents: FolderContents | undefined
   readonly #device: Device
@@ -78,6 +83,14 @@ export class Joined {
     await writeFileDurable(join(stateOf(device.node, given.id), IGNORES_LITTER), '')
     await storeOf(device.node).put(given.id, codec.encode(given))
     return new Joined(device, given)
+  }
+
+  /** Stops, and returns the folder at its new home. The index stays, and the lists make this device refuse the old home. */
+  async movedTo(home: Pick<FolderRecord, 'cell' | 'lists'>): Promise<Joined> {
+    await this.stop()
+    const moved = { ...this.record, ...home }
+    await this.#saving.run(() => storeOf(this.#device.node).put(moved.id, codec.encode(moved)))
+    return new Joined(this.#device, moved)
   }
 
   get isRunning(): boolean {
@@ -187,11 +200,12 @@ export class Joined {
     const { id, cell, name, directory, only } = this.record
     const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
     const directStatus = reason === undefined ? undefined : this.directStatus()
-    const waiting = waitingOf(this.#device.node, cell, status, neighboursOf(directStatus))
-    const cause = waiting !== undefined || status.code === 'E_PEER_UNREACHABLE' ? 'home-unreachable' : status.cause
+    const waiting = waitingOf(this.#device.node, this, status, neighboursOf(directStatus))
+    const isAway = waiting !== undefined || status.code === 'E_PEER_UNREACHABLE'
+    const cause = !isAway ? status.cause : hasLeftMesh(this.#device.node, cell) ? 'home-left' : 'home-unreachable'
     const causes = [...new Set([cause ?? [], status.skipCauses ?? []].flat())]
     const why = { reason: reason ?? null, ...((reason !== undefined || status.skipped.length > 0) && { causes }) }
-    const direct = cause === 'home-unreachable' && summariseDirect(directStatus)
+    const direct = isAway && summariseDirect(directStatus)
     return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting, ...direct }
   }
 
@@ -202,7 +216,7 @@ export class Joined {
   #report(): void {
     const status = this.status()
     // Nothing is wrong with a device that waits for the home cell, and others would read "cannot sync" for days.
-    if (waitingOf(this.#device.node, this.record.cell, status) === undefined)
+    if (waitingOf(this.#device.node, this, status) === undefined)
       this.reporter.note(status, this.record.only !== undefined)
   }
 
@@ -222,7 +236,7 @@ export class Joined {
     const { id, lists, cell } = this.record
     // A join sends the newer files to everybody on the older list.
     const rejoin = 'run "kairos folder rm", repeat any unshare, and only then run "kairos folder join"'
-    if (lists.some((hash, index) => hashes[index] !== hash))
+    if (!continuesLists(lists, hashes))
       throw new CodedError('E_FOLDER_INVALID', `the cell ${cell} offers an older or forked access list`, {
         hint: this.vault.mayBeBehindHosts
           ? `that cell was restored, and syncing continues by itself when an owner's device has fetched the later lists from a host. If no host has them, ${rejoin}`

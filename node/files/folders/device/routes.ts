@@ -36,7 +36,7 @@ const folder = named
       .array(z.string())
       .optional()
       .describe(
-        'Why it has stopped or skips files: paused-by-hand, mass-change, home-unreachable, marker-missing, disk-full, disk-denied, reader-only or awaits-device',
+        'Why it has stopped or skips files: paused-by-hand, mass-change, home-unreachable, home-left, marker-missing, disk-full, disk-denied, reader-only or awaits-device',
       ),
     waitingFor: z
       .array(z.string())
@@ -410,6 +410,21 @@ export const hostFolder = defineRoute({
   summary: 'Replaces the cells that keep an encrypted copy of a folder.',
   params: z.strictObject({ name, with: cells.describe('All cells that are to keep a copy') }),
   answers: { document: named.extend({ hosts: z.array(z.string()) }) },
+})
+
+export const moveFolder = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folders/{name}/move',
+  policy: 'admin',
+  subject: [],
+  summary: 'Makes the cell of this node the home of a folder whose home cell has left the mesh.',
+  params: z.strictObject({
+    name,
+    force: z.boolean().optional().describe('Move it although an operator does not answer, or files cannot be fetched'),
+  }),
+  answers: {
+    document: named.extend({ cell: z.string().describe('The new home cell'), warnings: z.array(z.string()) }),
+  },
 })
 
 export const restoreFolder = defineRoute({

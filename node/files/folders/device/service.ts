@@ -1,9 +1,12 @@
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
+import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { servePeer } from '../../../base/http/peer-route.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { folderHome } from '../home/feature.ts'
+import { lendLastSeen } from '../peer-routes.ts'
 import { accessStatus, checkAccess } from './access-health.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
 import { changeHandlers } from './change-handler.ts'
@@ -15,6 +18,7 @@ import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
 import { liveDataWarnings } from './live-data.ts'
+import { lendToOwner } from './move.ts'
 import { otherDevices } from './other-devices.ts'
 import { pathInFolder } from './paths.ts'
 import { inSeconds, pruningHandlers } from './pruning.ts'
@@ -27,6 +31,7 @@ import { trashHandlers } from './trash.ts'
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
 const TIMEOUT_MS = 3000
 const FIRST_SCAN_MS = 300
+const FOLLOW_MS = 5000
 
 /** What replacements and search need from the folders of this device. */
 export interface FolderSharing {
@@ -138,6 +143,11 @@ function changing(folders: Folders): Handler[] {
       return { ...added, warnings: [...(added.warnings ?? []), ...(folder ? await liveDataWarnings(folder) : [])] }
     }),
     serve(routes.joinFolder, async ({ params, signal }) => (await folders.join(params, signal)).row()),
+    serve(routes.moveFolder, ({ params, signal }) => folders.move(params.name, params.force === true, signal)),
+    servePeer(lendLastSeen, ({ params }, { peerId }) => {
+      requireRight(folders.device.node.membership.limitOf(peerId), ['folder.sync'], params.id)
+      return lendToOwner(folders.device, folders.local(params.id), peerId)
+    }),
     serve(routes.selectInFolder, ({ params, signal }) => folders.select(params, signal)),
     switching(routes.pauseFolder, 'pause'),
     switching(routes.resumeFolder, 'resume'),
@@ -218,8 +228,9 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       pruningHandlers,
       () => folders.neighbourhood.handlers(),
     ].flatMap((handlersOf) => handlersOf(folders)),
+    tasks: [{ name: 'moved folders', everyMs: FOLLOW_MS, run: (signal) => folders.followMoves(signal) }],
     checks: async () => [
-      ...[...folders.joined].flatMap((folder) => [checkFolder(folder), ...checkTrash(folder)]),
+      ...[...folders.joined].flatMap((folder) => [checkFolder(node, folder), ...checkTrash(folder)]),
       ...(await checkAccess(folders)),
     ],
   }

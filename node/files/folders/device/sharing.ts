@@ -68,7 +68,7 @@ export function requireOwner({ membership }: NodeContext, access: Access, deed =
     })
 }
 
-interface Plan extends Pick<Keyring, 'syncsLinks' | 'isDirect'> {
+interface Plan extends Pick<Keyring, 'syncsLinks' | 'isDirect' | 'home'> {
   members: readonly Member[]
   /** The keys that a removed node issued stay valid, with this node as their issuer. */
   adoptsKeys?: true
@@ -108,9 +108,10 @@ export async function changeAccess(
     const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
     const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
     const isDirect = next.isDirect ?? keyring.isDirect
+    const home = next.home ?? keyring.home
     const draft = async (blocks: Blocks) => {
       const write = (before: Access, listed: readonly Member[]) =>
-        writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks, isDirect })
+        writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks, isDirect, home })
       const written = await write(access, members)
       return {
         // A key's issuer is the signer of the list that adds it, so an adoption takes a second list.

@@ -19,6 +19,7 @@ const DOMAIN = 'kairos/folder-access/1'
 const NAME_COMMENT = '# folder: '
 const LINKS_COMMENT = '# symbolic links: on'
 const DIRECT_COMMENT = '# direct sync: '
+const HOME_COMMENT = '# home: '
 const MAX_NODES = 64
 /** A host takes the hashes of this many lists. */
 export const MAX_LISTS = 4096
@@ -51,6 +52,8 @@ export interface Keyring {
   syncsLinks?: boolean
   /** Whether writers may hand files to each other. It is absent until an owner has chosen. */
   isDirect?: boolean | undefined
+  /** The cell to which an owner has moved the folder. It is absent while the folder is in its first home. */
+  home?: string | undefined
 }
 
 /** The newest list of a chain that has been verified. */
@@ -137,7 +140,7 @@ export async function writeAccess(
   signer: Ed25519PrivateKey,
   before: Pick<Access, 'lists' | 'hashes' | 'recovery'> & Partial<Pick<Access, 'keys'>>,
   members: readonly Member[],
-  { name, identities, syncsLinks, isDirect }: Keyring,
+  { name, identities, syncsLinks, isDirect, home }: Keyring,
 ): Promise<Access> {
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
     throw new CodedError(
@@ -147,6 +150,7 @@ export async function writeAccess(
   const { secret, recipient } = identities[0]!
   const comments = [`${NAME_COMMENT}${name}`, ...(syncsLinks ? [LINKS_COMMENT] : [])]
   if (isDirect !== undefined) comments.push(`${DIRECT_COMMENT}${isDirect ? 'on' : 'off'}`)
+  if (home !== undefined) comments.push(`${HOME_COMMENT}${home}`)
   const text = Buffer.from([...comments, ...identities.map(formatIdentity), ''].join('\n'))
   const further = members
     .filter(({ peerId, mark }) => mark !== undefined || before.keys?.some((key) => key.peerId === peerId))
@@ -172,7 +176,13 @@ async function openKeyring(get: Get, access: Access, key: Identity): Promise<Key
   const syncsLinks = text.includes(`\n${LINKS_COMMENT}\n`)
   const direct = ['off', 'on'].find((state) => text.includes(`\n${DIRECT_COMMENT}${state}\n`))
   const settings = { ...(syncsLinks && { syncsLinks }), ...(direct && { isDirect: direct === 'on' }) }
-  return { name, identities: parseIdentities(text), ...settings }
+  const home = text.split('\n').find((line) => line.startsWith(HOME_COMMENT))
+  return {
+    name,
+    identities: parseIdentities(text),
+    ...settings,
+    ...(home && { home: home.slice(HOME_COMMENT.length) }),
+  }
 }
 
 /** Opens the keyring with any recovery key. An older owner encrypts only the sealed identity to a further key. */

@@ -7,10 +7,12 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Route } from '../../../base/http/route.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
 import { askCell, fullNodesOf, unreachable, type AskRules } from '../../../mesh/membership/index.ts'
+import type { HostedVersions } from './hosted.ts'
 import * as routes from './peer-routes.ts'
+import { openForMove } from './recovery-route.ts'
 import { MAX_HISTORY_ROWS, requests, type FolderAnswers, type FolderRequest, type Operation } from './schemas.ts'
 import type { HomeServer } from './server.ts'
-import type { FolderHome } from './types.ts'
+import type { FolderAddress, FolderHome } from './types.ts'
 
 /** Every request can be repeated. */
 const ASKING: AskRules = {
@@ -20,6 +22,7 @@ const ASKING: AskRules = {
       ? undefined
       : unreachable(`no full node of the folder's home cell ${cell} can be reached`),
 }
+const ASKING_HOSTS: AskRules = {}
 const OTHERS_MS = 1500
 const ROUTES: Record<Operation, Route> = routes
 
@@ -86,9 +89,25 @@ class HomeCalls {
   }
 }
 
+async function askKept(
+  node: NodeContext,
+  own: HostedVersions | undefined,
+  { id, cell }: FolderAddress,
+  signal: AbortSignal,
+) {
+  const { self } = node.membership
+  if (own !== undefined && cell === self.cell)
+    return { versions: await own.openToOwner(id, self.peerId, signal), peerId: self.peerId }
+  return askCell(node, ASKING_HOSTS, { cell, signal }, async (peer) => ({
+    versions: await callNode(node, peer, openForMove, { id }, { signal }),
+    peerId: peer.toString(),
+  }))
+}
+
 export function createClient(
   node: NodeContext,
   server: HomeServer | undefined,
+  hosted?: HostedVersions,
 ): Omit<FolderHome, 'mayFetch' | 'hosted'> {
   const home = new HomeCalls(node, server)
   // The home cell drops a node's commit when the node sends another, so the loop and the verbs take turns.
@@ -141,6 +160,7 @@ export function createClient(
     async unlink({ id, cell }, cid, signal) {
       await home.ask(cell, { op: 'unlink', id, cid }, signal)
     },
+    kept: (id, cell, signal) => askKept(node, hosted, { id, cell }, signal),
     async list(cell, signal) {
       const { answer, peerId } = await home.ask<'list'>(cell, { op: 'list' }, signal)
       return answer.map((folder) => ({ ...folder, cell, peerId }))

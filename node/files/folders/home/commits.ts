@@ -7,7 +7,7 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { readsAllContent } from '../../../mesh/membership/index.ts'
 import { isOutOfRoom, type Lease } from '../../content/index.ts'
-import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
+import { checkSuccessor, readVersion, roleOf, type Version } from '../format/index.ts'
 import { folders, type Roles } from './commands.ts'
 import { buildDeltas, fetchNewBlocks, type Get } from './deltas.ts'
 import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
@@ -136,7 +136,8 @@ async function commit(
     const get: Get = (cid) => admit(cid).then(() => fetch(cid))
     const keep = (cid: CID) => admit(cid).then(async () => (await node.content.local.isStored(cid)) || fetch(cid))
     const next = await readVersion(get, version, id)
-    if (next.writer !== peerId)
+    // An owner that moves a folder here begins with its last version, whoever wrote that.
+    if (next.writer !== peerId && (base !== null || roleOf(next.access, peerId) !== 'owner'))
       throw new CodedError('E_FOLDER_INVALID', `version ${version} is signed by ${next.writer}, which did not send it`)
     const previous = base === null ? undefined : await readVersion(get, base, id)
     if (previous !== undefined) checkSuccessor(previous, next)

@@ -5,9 +5,12 @@ import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { hasLeftMesh } from '../../../mesh/membership/index.ts'
 import { foldersWithKey, hostClaimOf, hostedFolders, outlineIn } from '../../hosting/index.ts'
 import { sharedContent } from '../../shared-content/index.ts'
-import { provenKeys, readVersion, type Get, type KeyProof } from '../format/index.ts'
+import { provenKeys, readVersion, roleOf, type Get, type KeyProof } from '../format/index.ts'
+import { subjectOf } from './records.ts'
+import { MAX_KEPT_VERSIONS } from './schemas.ts'
 
 const SEARCHES = { burst: 30, ratePerSecond: 0.5 }
 const HELD_OF_FOLDER = 2
@@ -68,14 +71,35 @@ export class HostedVersions {
     await (await this.#node.load(sharedContent)).lend(asker, claims)
   }
 
+  /** Lets an owner fetch a folder whose home cell has left. @returns the newest versions that are whole here */
+  async openToOwner(id: string, asker: string, signal: AbortSignal): Promise<string[]> {
+    const node = this.#node
+    this.#limit(asker)
+    const versions: string[] = []
+    for (const folder of hostedFolders(node.cellState!.tree)) {
+      if (folder.subject !== subjectOf(id) || !hasLeftMesh(node, folder.cell)) continue
+      const held = (await this.#summarize(folder, signal)).rows.filter(({ state }) => state === 'held')
+      const get: Get = (cid) => node.content.fetching({ silenceMs: BLOCK_MS })(cid, signal)
+      const newest = held[0] && (await readVersion(get, held[0].version, id).catch(() => undefined))
+      if (newest === undefined || roleOf(newest.access, asker) !== 'owner') continue
+      await (await node.load(sharedContent)).lend(asker, [hostClaimOf(folder.cell, folder.subject)])
+      versions.push(...held.map(({ version }) => version))
+    }
+    return versions.slice(0, MAX_KEPT_VERSIONS)
+  }
+
+  #limit(asker: string): void {
+    if (asker !== this.#node.membership.self.peerId && !this.#searches.take(asker, SEARCHES, performance.now()))
+      throw new CodedError('E_HOST_BUSY', 'too many searches in this minute')
+  }
+
   /** It reads the state as this node has it, because a recovery must not depend on a quorum. */
   async #search(
     keys: readonly string[],
     asker: string | undefined,
     signal: AbortSignal,
   ): Promise<{ folder: HostedFolder; rows: HostedRow[] }[]> {
-    if (asker !== undefined && !this.#searches.take(asker, SEARCHES, performance.now()))
-      throw new CodedError('E_HOST_BUSY', 'too many searches in this minute')
+    if (asker !== undefined) this.#limit(asker)
     const all = new Map(hostedFolders(this.#node.cellState!.tree).map((one) => [`${one.cell}/${one.subject}`, one]))
     for (const name of this.#summaries.keys()) if (!all.has(name)) this.#summaries.delete(name)
     const found = []

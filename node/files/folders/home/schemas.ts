@@ -4,6 +4,7 @@ import { bytes } from '../../../../protocols/shared/fields.ts'
 const MAX_FOLDER_HOSTS = 8
 export const MAX_HISTORY_ROWS = 1000
 export const MAX_DAMAGED = 1000
+export const MAX_KEPT_VERSIONS = 16
 const MAX_FOLDERS = 256
 const MAX_FOLDER_NODES = 64
 const MAX_FOLDER_LINKS = 100

@@ -13,7 +13,7 @@ import { HostedVersions } from './hosted.ts'
 import { Links } from './links.ts'
 import * as routes from './peer-routes.ts'
 import { Pruning } from './pruning.ts'
-import { openForRecovery } from './recovery-route.ts'
+import { openForMove, openForRecovery } from './recovery-route.ts'
 import { checkOrphans, requireOtherOwners } from './restored.ts'
 import type { FolderRequest } from './schemas.ts'
 import { HomeServer } from './server.ts'
@@ -58,11 +58,12 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
     }
   }
   return {
-    provides: { ...createClient(node, server), ...ownParts(node, versions), mayFetch, pruning, links },
+    provides: { ...createClient(node, server, versions), ...ownParts(node, versions), mayFetch, pruning, links },
     handlers: [
       servePeer(openForRecovery, ({ params, signal }, { peerId }) =>
         versions.open(params, peerId, signal).then(() => null),
       ),
+      servePeer(openForMove, ({ params, signal }, { peerId }) => versions.openToOwner(params.id, peerId, signal)),
       ...Object.entries(routes).map(([op, route]) =>
         servePeer(route, ({ params, signal }, peer) =>
           server.answer({ ...params, op } as FolderRequest, peer.peerId, signal),

@@ -5,6 +5,7 @@ export type Cause =
   | 'paused-by-hand'
   | 'mass-change'
   | 'home-unreachable'
+  | 'home-left'
   | 'marker-missing'
   | 'disk-full'
   | 'disk-denied'

@@ -10,6 +10,7 @@ import { canWrite, explain, isFull, isRunning, type World } from '../world.ts'
 
 const ADD = '{node} adds a folder'
 const SHARE = '{node} shares the folder with {node} as writer'
+const SHARE_AS_OWNER = '{node} shares the folder with {node} as owner'
 const NEW_LAPTOP = '{new} joins {node} as a sleeper'
 const CONFLICTING = ['all devices save notes', '10 s pass']
 /** All devices use these paths, so that edits collide. `plans` is a file at some times and a directory at others. */
@@ -21,6 +22,7 @@ const RETENTION_MS = 30 * DAY_MS
 const SCAN_MS = 210
 /** A cell asks a host that refuses once a minute. */
 const MERGE_S = 100
+const FOLLOW_S = 30
 
 export function createFeature(world: World): Feature {
   /** A restore can bring back a folder that has ended. */
@@ -101,6 +103,31 @@ export function createFeature(world: World): Feature {
     if (folder === undefined || !names.includes(folder.name)) return
     if (folder.isRemoved || folder.home.isGone || isBeyondRepair(folder, await mendDevice(world, folder, node)))
       await end(folder)
+  }
+
+  /** An owner gives the folder a new home, and each running device must follow. `checkDisks` finds a lost file. */
+  async function move(current: Folder, node: Node): Promise<boolean> {
+    const { ok, json } = await current.type(node, 'move', '--force')
+    if (!ok) return false
+    current.home = world.cells.find(({ name }) => name === json.cell)!
+    current.isShaken = true
+    const isHealthy = () => world.stepsBegun === 1 && current.devices.every(isRunning)
+    const isBehind = async (one: Node) =>
+      (await listFolders(world, one)).some(({ id, cell }) => id === current.id && cell !== json.cell)
+    const { members = [] } = (await current.type(node, 'status', '--wait')).json
+    for (const one of current.devices.filter(({ peerId }) => members.some((member) => member.peerId === peerId)))
+      if (isHealthy() && !(await world.within(FOLLOW_S, async () => !(await isBehind(one)))) && isHealthy())
+        world.report('a device does not follow its folder to the new home', one.id)
+    return true
+  }
+
+  async function moveOrEnd(prefix: string): Promise<void> {
+    const old = findFolder(prefix)
+    if (old === undefined) return
+    if (old === folder && !old.isRemoved) {
+      for (const node of old.devices.filter(isRunning)) if (await move(old, node)) return
+    }
+    await end(old)
   }
 
   /** A successor or a restored node is offered the folder, and its owner gives it a directory. */
@@ -266,6 +293,13 @@ export function createFeature(world: World): Feature {
           await folder!.type(node, 'hosts', '--with', host.cell.name)
         },
       },
+      '{node} moves the folder to its cell': {
+        kind: 'folders',
+        needs: [NEW_OPERATOR, ADD, SHARE_AS_OWNER, 'the operator of {node} leaves'],
+        weight: 20,
+        allows: (node) => isDevice(node) && folder!.home.isGone,
+        run: (node) => move(folder!, node),
+      },
       '{node} takes the folder from its hosts': onDevice(0.3, (node) => folder!.type(node, 'hosts', '--with=')),
       '{node} leaves the folder for {1..30} s': onDevice(1, async (node, seconds) => {
         await folder!.type(node, 'rm', '--yes')
@@ -295,6 +329,7 @@ export function createFeature(world: World): Feature {
         follow: ({ action, complaint }) =>
           action.on === 'here' ? mend(complaint.node) : mergeWithHost(action.args[0]),
       },
+      'folder move': { follow: ({ action }) => moveOrEnd(action.args[0]) },
       // The cell pins the lost versions of a folder again for as long as the folder exists.
       'folder rm': {
         applies: ({ action: { args, if: premise } }) =>

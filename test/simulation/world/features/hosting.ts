@@ -164,7 +164,8 @@ export function createFeature(world: World): Feature {
     },
     remedies: { 'host allow': { follow: allowAgain }, 'host ls': { follow: allowAgain } },
     // The operators of this world do not look for another host.
-    accepts: (complaint) => complaint.source === 'hosted copies' && findHost(complaint)?.isGone,
+    accepts: (complaint) =>
+      complaint.source === 'hosted copies' && (findHost(complaint)?.isGone || /has left the mesh/.test(complaint.text)),
     onLoss(node) {
       if (isFull(node)) excused.add(node.cell)
       dataSets.excuse(node.cell)

@@ -118,6 +118,21 @@ export function createFeature(world: World): Feature {
     }
   }
 
+  async function checkNobodyWaits(node: Node): Promise<void> {
+    const { operators } = (await world.get(node, 'validators')) ?? {}
+    const left = world.cells.filter(({ name, isGone }) => isGone && operators?.every(({ cell }) => cell !== name))
+    if (left.length === 0) return
+    const names = [
+      ...left.map(({ name }) => name),
+      ...world.nodes.flatMap((one) => (left.includes(one.cell) ? one.names : [])),
+    ]
+    const isInVain = (action) => action.verb === 'run' && action.names?.some((name) => names.includes(name))
+    await world.expectWithin(20, 'advice asks to start a node whose operator has left', async () => {
+      const found = (await world.get(node, 'doctor'))?.findings.find(({ actions }) => actions?.some(isInVain))
+      return found !== undefined && `${node.id}: ${found.message}; ${found.remedy}`
+    })
+  }
+
   const isDispensable = ({ cell }: Node): boolean => cell !== world.cells[0] && applicants.size === 0
 
   return {
@@ -223,6 +238,7 @@ export function createFeature(world: World): Feature {
       },
     },
     async check() {
+      if (world.cells.some(({ isGone }) => isGone)) for (const node of world.members()) await checkNobodyWaits(node)
       for (const node of world.fullNodes())
         await world.expectWithin(60, 'an operator has lost its seat', async () => {
           return !(await isOperator(node.cell, node)) && `${node.id} does not list ${node.cell.name}`

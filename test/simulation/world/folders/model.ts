@@ -22,7 +22,7 @@ interface Content {
 
 export class Folder {
   readonly name: string
-  readonly home: Cell
+  home: Cell
   readonly contents = new Map<string, Content>()
   /** Versions by their CIDs, with the contents that each must have while it is retained. */
   readonly versions = new Map<string, { contents: string[]; period: Period }>()

@@ -15,7 +15,12 @@ describe('a folder whose home cell does not answer', () => {
       network: { libp2p: { getPeers: () => [peerOf(desk), peerOf(bay)] }, status: () => ({}) },
       membership: { self: { peerId: 'ash', cell: 'home', role: 'full' }, member },
     }
-    const waiting = waitingOf(node as never, 'home', { state: 'failed', code: 'E_NO_QUORUM' } as never, ['bay'])
+    const waiting = waitingOf(
+      node as never,
+      { record: { id: '', cell: 'home' }, rivalHomes: new Set() },
+      { state: 'failed', code: 'E_NO_QUORUM' } as never,
+      ['bay'],
+    )
     expect(waiting?.waitingFor).to.deep.equal(['desk'])
   })
 })

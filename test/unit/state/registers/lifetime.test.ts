@@ -171,7 +171,7 @@ describe('registers over the years', () => {
   it('are reported by doctor when the records of removed spaces fill their room', () => {
     const findingsAt = (share) => {
       const removals = { replica: { bytes: 0 }, archive: { bytes: share * MAX_ARCHIVED_BYTES } }
-      return checksOf({ all: () => [], removals } as any, undefined, undefined).map(
+      return checksOf({ all: () => [], removals } as any, undefined, undefined, () => false).map(
         ({ message }) => /\d+ %/.exec(message)[0],
       )
     }

@@ -60,6 +60,18 @@ function syncVerbs(folder: Command, io: Io): void {
   })
 }
 
+function moveVerb(folder: Command, io: Io): void {
+  routeVerb(folder, io, routes.moveFolder, {
+    name: 'move',
+    description: 'make this cell the home of a folder whose home cell has left the mesh',
+    examples: ['kairos folder move photos'],
+    text({ name, cell, warnings }) {
+      for (const line of warnings) io.note(printable(line))
+      return printable(`the home of ${name} is now the cell ${cell}; its other devices follow by themselves`)
+    },
+  })
+}
+
 function settleVerb(folder: Command, io: Io): void {
   routeVerb(folder, io, routes.settleConflict, {
     name: 'settle',
@@ -195,4 +207,5 @@ export const register: Register = (program, io) => {
   pruningVerbs(folder, io)
   shareVerbs(folder, io)
   linkVerbs(folder, io)
+  moveVerb(folder, io)
 }
