@@ -22,6 +22,7 @@ import type { Neighbourhood } from './neighbourhood.ts'
 import { continuesLists } from './new-home.ts'
 import { Reporter } from './other-devices.ts'
 import type { FolderRow, FolderStatus } from './routes.ts'
+import { saveSpare } from './spare-version.ts'
 import { Vault, type Device } from './vault.ts'
 import { neighboursOf, summariseDirect, waitingOf } from './waiting.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
@@ -67,6 +68,8 @@ export class Joined {
   #sync: RunningSync | undefined
   #watching: Promise<void> | undefined
   #catchingUp: Promise<void> | undefined
+  /** The CID of the access lists in the spare file. */
+  #spared: string | undefined
   #failure = 'the folder has not started'
 
   constructor(device: Device, given: FolderRecord) {
@@ -91,6 +94,10 @@ export class Joined {
     const moved = { ...this.record, ...home }
     await this.#saving.run(() => storeOf(this.#device.node).put(moved.id, codec.encode(moved)))
     return new Joined(this.#device, moved)
+  }
+
+  get spareFile(): string {
+    return join(stateOf(this.#device.node, this.record.id), 'spare-version')
   }
 
   get isRunning(): boolean {
@@ -122,7 +129,10 @@ export class Joined {
         now: () => node.clock.system(),
         clock: node.clock,
         onState: this.#announcer(),
-        onRound: () => this.#report(),
+        onRound: () => {
+          this.#report()
+          this.#keepSpare()
+        },
       })
       this.contents = new FolderContents(this.record, stateOf(node, id), this.#sync)
       this.#watching = this.#watch(this.#sync)
@@ -136,7 +146,7 @@ export class Joined {
     this.contents = undefined
     this.#stop.abort()
     await Promise.all([contents?.stop(), this.#sync?.stop(), this.#watching, this.#catchingUp])
-    await this.reporter.settled()
+    await Promise.all([this.reporter.settled(), this.#saving.settled()])
     this.vault.release()
   }
 
@@ -218,6 +228,16 @@ export class Joined {
     // Nothing is wrong with a device that waits for the home cell, and others would read "cannot sync" for days.
     if (waitingOf(this.#device.node, this, status) === undefined)
       this.reporter.note(status, this.record.only !== undefined)
+  }
+
+  /** A failure must not stop the sync, and the next round tries again. */
+  #keepSpare(): void {
+    const version = this.vault.opened?.version
+    if (version === undefined || version.access.cid === this.#spared) return
+    this.#spared = version.access.cid
+    this.#saving
+      .run(() => saveSpare(this.#device.node, this.spareFile, version.cid))
+      .catch(() => (this.#spared = undefined))
   }
 
   /** Events reach the journal, so they hold only the id, and mark trouble and its end rather than every save. */

@@ -17,6 +17,7 @@ import { piecesOf, readerOf } from './blocks.ts'
 import type { Joined } from './joined.ts'
 import { continuesLists, otherOperators } from './new-home.ts'
 import { changeAccess, membersOf } from './sharing.ts'
+import { restoreSpare } from './spare-version.ts'
 import { commitVersion, Vault, type Device } from './vault.ts'
 import { adviceOnLeftHome, adviceOnNewFolder } from './waiting.ts'
 
@@ -28,6 +29,9 @@ interface Remains {
   /** The cells that did not answer. */
   silent: string[]
 }
+
+/** Stands for the top listing among the missing paths. */
+const WHOLE = 'the list of its files'
 
 const isLost = (error: unknown): boolean => codeOf(error) === 'E_CONTENT_NOT_FOUND'
 const lastSeenOf = (folder: Joined): string | undefined => folder.vault.opened?.version.cid ?? folder.lastSeen()
@@ -52,9 +56,10 @@ async function gather({ node, home }: Device, folder: Joined, lease: Lease, sign
     new Set([lastSeenOf(folder), folder.lastSeen()]),
     new Set([folder.vault.answered?.peerId]),
   ]
+  offered.add(await restoreSpare(node, folder.spareFile, lease))
   const [hosts, silent] = [[], []] as [string[], string[]]
   const askHost = async (cell: string): Promise<void> => {
-    const { versions, peerId } = await home.kept(id, cell, signal)
+    const { versions, peerId } = await home.kept({ id, cell }, signal)
     for (const version of versions) offered.add(version)
     if (versions.length > 0) sources.add(peerId)
     if (versions.length > 0 && cell !== self.cell) hosts.push(cell)
@@ -112,7 +117,7 @@ async function salvage({ node }: Device, { newest, get }: Remains, signal: Abort
   )
   await new Mirror(paths, reader).follow(newest.tree, signal).catch((error: unknown) => {
     if (!isLost(error)) throw error
-    missing.push('.')
+    missing.push(WHOLE)
   })
   for (const [path, entry] of paths.entries()) {
     if (entry.kind === 'directory') continue
@@ -152,7 +157,7 @@ async function plant(device: Device, folder: Joined, remains: Remains, force: bo
   }
   const { draft, missing } = await salvage(device, remains, signal)
   const known = folder.sync.paths()
-  const absent = missing.filter((path) => !known.has(path))
+  const absent = missing.filter((path) => (path === WHOLE ? folder.record.only !== undefined : !known.has(path)))
   if (absent.length > 0)
     doubt(
       `no device or host that answered can give ${someOf(absent)}`,

@@ -89,7 +89,7 @@ class HomeCalls {
   }
 }
 
-async function askKept(
+export async function askKept(
   node: NodeContext,
   own: HostedVersions | undefined,
   { id, cell }: FolderAddress,
@@ -107,8 +107,7 @@ async function askKept(
 export function createClient(
   node: NodeContext,
   server: HomeServer | undefined,
-  hosted?: HostedVersions,
-): Omit<FolderHome, 'mayFetch' | 'hosted'> {
+): Omit<FolderHome, 'mayFetch' | 'hosted' | 'kept'> {
   const home = new HomeCalls(node, server)
   // The home cell drops a node's commit when the node sends another, so the loop and the verbs take turns.
   const commits = new KeyedLock()
@@ -160,7 +159,6 @@ export function createClient(
     async unlink({ id, cell }, cid, signal) {
       await home.ask(cell, { op: 'unlink', id, cid }, signal)
     },
-    kept: (id, cell, signal) => askKept(node, hosted, { id, cell }, signal),
     async list(cell, signal) {
       const { answer, peerId } = await home.ask<'list'>(cell, { op: 'list' }, signal)
       return answer.map((folder) => ({ ...folder, cell, peerId }))

@@ -5,7 +5,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
-import { createClient } from './client.ts'
+import { askKept, createClient } from './client.ts'
 import { folders } from './commands.ts'
 import { DeviceReports } from './device-reports.ts'
 import { foldersOpenTo } from './guests.ts'
@@ -26,13 +26,22 @@ const UPKEEP_EVERY_MS = 2000
 export function create(node: NodeContext): RunningFeature<FolderHome> {
   if (node.cellState !== undefined) return onFullNode(node, node.cellState)
   return {
-    provides: { ...createClient(node, undefined), hosted: async () => [], mayFetch: async () => false },
+    provides: {
+      ...createClient(node, undefined),
+      hosted: async () => [],
+      kept: (...call) => askKept(node, undefined, ...call),
+      mayFetch: async () => false,
+    },
     answers: { async *folders() {}, async *'hosted-folders'() {} },
   }
 }
 
-const ownParts = (node: NodeContext, versions: HostedVersions): Pick<FolderHome, 'hosted' | 'requireOtherOwners'> => ({
+const ownParts = (
+  node: NodeContext,
+  versions: HostedVersions,
+): Pick<FolderHome, 'hosted' | 'kept' | 'requireOtherOwners'> => ({
   hosted: (keys, signal) => versions.find(keys, undefined, signal),
+  kept: (...call) => askKept(node, versions, ...call),
   requireOtherOwners: () => requireOtherOwners(node),
 })
 
@@ -58,7 +67,7 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
     }
   }
   return {
-    provides: { ...createClient(node, server, versions), ...ownParts(node, versions), mayFetch, pruning, links },
+    provides: { ...createClient(node, server), ...ownParts(node, versions), mayFetch, pruning, links },
     handlers: [
       servePeer(openForRecovery, ({ params, signal }, { peerId }) =>
         versions.open(params, peerId, signal).then(() => null),

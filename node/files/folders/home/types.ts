@@ -82,8 +82,8 @@ export interface FolderHome {
   requireOtherOwners?(): void
   /** Returns the versions that this node keeps as a host under any of these public keys. */
   hosted(keys: readonly string[], signal: AbortSignal): Promise<HostedRow[]>
-  /** Has a host lend this owner a folder whose home cell has left. @returns the newest versions that it has whole */
-  kept(id: string, host: string, signal: AbortSignal): Promise<{ versions: string[]; peerId: string }>
+  /** Has the host in `hosted.cell` lend this owner a folder whose home cell has left. @returns the newest versions that it has whole */
+  kept(hosted: FolderAddress, signal: AbortSignal): Promise<{ versions: string[]; peerId: string }>
   /** Tells whether a block belongs to a folder that lists this member, or that the member's cell hosts. */
   mayFetch(reader: Member, cid: CID): Promise<boolean>
 }

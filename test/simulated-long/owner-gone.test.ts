@@ -59,6 +59,9 @@ describe('an owner who is gone for good', function () {
     await share('hosted', ' --with gamma', { desk: 'owner', laptop: 'writer' })
     await share('ahead', '', { desk: 'owner', gamma: 'writer' })
     await share('late', '', { desk: 'owner', laptop: 'writer' })
+    await share('partial', '', { desk: 'owner', laptop: 'writer' })
+    await did('desk', 'folder only partial one')
+    await share('collected', '', { desk: 'owner' })
     await share('theirs', '', { desk: 'reader' })
     await publish('beta', 'survey', 'last', ' --with home --wait')
     await mesh.succeeds('desk', 'pin', 'add', '@beta/survey', '--follow')
@@ -116,11 +119,21 @@ describe('an owner who is gone for good', function () {
     await has('desk-ahead/three', 'new')
   })
 
-  it('leaves a folder whose absent device follows later, and brings its version', async () => {
+  it('leaves folders whose blocks were collected, and whose devices send the files again', async () => {
     await did('desk', 'folder move late')
+    await did('desk', 'repo gc')
+    await did('desk', 'folder move collected')
+    await says('desk', 'folder status collected --wait', /in sync[^]*2 files/)
+    expect((await run('desk', 'folder move partial')).stderr).to.include('--force')
+    await did('desk', 'folder move partial --force')
+    await did('desk', 'folder only partial --all')
+  })
+
+  it('leaves a folder whose absent device follows later, and brings its version', async () => {
     await mesh.run('laptop')
     await has('desk-late/one', 'second')
     await has('laptop-hosted/one', 'second')
+    await has('desk-partial/two', 'first')
     expect(await json('desk', 'folder status late --wait')).to.deep.include({ conflicts: [] })
   })
 
