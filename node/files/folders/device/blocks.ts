@@ -57,8 +57,8 @@ export function readerOf(
   onLost?: (files: number) => void,
 ): Required<VersionReader> {
   return {
-    async list(ref, signal) {
-      const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref, onLost)
+    async list(ref, signal, sought) {
+      const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref, onLost, sought)
       return entries.map(([name, entry]): [string, StoredEntry] => [
         copyOf(name),
         entry.kind === 'file'

@@ -62,7 +62,7 @@ class Trees {
     let seen = 0
     const compare = async (directory: string, refs: (string | undefined)[], depth: number): Promise<void> => {
       if (refs[0] === refs[1]) return
-      const [old, now] = [await this.#list(refs[0]), await this.#list(refs[1])]
+      const [old, now] = [await this.#list(refs[0], only[depth]), await this.#list(refs[1], only[depth])]
       const names = depth < only.length ? [only[depth]!] : [...new Set([...old.keys(), ...now.keys()])].sort()
       // A writer can link one directory many times.
       if ((seen += names.length) > 2 * MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
@@ -77,17 +77,19 @@ class Trees {
     return found
   }
 
-  async #list(ref: string | undefined): Promise<Listing> {
+  /** @param name - if given, the listing may lack other names, so that a wide directory is not read whole */
+  async #list(ref: string | undefined, name?: string): Promise<Listing> {
     this.#signal.throwIfAborted()
     if (ref === undefined) return new Map()
-    const known = this.#listings.get(ref)
+    const key = `${ref}/${name ?? ''}`
+    const known = this.#listings.get(key)
     if (known !== undefined) return known
-    const listing = await listChecked(this.#reader, ref, this.#signal)
+    const listing = await listChecked(this.#reader, ref, this.#signal, name === undefined ? undefined : [name])
     if ((this.#cached += listing.size + 1) > MAX_CACHED_ENTRIES) {
       this.#listings.clear()
       this.#cached = listing.size
     }
-    this.#listings.set(ref, listing)
+    this.#listings.set(key, listing)
     return listing
   }
 }

@@ -75,9 +75,15 @@ export class Tree {
 
   /**
    * @param onLost - if given, a part that cannot be fetched is left out, and this receives the number of its files
+   * @param sought - if given, only the parts that may hold one of these names are read
    * @throws {CodedError} E_FOLDER_INVALID, E_FOLDER_KEY
    */
-  async list(directory: string, onLost?: (files: number) => void): Promise<[name: string, entry: Entry][]> {
+  async list(
+    directory: string,
+    onLost?: (files: number) => void,
+    sought?: readonly string[],
+  ): Promise<[name: string, entry: Entry][]> {
+    const hashes = sought?.map(digitsOf)
     const found: [string, Entry][] = []
     const visit = async (cid: string, prefix: string): Promise<void> => {
       const { entries, parts } = await this.#read(cid)
@@ -91,11 +97,13 @@ export class Tree {
       else for (const [digit, part] of parts) await visitPart(part, prefix + digit)
     }
     let lost = 0
-    const visitPart = ({ cid, files }: Part, prefix: string): Promise<void> =>
-      visit(cid, prefix).catch((error: unknown) => {
+    const visitPart = async ({ cid, files }: Part, prefix: string): Promise<void> => {
+      if (hashes?.some((digits) => digits.startsWith(prefix)) === false) return
+      await visit(cid, prefix).catch((error: unknown) => {
         if (onLost === undefined || codeOf(error) !== 'E_CONTENT_NOT_FOUND' || ++lost > MAX_ENTRIES) throw error
         onLost(files)
       })
+    }
     await visit(directory, '')
     return found
   }

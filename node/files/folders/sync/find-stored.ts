@@ -25,8 +25,8 @@ export async function* findStored<File extends WantedFile>(
     const ref = directories.at(-1)!
     if (lastListed.get(prefix) === ref) return
     lastListed.set(prefix, ref)
-    const byName = Map.groupBy(sought, ({ path }) => path.slice(prefix.length).split('/')[0])
-    for (const [name, entry] of await store.list(ref, signal)) {
+    const byName = Map.groupBy(sought, ({ path }) => path.slice(prefix.length).split('/')[0]!)
+    for (const [name, entry] of await store.list(ref, signal, [...byName.keys()])) {
       const below = byName.get(name)
       if (below === undefined) continue
       if (entry.kind === 'directory') yield* listed([...directories, entry.ref], `${prefix}${name}/`, below)

@@ -49,9 +49,12 @@ export async function tracesOf(
     // Neighbouring versions share most of their directories.
     if (listed.has(directory) && listed.get(directory) === ref) return
     listed.set(directory, ref)
-    const entries = new Map<string, StoredEntry>(ref === undefined ? [] : await store.list(ref, signal))
     const from = directory === '' ? 0 : directory.length + 1
-    for (const [name, group] of Map.groupBy(below, (path) => path.slice(from).split('/')[0]!)) {
+    const byName = Map.groupBy(below, (path) => path.slice(from).split('/')[0]!)
+    const entries = new Map<string, StoredEntry>(
+      ref === undefined ? [] : await store.list(ref, signal, [...byName.keys()]),
+    )
+    for (const [name, group] of byName) {
       const [path, entry] = [childOf(directory, name), entries.get(name)]
       if (traces.has(path)) note(path, entry?.kind === 'file' ? entry.hash : entry?.kind)
       const deeper = group.filter((one) => one !== path)

@@ -96,8 +96,12 @@ export interface Change {
 }
 
 export interface VersionReader {
-  /** Lists a directory. An error blocks that subtree for this round, and deletes nothing. */
-  list(ref: string, signal: AbortSignal): Promise<Array<[name: string, entry: StoredEntry]>>
+  /**
+   * Lists a directory. An error blocks that subtree for this round, and deletes nothing.
+   *
+   * @param sought - if given, the list may lack the entries with other names
+   */
+  list(ref: string, signal: AbortSignal, sought?: readonly string[]): Promise<Array<[name: string, entry: StoredEntry]>>
   /** Yields the plaintext. The caller checks its size and hash. What `similar` has need not be fetched. */
   read(file: StoredFile, signal: AbortSignal, similar?: SimilarFile): AsyncIterable<Uint8Array>
   /** Writes the plaintext to an open file. The caller checks the size and hash that it returns. */

@@ -9,8 +9,9 @@ export async function listChecked(
   reader: VersionReader,
   ref: string,
   signal: AbortSignal,
+  sought?: readonly string[],
 ): Promise<Map<string, StoredEntry>> {
-  const listing = await reader.list(ref, signal)
+  const listing = await reader.list(ref, signal, sought)
   const fault = faultOfListing(listing.map(([name]) => name))
   if (fault !== undefined) throw new Error(fault)
   return new Map(listing)

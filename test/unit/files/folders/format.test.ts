@@ -185,6 +185,18 @@ describe('the choice of a version to recover', () => {
 })
 
 describe('the tree of a folder', () => {
+  it('reads only one part of a wide directory for one name', async () => {
+    const { tree, file } = await folder()
+    const entry = await file('same')
+    const root = await tree.change(
+      undefined,
+      Array.from({ length: 400 }, (_, at) => ({ path: `f${at}`, entry })),
+    )
+    const names = (await tree.list(root, undefined, ['f7'])).map(([name]) => name)
+    assert.ok(names.includes('f7') && names.length < 50, `${names.length} names`)
+    assert.equal((await tree.list(root)).length, 400)
+  })
+
   it('applies changes in order, keeps odd names, and stores no name or content in the clear', async () => {
     const { stored, tree, file, paths } = await folder()
     const entry = await file('planted content')
