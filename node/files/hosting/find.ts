@@ -1,7 +1,7 @@
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callNode } from '../../mesh/calls/index.ts'
-import { knownCells } from '../../mesh/membership/index.ts'
+import { hasLeftMesh, knownCells } from '../../mesh/membership/index.ts'
 import { nodesOf } from './calls.ts'
 import { findByKey, type KeptHead } from './peer-routes.ts'
 import type { FoundHeads } from './types.ts'
@@ -37,6 +37,6 @@ export async function findHeads(
   signal.throwIfAborted()
   return {
     heads: [...found.values()].sort((a, b) => b.list - a.list || b.sequence - a.sequence || b.at - a.at),
-    silent: cells.filter((cell) => !answered.has(cell)),
+    silent: cells.filter((cell) => !answered.has(cell) && !hasLeftMesh(node, cell)),
   }
 }

@@ -5,8 +5,14 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 describe('asking a cell', () => {
   const rules: AskRules = { final: /^E_PIN_/, nodes: () => ['a', 'b', 'c'] as never }
   let node: never
+  let operators: { cell: string }[]
   beforeEach(() => {
-    node = { network: { libp2p: { getConnections: () => [{}] } }, membership: { member: () => undefined } } as never
+    operators = [{ cell: 'alpha' }]
+    node = {
+      network: { libp2p: { getConnections: () => [{}] } },
+      membership: { self: { cell: 'home' }, member: () => undefined },
+      chain: { isCurrent: true, state: { operators, motions: [] } },
+    } as never
   })
 
   /** @returns the nodes that were asked, and then the answer or the code of the error */
@@ -34,6 +40,12 @@ describe('asking a cell', () => {
     const away = 'E_PEER_UNREACHABLE'
     expect(await outcome({ a: away, b: 'E_NO_QUORUM', c: away })).to.equal('a b c E_NO_QUORUM')
     expect(await outcome({ a: away, b: away, c: away })).to.equal(`a b c ${away}`)
+  })
+
+  it('says so if the cell is no longer on the chain', async () => {
+    operators.pop()
+    const failure = await askCell(node, { nodes: () => [] }, { cell: 'alpha' }, async () => '').catch(String)
+    expect(failure).to.include('alpha has left the mesh')
   })
 
   it('never repeats a write that was sent, and asks that node last from then on', async () => {

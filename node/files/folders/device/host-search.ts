@@ -7,7 +7,7 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
-import { fullNodesOf, knownCells } from '../../../mesh/membership/index.ts'
+import { fullNodesOf, hasLeftMesh, knownCells } from '../../../mesh/membership/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import type { Identity } from '../format/age-keys.ts'
 import {
@@ -145,7 +145,9 @@ async function offersFor(
       for (const row of rows ?? [])
         if (!offers.some((one) => one.host === host && one.version === row.version)) offers.push({ ...row, host })
     }
-    const answering = knownCells(device.node).filter((cell) => !silent.includes(cell))
+    const answering = knownCells(device.node).filter(
+      (cell) => !silent.includes(cell) && !hasLeftMesh(device.node, cell),
+    )
     await Promise.all(answering.map((cell) => turns.run(() => ask(cell))))
     if (offers.length > 0 || silent.length === 0 || performance.now() > deadlineMs)
       return { offers, silent, unsearched }

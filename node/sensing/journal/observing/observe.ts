@@ -1,5 +1,6 @@
 import { TILE_WIDTH, type Checkpoint } from '../../../../consensus/tlog/index.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { hasLeftMesh } from '../../../mesh/membership/index.ts'
 import { KINDS, LAYERS } from '../entries.ts'
 import type { Journal } from '../journal.ts'
 import { LONGEST_SILENCE_MS } from '../memory.ts'
@@ -130,7 +131,9 @@ function findStalled(observer: Observer, now: number): Problem[] {
   const { node, running, everyMs, startedAt } = observer
   const { membership, network } = node
   const cellOf = (peerId: string): string => membership.recall(peerId)?.cell ?? membership.self.cell
-  const signed = running.cosignatures.listSigned().filter(([peerId]) => !membership.isRevoked(peerId, cellOf(peerId)))
+  const isGone = (peerId: string): boolean =>
+    membership.isRevoked(peerId, cellOf(peerId)) || hasLeftMesh(node, cellOf(peerId))
+  const signed = running.cosignatures.listSigned().filter(([peerId]) => !isGone(peerId))
   const before = now - Math.max(STALLED_MS, STALLED_INTERVALS * everyMs)
   const stalled = signed.filter(([, time]) => Math.max(time, startedAt) < before)
   // A light node of a large mesh changes its witnesses.

@@ -28,6 +28,7 @@ async function observed() {
   const node = {
     clock,
     config: { witnessing: { enabled: true, layers: ['meso', 'meta'] }, memory: { witness_logs: true } },
+    chain: { isCurrent: false },
     membership: { self: {}, recall: () => undefined, isRevoked: (peerId) => peerId === 'removed' },
     network: {},
     log: { forComponent: () => ({ error() {} }) },
