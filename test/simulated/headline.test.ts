@@ -149,8 +149,13 @@ describe('the headline of three owners', function () {
   it('stays that of the sensors during a blackout', async () => {
     sensors.waves.clear()
     await expectEverywhere('sensors 0.00 not locked')
+    const from = new Date().toISOString()
     await delay(60_000)
     await expectEverywhere('sensors 0.00 not locked')
+    // The healthy clock of a site must not stand in for its silent sensor.
+    expect((await json('probe', 'status')).tSync).to.equal(null)
+    expect((await json('probe', 'memory', 'snapshot')).tSync).to.equal(null)
+    expect(await did('probe', 'coherence', 'history', '--from', from)).not.to.include('clocks')
   })
 
   it('returns to the clocks after the last signal is removed, even while the cell of a light site is away', async () => {

@@ -4,7 +4,6 @@ import { watchCalls } from './calls.ts'
 import { LAYERS, type EntryKind, type PhaseEntry, type UntimedEntry } from './entries.ts'
 import type { Journal } from './journal.ts'
 import { isVersion9 } from '../../../consensus/chain/sites.ts'
-import { clocks } from '../clocks/index.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 1000 * JOURNAL_PACE_S
@@ -17,7 +16,7 @@ const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat', 'regis
 
 type Sources = Pick<
   NodeContext,
-  'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'log' | 'headline' | 'ifRunning'
+  'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'chain' | 'log' | 'headline'
 >
 
 /**
@@ -132,10 +131,10 @@ export function phaseOf(
 }
 
 function describeSync(node: Sources): Pick<PhaseEntry, 'clock' | 'global' | 'signal'> {
-  const [{ tSync, tGlobal }, clock] = [node.headline.values(), node.ifRunning(clocks)?.own()]
+  const { tSync, tGlobal } = node.headline.values()
   const signal = tSync?.signal ?? tGlobal?.signal
   return {
-    ...(typeof clock?.tSync === 'number' && { clock: [quantise(clock.tSync), clock.state === 'in-step'] }),
+    ...(tSync?.source === 'clocks' && { clock: [quantise(tSync.value), tSync.isInStep] }),
     global: tGlobal && [tGlobal.source, quantise(tGlobal.value), tGlobal.isLocked],
     ...(signal && { signal }),
   }

@@ -84,7 +84,8 @@ export function isOfClock({ nEff }: Summary): boolean {
 /** Merges one or more summaries, given in any order. Two sources are never mixed: a sensor displaces the clock. */
 export function joined(all: readonly Summary[]): Summary {
   const hasSensor = all.some((one) => one.count > 0 && !isOfClock(one))
-  const kept = all.map((one) => (hasSensor && isOfClock(one) ? { ...one, ...NO_VALUE } : one))
+  // An old summary without values has NaN too, which would make a clock pass for a sensor.
+  const kept = all.map((one) => (one.count === 0 || (hasSensor && isOfClock(one)) ? { ...one, ...NO_VALUE } : one))
   return kept.reduce((a, b) => ({
     from: Math.min(a.from, b.from),
     to: Math.max(a.to, b.to),

@@ -138,7 +138,7 @@ describe('the library of a node', () => {
 
     const again = keep(await foundMesh(options))
     expect(again.peerId).to.equal(first.peerId)
-    const feed = await again.feed(settings)
+    const feed = await again.feed({ ...settings, signal: new AbortController().signal })
     expect(await feed.push(new Float64Array([0.5]), [Date.now()])).to.include({ accepted: 1 })
     await feed.remove()
     expect((await again.memories()).map(({ note }) => note)).to.deep.equal(['before'])

@@ -95,12 +95,18 @@ export class KairosNode implements AsyncDisposable {
   }
 
   /** Adds a signal that takes its readings from the program. A signal that has this name already gets these settings. */
-  async feed({ phases = false, level = false, chain = !level, ...more }: types.FeedOptions): Promise<types.Feed> {
-    const [client, { name }] = [this.#client(), more]
+  async feed({
+    signal,
+    phases = false,
+    level = false,
+    chain = !level,
+    ...more
+  }: types.FeedOptions): Promise<types.Feed> {
+    const [adding, client, { name }] = [this.#client({ signal }), this.#client(), more]
     const settings = { ...more, phases, level, chain, push: true }
-    await client.ask(addSignal, settings).catch((error: unknown) => {
+    await adding.ask(addSignal, settings).catch((error: unknown) => {
       if (codeOf(error) !== 'E_SIGNAL_EXISTS') throw error
-      return client.ask(changeSignal, settings)
+      return adding.ask(changeSignal, settings)
     })
     return {
       name,

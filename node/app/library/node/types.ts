@@ -32,7 +32,8 @@ export type FeedOptions = Pick<
   | 'keepS'
   | 'with'
   | 'share'
->
+> &
+  CallOptions
 
 /** A signal whose readings come from the program. */
 export interface Feed {

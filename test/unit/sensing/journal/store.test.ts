@@ -1,9 +1,15 @@
 import { expect } from 'chai'
 import { entryCodec } from '../../../../node/sensing/journal/entries.ts'
 import { findAround, recall } from '../../../../node/sensing/journal/memory.ts'
-import { history } from '../../../../node/sensing/journal/reader.ts'
+import { formatHistoryRow, history } from '../../../../node/sensing/journal/reader.ts'
 import { JournalStore, ready } from '../../../../node/sensing/journal/store.ts'
-import { joined, summaryOf } from '../../../../node/sensing/journal/summary.ts'
+import {
+  decodeSummary,
+  encodeSummary,
+  joined,
+  summaryOf,
+  withoutValue,
+} from '../../../../node/sensing/journal/summary.ts'
 import { mulberry32 } from '../../../../node/sensing/inputs/ingest/random.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { inFull } from '../../../helpers/in-full.ts'
@@ -69,6 +75,12 @@ describe('the journal on the disk', () => {
     for await (const row of history(store, { from: first, to: last, points: 20 })) rows.push(row)
     expect(rows.length).to.be.within(10, 20)
     expect(rows.reduce((sum, { count }) => sum + count, 0)).to.equal(all.count)
+  })
+
+  it('still names the clock as the source when an old summary without values precedes it', () => {
+    const old = decodeSummary(encodeSummary(withoutValue(1)).subarray(0, 72))
+    const clock = summaryOf({ kind: 'phase', t: 2, own: null, clock: [2 ** 30, true] } as never)
+    expect(formatHistoryRow(joined([old, clock]))).to.include({ source: 'clocks', count: 1, mean: 1 })
   })
 
   inFull.it('makes the sums of sums anew where there are none', async () => {

@@ -8,7 +8,7 @@ export interface LightState {
   peerId: string | null
   /** Names of the members that it is connected to. */
   connected: string[]
-  /** The number of signals that the light node hears itself, and the mesh's |T|² computed from them. */
+  /** The number of signals that the light node hears itself. */
   signals: number
   /** The newest epoch that the light node has verified itself. */
   epoch: LightEpoch | null
