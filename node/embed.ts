@@ -1,6 +1,6 @@
 // What `kairos up` does, for a node that runs in the caller's process.
 import { Readable, Writable } from 'node:stream'
-import { parseTicket } from '../protocols/admission/index.ts'
+import { parseTicket, routesOf } from '../protocols/admission/index.ts'
 import { CodedError } from '../protocols/shared/errors.ts'
 // oxlint-disable-next-line import/no-unassigned-import -- it registers the features
 import './features.ts'
@@ -52,7 +52,7 @@ export function foundMesh(options: FoundOptions): Promise<KairosNode> {
 
 /**
  * Joins a mesh in the role that the ticket gives, and starts the node. If the directory has joined that mesh already, its
- * node is started and the ticket is not used.
+ * node is started, and the ticket only tells it where to find the mesh.
  */
 export async function joinMesh(ticket: string, options: JoinOptions): Promise<KairosNode> {
   if (typeof ticket !== 'string')
@@ -60,8 +60,8 @@ export async function joinMesh(ticket: string, options: JoinOptions): Promise<Ka
       hint: 'give the text from `await node.invite()` or from `kairos invite -q`',
     })
   // A text that is no ticket must leave no directory behind.
-  parseTicket(ticketIn(ticket))
-  return bringUp(options, (io) => setUp(io, ticket, flagsOf(options), []))
+  const addresses = routesOf(parseTicket(ticketIn(ticket)))
+  return bringUp(options, (io) => setUp(io, ticket, flagsOf(options), []), addresses)
 }
 
 /** Starts the node that a directory has already, in place of `kairos run`. */
@@ -72,7 +72,11 @@ export function openNode(options: OpenOptions): Promise<KairosNode> {
 /** A new node chooses free ports, so the node before it must be listening on its own by then. */
 let lastStart: Promise<unknown> = Promise.resolve()
 
-async function bringUp(options: OpenOptions, prepare: (io: Io) => ReturnType<typeof setUp>): Promise<KairosNode> {
+async function bringUp(
+  options: OpenOptions,
+  prepare: (io: Io) => ReturnType<typeof setUp>,
+  addresses: string[] = [],
+): Promise<KairosNode> {
   requireNodeVersion(process.versions.node)
   if (typeof options?.path !== 'string' || options.path === '')
     throw new CodedError('E_USAGE', 'a node needs a directory', { hint: "give one, as in { path: './node' }" })
@@ -88,6 +92,10 @@ async function bringUp(options: OpenOptions, prepare: (io: Io) => ReturnType<typ
   try {
     // An existing node may need a voter that the program starts only after it.
     if (made !== undefined && made.outcome !== 'existing') await awaitReady(io, () => running.operations.status())
+    // Its peers may listen on other ports than at its last run. An address that has no answer is no reason to fail.
+    else
+      for (const address of addresses)
+        running.operations.connect(address, running.local.api.stopping).catch(() => undefined)
     return new KairosNode(running)
   } catch (error) {
     await running.stop()

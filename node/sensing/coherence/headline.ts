@@ -1,4 +1,4 @@
-import { hasSensors, hasSite } from '../../../consensus/chain/headline.ts'
+import { hasSensors, hasSite, sourceOf } from '../../../consensus/chain/headline.ts'
 import { isQuorum, totalPower } from '../../../consensus/chain/validators.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
@@ -8,6 +8,9 @@ import { magnitude } from '../phase/index.ts'
 import type { ReportPool } from './reports/reports.ts'
 import type { GlobalCoherence, SyncValues, TSync } from './schemas.ts'
 import type { CoherenceService } from './service.ts'
+
+/** The first epoch after a start still counts the reports from before the stop. */
+const EPOCHS_TO_PRESENT = 2
 
 /** The one home of what this node says about T_sync and T_global now. Every view takes its values from here. */
 export class Headline {
@@ -36,9 +39,18 @@ export class Headline {
     return this.hasSensors ? this.#pool.global() : null
   }
 
+  /** Whether the sensors' headline dates from before this node's start, and the chain could not go on without the node. */
+  get isFromEarlierRun(): boolean {
+    const { chain, membership } = this.#node
+    const { height, validators } = chain.state
+    if (height >= chain.startHeight + EPOCHS_TO_PRESENT || chain.last === undefined) return false
+    const others = validators.filter(({ key }) => peerIdOf(key) !== membership.self.peerId)
+    return sourceOf(chain.last.block.header) === 'sensors' && !isQuorum(totalPower(others), totalPower(validators))
+  }
+
   values(): SyncValues {
     const { chain } = this.#node
-    const isSigned = chain.isCurrent && this.findAbsent() === undefined
+    const isSigned = chain.isCurrent && !this.isFromEarlierRun && this.findAbsent() === undefined
     const header = isSigned ? chain.last?.block.header : undefined
     return { tSync: this.#readOwn(), tGlobal: describeTGlobal(header, this.#nameSignal()) }
   }

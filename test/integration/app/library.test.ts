@@ -144,6 +144,16 @@ describe('the library of a node', () => {
     expect((await again.memories()).map(({ note }) => note)).to.deep.equal(['before'])
   })
 
+  it('finds its mesh again by the ticket when both nodes have new ports', async () => {
+    const start = async () => {
+      const one = keep(await foundMesh(optionsOf('one')))
+      return [one, keep(await joinMesh(await one.invite({ role: 'light' }), optionsOf('two')))]
+    }
+    await Promise.all((await start()).map((node) => node.stop()))
+    const { status } = await (await start())[1]!.routes()
+    await until(async () => (await status()).peers.connected === 1)
+  })
+
   it('leaves no directory behind for a wrong ticket, profile or setting', async () => {
     const options = optionsOf('wrong')
     expect(await catchCode(() => joinMesh('no ticket', options))).to.match(/^E_TICKET/)

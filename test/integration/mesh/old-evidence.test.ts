@@ -33,6 +33,8 @@ describe('a site that hears a tone, stops, and starts again with noise', () => {
   it('is counted again, and no epoch after the start says phase-locked', async () => {
     const [startedAt, height] = [Date.now(), (await mesh.chain('watcher'))!.height + 8]
     await mesh.run('site', { ...TONE, KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'noise' })
+    const { tGlobal, overview } = (await mesh.status('site'))!
+    expect([tGlobal?.isLocked, overview!.signed?.isLocked]).not.to.include(true)
     await mesh.reach(height, ['site'])
     const later = (await mesh.epochs('site', height)).filter(({ time }) => Date.parse(time) >= startedAt)
     expect(later.filter(({ collapsed }) => collapsed)).to.deep.equal([])

@@ -55,7 +55,7 @@ export function overviewOf(init: OverviewInit, wanted?: SyncOverview['source']):
     lockedFrom: Math.sqrt(dequantise(state.policy.collapseThreshold)),
     self: rows[0]!,
     signed: 'reason' in result ? null : result,
-    sensors: (source === 'clocks' && halt === undefined && readSignedSensors(node)) || null,
+    sensors: (source === 'clocks' && halt === undefined && readSignedSensors(init)) || null,
     unsigned: 'reason' in result ? result : null,
     nodes: nodes.sort((a, b) => a.name.localeCompare(b.name)),
     moreNodes: listed.length - nodes.length,
@@ -88,7 +88,7 @@ function explainUnsigned(node: EarlyContext, rows: readonly ClockRow[]): Unsigne
 }
 
 function describeSensors(init: OverviewInit): Part {
-  const { node, document, sites } = init
+  const { document, sites } = init
   const isCompared = document.reference === 'mesh'
   const comparison = isCompared ? sites?.compare() : undefined
   const omega = document.global.rhythm ?? init.omega
@@ -98,12 +98,12 @@ function describeSensors(init: OverviewInit): Part {
     rhythmHz: omega === undefined ? null : Math.abs(omega) / (2 * Math.PI),
     lagBehind: comparison?.reference ?? null,
     rows: listSiteRows(init, comparison),
-    outcome: readSignedSensors(node) ?? { reason: init.headline.hasSensors ? 'pending' : 'no-sites', nodes: [] },
+    outcome: readSignedSensors(init) ?? { reason: init.headline.hasSensors ? 'pending' : 'no-sites', nodes: [] },
   }
 }
 
-function readSignedSensors({ chain }: EarlyContext): SignedSync | undefined {
-  if (chain.last === undefined || !chain.isCurrent) return undefined
+function readSignedSensors({ node: { chain }, headline }: OverviewInit): SignedSync | undefined {
+  if (chain.last === undefined || !chain.isCurrent || headline.isFromEarlierRun) return undefined
   const { block } = chain.last
   const { decision, frequency, height, time } = block.header
   const signed = readTGlobal(block.header, 'sensors')

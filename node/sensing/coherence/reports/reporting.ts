@@ -114,7 +114,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
         publisher.advanced()
         history.noteMeshLock()
       })
-      if (node.cellState !== undefined) wakeOnSilence(node, pool)
+      if (node.cellState !== undefined) wakeOnSilence(node, pool, headline)
       await authors.start()
     },
     async stop() {
@@ -229,7 +229,7 @@ function contactOf(node: EarlyContext, pool: ReportPool): Contact {
 }
 
 /** A site that falls silent has already signed for the next epoch, so it may be the third epoch from now that shows its absence. */
-function wakeOnSilence({ chain }: EarlyContext, pool: ReportPool): void {
+function wakeOnSilence({ chain }: EarlyContext, pool: ReportPool, headline: Headline): void {
   let reports = 0
   let until = 0
   const isWaiting = (): boolean => {
@@ -240,7 +240,7 @@ function wakeOnSilence({ chain }: EarlyContext, pool: ReportPool): void {
     reports = pool.freshReports
     return chain.state.height < until
   }
-  chain.pace.wakeWhile(isWaiting)
+  chain.pace.wakeWhile(() => isWaiting() || headline.isFromEarlierRun)
   chain.onFinal(() => void (isQuiet(chain.state.policy) && isWaiting()))
 }
 
