@@ -157,7 +157,8 @@ export function survivingMotions({ motions, height, policy }: MeshState, skipped
   return kept.map((motion) => ({
     ...motion,
     carried: undefined,
-    expires: Math.max(motion.expires, height + 1) + skipped,
+    // A mover may have chosen the largest number that a state can hold.
+    expires: Math.min(Math.max(motion.expires, height + 1) + skipped, Number.MAX_SAFE_INTEGER),
   }))
 }
 

@@ -76,6 +76,20 @@ describe('several owners', function () {
       await mesh.end('delta')
     })
 
+    it('vote by themselves only for the terms of their own invitation', async () => {
+      const ticket = (await mesh.did('desk', 'invite', '-q', '--operator', 'late', '--weight', '0')).trim()
+      const { peerId } = await mesh.json('late', 'join', ticket, '--name', 'late', '--profile', 'test')
+      const terms = ['--name', 'late', '--cell', 'late', '--weight', '1', '--member', peerId]
+      const other = await mesh.json('beta', 'validator', 'move', 'operator', ...terms)
+      await told('desk', /beta proposes "late joins/)
+      await mesh.run('late')
+      await told('beta', /late joins as an operator with no vote/)
+      await told('desk', /beta proposes "late joins/)
+      await mesh.did('beta', 'validator', 'withdraw', other.id)
+      await answer('beta', /late joins/, '--no')
+      await mesh.end('late')
+    })
+
     it('find all that in the log', async () => {
       const expected = [
         'beta is connected',

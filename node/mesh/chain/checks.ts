@@ -27,8 +27,6 @@ import type { Parts } from '../../base/host/node-context.ts'
 const LARGEST_LAG = 20
 /** A larger offset cannot be explained by drift, so the clock is set wrongly. */
 const LARGEST_OFFSET_MS = 10_000
-/** With fewer operators than this, the mesh tolerates no faulty one. */
-const OPERATORS_FOR_ONE_FAULT = 4
 /** The tolerated refusals per round. Some messages arrive just after their epoch has ended. */
 const MAX_REFUSED = 10
 const FIRST_REFUSED = 100
@@ -116,8 +114,7 @@ function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
 
 function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
-  if (operators >= OPERATORS_FOR_ONE_FAULT)
-    return good('chain operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
+  if (toleratedFaults > 0) return good('chain operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
   const remedy = 'four operators of equal weight tolerate one; invite one with `kairos invite --operator NAME`'
   return advice('chain operators', `${count}: none of them may be Byzantine`, remedy)
 }

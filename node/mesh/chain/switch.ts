@@ -76,7 +76,10 @@ function listUnheard(node: Node): string[] {
   upgraded.set(node, heard)
   const entries = cellState === undefined ? [] : roster(cellState.tree, originOf(membership))
   const peerIds = [...entries].filter(({ status }) => status === 'active').map(({ peerId }) => peerId)
-  for (const peerId of peerIds) if (announcedBy(node, peerId) >= SWITCH_VERSION) heard.add(peerId)
+  for (const peerId of peerIds)
+    if (announcedBy(node, peerId) >= SWITCH_VERSION) heard.add(peerId)
+    // Its owner may have taken it back to 0.8.0.
+    else if (node.network.status(peerId) !== undefined) heard.delete(peerId)
   return peerIds.filter((peerId) => !heard.has(peerId))
 }
 
@@ -97,8 +100,9 @@ export function startSwitch(node: Node): () => void {
 
   async function look(): Promise<void> {
     const [rules, { validators }] = [findRules(), chain.state]
-    if (announcedBy(node, membership.self.peerId) === SWITCH_VERSION && listUnheard(node).length === 0)
-      announce(OWNERS_VERSION)
+    const announced = announcedBy(node, membership.self.peerId)
+    const due = listUnheard(node).length === 0 ? OWNERS_VERSION : SWITCH_VERSION
+    if (announced >= SWITCH_VERSION && announced !== due) announce(due)
     const agreed = rules === undefined ? [] : listAgreed(node, rules)
     const turn = agreed.findIndex(({ key }) => peerIdOf(key) === membership.self.peerId)
     const step = rules === undefined || turn < 0 || !chain.isCurrent ? 'wait' : chooseStep(chain.state, rules, self)

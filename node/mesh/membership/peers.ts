@@ -49,7 +49,7 @@ export function requireOtherCell(node: NodeContext, cell: string): void {
   throw new CodedError('E_HOST_UNKNOWN', cell === own ? `${cell} is this cell` : `the mesh has no cell ${cell}`, {
     hint:
       others.length === 0
-        ? 'invite another operator with `kairos invite --cell NAME`'
+        ? 'invite another operator with `kairos invite --operator NAME`'
         : `the other cells are ${others.slice(0, 16).join(', ')}`,
   })
 }

@@ -9,6 +9,6 @@ export function adviseByPlan(facts: RunningFacts): Advice | undefined {
   const { steps, line, advice } = diagnose(facts, requestOf(facts, { yes: true }))
   if (steps.length > 0) return suggest`Run ${ASK_RECOVER}. Its plan: ${steps.map(({ text }) => text).join(' ')}`
   const all =
-    line === null ? advice : [suggest`Run ${RECOVER}, which prints a line for the other validators.`, ...advice]
+    line === null ? advice : [suggest`Run ${RECOVER}, which prints what to tell the other operators.`, ...advice]
   return all.length === 0 ? undefined : joinAdvice(all)
 }

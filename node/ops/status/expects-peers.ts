@@ -1,9 +1,10 @@
+import { decidesAlone } from '../../../consensus/chain/sites.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
 /**
  * Tells whether this node should have a peer. The last member of a cell that was recovered, restored or left by the
  * others should not: its `network.bootstrap` still names the nodes through which it once joined. Nor should a member whose
- * fellows all sleep.
+ * fellows all sleep, or whose only company is an operator without a vote.
  */
 export function expectsPeers({
   membership,
@@ -11,7 +12,8 @@ export function expectsPeers({
   cell,
   chain,
 }: Pick<Parts, 'membership' | 'config' | 'cell' | 'chain'>): boolean {
-  if (membership.genesis.operators.length > 1 || chain.state.operators.length > 1) return true
+  if (membership.genesis.operators.length > 1) return true
+  if (chain.state.operators.length > 1 && !decidesAlone(chain.state, membership.self.cell)) return true
   if (config.network.bootstrap.length === 0) return false
   if (cell === undefined) return true
   const { generation, role, voters, learners, sleepers } = cell.status

@@ -10,8 +10,6 @@ import { expectsPeers } from './expects-peers.ts'
 import type { NodeDocument, ReadinessDocument, StatusDocument } from './schemas.ts'
 import { twinTexts } from './twin-text.ts'
 
-/** A mesh needs this many operators to tolerate a Byzantine one. */
-const OPERATORS_FOR_ONE_FAULT = 4
 const MAX_OUT_OF_STEP = 3
 const RECOVER_WARNING = 'if machines are lost for good, `kairos recover` finds the way out'
 
@@ -63,10 +61,10 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
         ? [RECOVER_WARNING]
         : []),
       ...parts.refusals.ofThisNode().map((refusal) => refused(parts, refusal)),
-      ...listCaveats(chain.operators),
+      ...listCaveats(chain),
       ...features.flatMap((feature) => feature.warnings?.() ?? []),
     ],
-    caveats: listCaveats(chain.operators),
+    caveats: listCaveats(chain),
     ...(lines.length > 0 && { lines }),
     ...(waiting.length > 0 && { waiting }),
   }
@@ -105,10 +103,10 @@ function needsRecovery({ cell, refusals }: Parts, chainProblem = ''): boolean {
   return hasNoQuorum || /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVERED)$/.test(chainProblem)
 }
 
-function listCaveats(operators: number): string[] {
-  if (operators >= OPERATORS_FOR_ONE_FAULT) return []
+function listCaveats({ operators, toleratedFaults }: StatusDocument['chain']): string[] {
+  if (toleratedFaults > 0) return []
   return [
-    `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four tolerate one`,
+    `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four with a vote tolerate one`,
   ]
 }
 

@@ -93,8 +93,8 @@ export const MUTANTS: Record<string, Mutant> = {
       ['node/mesh/chain/recovery/problems.ts', ' && !reachesCell?.(cell)', ''],
       [
         'node/ops/recover/facts.ts',
-        'one.cell === cell || connectedFullNodes(node, one.cell).length > 0',
-        'one.members.some(({ isConnected }) => isConnected)',
+        'cell === node.membership.self.cell || connected.length > 0',
+        'members.some(({ isConnected }) => isConnected)',
       ],
     ],
     check: /recover calls its own cell absent/,

@@ -3,14 +3,28 @@ import { expectsPeers } from '../../../node/ops/status/expects-peers.ts'
 
 const SURVIVOR = { generation: 1, role: 'leader', voters: ['two'], learners: [] }
 
-function expects({ operators = 1, bootstrap = ['/ip4/127.0.0.1/tcp/1'], status, founder = 'two', added = 0 }) {
+function expects({
+  operators = 1,
+  bootstrap = ['/ip4/127.0.0.1/tcp/1'],
+  status,
+  founder = 'two',
+  added = 0,
+  weight = 1,
+}) {
   const operator = { cell: 'home', founders: [{ role: 'full', peerId: founder }] }
   return expectsPeers({
     membership: {
       self: { cell: 'home', peerId: 'two' },
       genesis: { operators: Array.from({ length: operators }, () => operator) },
     },
-    chain: { state: { operators: Array.from({ length: operators + added }) } },
+    chain: {
+      state: {
+        operators: [
+          { cell: 'home', weight: 1 },
+          ...Array.from({ length: operators + added - 1 }, () => ({ cell: 'other', weight })),
+        ],
+      },
+    },
     config: { network: { bootstrap } },
     cell: status && { status },
   })
@@ -32,6 +46,10 @@ describe('whether a node expects peers', () => {
     expect(expects({ status: { ...SURVIVOR, voters: ['two', 'four'] } })).to.equal(true)
     expect(expects({ operators: 2, status: SURVIVOR })).to.equal(true)
     expect(expects({ added: 1, founder: 'one', status: { ...SURVIVOR, generation: 0 } })).to.equal(true)
+  })
+
+  it('expects none while an operator without a vote is off', () => {
+    expect(expects({ added: 1, weight: 0, bootstrap: [] })).to.equal(false)
   })
 
   it('expects them on any other node that has bootstrap addresses', () => {

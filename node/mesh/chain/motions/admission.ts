@@ -3,7 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { listRedeemers, requestOf, revocationOf, ticketVoid } from '../../../../consensus/cell-state/index.ts'
 import { problemOfWeights } from '../../../../consensus/chain/governance.ts'
 import { isVersion9, withWeight } from '../../../../consensus/chain/sites.ts'
-import type { Change } from '../../../../consensus/chain/types.ts'
+import type { Change, Motion } from '../../../../consensus/chain/types.ts'
 import { includesKey, isQuorum, powerOf } from '../../../../consensus/chain/validators.ts'
 import { parseTicket, strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -98,6 +98,12 @@ async function hasCaughtUp({ chain, network }: Voter, peerId: string): Promise<b
   return head.height >= Math.max(1, chain.state.height - LARGEST_LAG)
 }
 
+/** Another operator may name the same key with other terms. This cell has not agreed to those. */
+function findOwnAdmission({ chain }: Voter, key: Uint8Array): Motion | undefined {
+  const admits = ({ change }: Motion): boolean => change.type === 'operator-set' && includesKey(change.members, key)
+  return chain.state.motions.find((one) => admits(one) && chain.motion(idOf(one)).isOwn)
+}
+
 /** Moves each newcomer that has caught up. The invitation then ends, so that a defeated motion is not made again. */
 export async function admitArrivals(node: Voter): Promise<void> {
   const { chain, cellState } = node
@@ -106,7 +112,7 @@ export async function admitArrivals(node: Voter): Promise<void> {
     const key = strictKeyFrom(peerId)
     const change: Change = { type: 'operator-set', name: cell, cell, weight, members: [key] }
     // The mover may have been killed between its motion and the end of the invitation.
-    const made = chain.state.motions.find((one) => 'members' in one.change && includesKey(one.change.members, key))
+    const made = findOwnAdmission(node, key)
     if (made !== undefined) await withFellows(node, chain.motion(idOf(made)), true)
     else if (operatorOf(cell, chain.state) === undefined && revocationOf(cellState!.tree, peerId) === undefined) {
       if (!(await hasCaughtUp(node, peerId).catch(() => false))) continue

@@ -80,6 +80,12 @@ describe('the rules of version 9', () => {
     expect(commands.map((bytes) => codeOf(mesh, bytes))).to.deep.equal(Array(3).fill('E_GOVERNANCE_VERSION'))
   })
 
+  it('let no motion make the state after a recovery unwritable', () => {
+    const { state } = moved(4, { deadline: CREATED + 5000, expires: Number.MAX_SAFE_INTEGER })
+    const recovered = { ...state, motions: survivingMotions(state, 500) }
+    expect(stateCodec.decode(stateCodec.encode(recovered)).motions).to.have.length(1)
+  })
+
   it('keep through a recovery the motions that are open or not made yet, with their votes', () => {
     const [open, earlier] = [moved(4), moved(3)]
     expect(survivingMotions(open.state, 500)).to.deep.equal([{ ...open.state.motions[0], expires: 600 }])

@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { EMPTY } from '../../../../consensus/cell-state/index.ts'
 import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { checkSwitch, chooseStep, missingRules, startSwitch } from '../../../../node/mesh/chain/switch.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
@@ -130,6 +131,21 @@ describe('a validator of a stored chain', () => {
     expect(await look()).not.to.include('moved')
     heads.set(mesh.validators[3]!.peerId, { switch: '9' })
     expect(await look()).to.deep.equal(['moved'])
+  })
+
+  it('agrees to version 9 only while no node of its cell has gone back to 0.8.0', async () => {
+    const mesh = new TestMesh({ a: 2 }, {}, 3)
+    const { node, heads, look } = start(mesh, 0, [])
+    const fellow = mesh.nodes.find(({ peerId }) => peerId !== node.membership.self.peerId)!.peerId
+    Object.assign(node, { cellState: { tree: EMPTY } })
+    Object.assign(node.membership.self, { cell: 'a' })
+    const told = []
+    for (const head of [{}, { switch: '8' }, {}]) {
+      heads.set(fellow, head)
+      await look()
+      told.push(node.network.ownHeads.get('switch'))
+    }
+    expect(told).to.deep.equal(['8', '9', '8'])
   })
 
   it('lets the validators before it move first', async () => {

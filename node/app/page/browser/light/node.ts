@@ -4,6 +4,7 @@ import { defaultLogger } from '@libp2p/logger'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { MemoryDatastore } from 'datastore-core'
 import { blockCodec } from '../../../../../consensus/chain/block-codec.ts'
+import { SWITCH_VERSION } from '../../../../../consensus/chain/sites.ts'
 import { summariesIn } from '../../../../../consensus/chain/summaries/summary.ts'
 import type { MeshState } from '../../../../../consensus/chain/types.ts'
 import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
@@ -123,8 +124,8 @@ export class LightNode {
       logger: this.#log,
       userAgent: `kairos/${version}`,
       version,
-      // Without this, a node of 0.8.0 would take a phone for an outdated device.
-      heads: () => FOLDER_HEADS,
+      // Without these, a node of 0.8.0 would take a phone for an outdated device, and version 9 would wait for it for ever.
+      heads: () => ({ ...FOLDER_HEADS, switch: String(SWITCH_VERSION) }),
     })
   }
 
