@@ -2,7 +2,7 @@ import { askToStop } from '../../node/ops/maintenance/stop.ts'
 
 export const NOW = 1_800_000_000_000
 export const NAMES = ['a', 'b', 'c']
-const HEALTHY = {
+export const HEALTHY = {
   version: '1',
   uptimeSeconds: 1000,
   ready: true,

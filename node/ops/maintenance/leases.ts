@@ -132,4 +132,11 @@ export async function handOver(source: Source, { chain }: Survey, node: Surveyed
     await delay(LOOK_MS, undefined, { signal: source.signal })
     view = await source.validators()
   }
+  // The node may be the only one that has the last epochs that it has decided, and its heirs cannot go on without them.
+  const heirs = view.operators.flatMap(({ cell, members }) => (cell === node.cell ? members : []))
+  const isBehind = async (peerId: string): Promise<boolean> =>
+    ((await statusOf(source, peerId))?.chain.height ?? Infinity) < view.height
+  for (const { peerId } of heirs.filter(({ power }) => power > 0))
+    while ((await isBehind(peerId)) && performance.now() < deadline)
+      await delay(LOOK_MS, undefined, { signal: source.signal })
 }

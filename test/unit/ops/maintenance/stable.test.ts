@@ -7,7 +7,7 @@ import { askToStop, releaseLease } from '../../../../node/ops/maintenance/stop.t
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { rounds, SEED } from '../../../helpers/seeds.ts'
-import { cellOf, NAMES, NOW } from '../../../helpers/stop-source.ts'
+import { cellOf, HEALTHY, NAMES, NOW } from '../../../helpers/stop-source.ts'
 
 describe('the question whether a node can be stopped', () => {
   it('is answered with a lease, which keeps others from stopping', async () => {
@@ -219,6 +219,20 @@ describe('a change of validators that is under way', () => {
   it('needs a node that an attestation in flight makes a validator', async () => {
     const chain = chainOf(WITHOUT_A, WITHOUT_A, { sets: [powers({ a: 6, x: 6 })], attested: 2, landed: 1 })
     expect(await cellOf({ validators: async () => chain }).reasons('a')).to.include('needs the vote of a')
+  })
+
+  inFull.it('ends a hand-over only when the heirs have the last epoch of the node', async () => {
+    let [decided, fetched] = [1, 1]
+    const cell = cellOf({
+      validators: async () => ({ ...chainOf(WITHOUT_A, WITHOUT_A), height: decided }),
+      unlist: async () => (decided = 5),
+      async status(peerId) {
+        if (peerId === 'c' && fetched < decided) fetched += 1
+        return { ...HEALTHY, chain: { height: peerId === 'c' ? fetched : decided, problem: null } }
+      },
+    })
+    expect(await cell.ask('a')).to.include({ isStable: true })
+    expect(fetched).to.equal(5)
   })
 
   inFull.it('ends a hand-over only when the earlier attestations are on the chain', async () => {
