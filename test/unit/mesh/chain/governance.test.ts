@@ -4,10 +4,10 @@ import { Motions, type MotionsInit } from '../../../../node/mesh/chain/motions/m
 import { MESH_STATE, motionOf, peerIdOf } from '../../../helpers/chain/fake-mesh.ts'
 
 describe('motions', () => {
+  const naming = { named: (key: Uint8Array) => ({ peerId: peerIdOf(key), name: '' }) }
   const listed = (height: number) => {
     const motions = [motionOf(1), motionOf(2, { carried: 9 }), motionOf(3, { expires: 10 })]
     const localChain = { state: { ...MESH_STATE, height, motions } }
-    const naming = { named: (key: Uint8Array) => ({ peerId: peerIdOf(key), name: '' }) }
     const rows = new Motions({ localChain, naming } as unknown as MotionsInit).list()
     return rows.map(({ id }) => Number(`0x${id.slice(0, 2)}`))
   }
@@ -26,9 +26,14 @@ describe('motions', () => {
       onFinal: (listener: (typeof told)[number]) => (told.push(listener), () => told.splice(0)),
     }
     const published = Promise.withResolvers<void>()
-    const motions = new Motions({ privateKey, localChain, publish: published.resolve } as unknown as MotionsInit)
+    const motions = new Motions({
+      privateKey,
+      localChain,
+      naming,
+      publish: published.resolve,
+    } as unknown as MotionsInit)
     const vote = motions.vote('01'.repeat(32), true).catch((error: Error) => error)
-    await published.promise
+    await Promise.race([published.promise, vote])
     const without = { block: { governance: [] } }
     told[0]!(without, { ...localChain.state, height: 10 })
     told[0]!(without, { ...localChain.state, height: 11, motions: [motionOf(1, { expires: 11 })] })
