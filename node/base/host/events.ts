@@ -37,11 +37,12 @@ const MAX_KEPT = 1000
  * a flood of pin events cannot push out a change of the cell's leader.
  */
 export class EventLog {
+  /** The types that may be published, or undefined if any may. */
+  readonly types: readonly string[] | undefined
   readonly #kept = new Map<string, NodeEvent[]>()
   readonly #waiting = new Set<() => void>()
   readonly #first: number
   readonly #now: () => number
-  readonly #types: readonly string[] | undefined
   readonly #rights: Readonly<Record<string, EventRight>>
   #cursor: number
   /** The cursor of the newest event that was dropped. */
@@ -52,7 +53,7 @@ export class EventLog {
     this.#first = first
     this.#cursor = first
     this.#now = now
-    this.#types = types
+    this.types = types
     this.#rights = rights
   }
 
@@ -72,7 +73,7 @@ export class EventLog {
 
   /** @throws {RangeError} if no feature declares the type */
   publish<Type extends string>(type: Type, data: Type extends keyof EventData ? EventData[Type] : object): void {
-    if (this.#types?.includes(type) === false) throw new RangeError(`no feature declares the event type ${type}`)
+    if (this.types?.includes(type) === false) throw new RangeError(`no feature declares the event type ${type}`)
     const kept = this.#kept.get(type) ?? []
     this.#kept.set(type, kept)
     kept.push({ cursor: ++this.#cursor, time: this.#now(), type, data: data as NodeEvent['data'] })

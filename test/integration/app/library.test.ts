@@ -79,6 +79,14 @@ describe('the library of a node', () => {
     expect(await catchCode(() => north.add({} as never))).to.equal('E_INVALID_INPUT')
   })
 
+  it('refuses to wait for events that cannot come', () => {
+    expect(() => north.events({ types: ['pin', 'peer.conected' as never] }))
+      .to.throw('there is no event of the type peer.conected')
+      .with.property('hint')
+      .that.matches(/^did you mean peer\.connected\? the types are alert, /)
+    for (const types of [[], 'pin']) expect(() => north.events({ types: types as never })).to.throw('must be an array')
+  })
+
   it('stores a glyph, and reads it by its name on another node', async () => {
     const { cid } = await north.addGlyph({ name: 'Evening', breath: [4, 0, 6, 0], guidance: '\nBreathe out slowly.\n' })
     expect(await south.readGlyph('evening')).to.include({ cid, authorName: 'north' })

@@ -1,4 +1,6 @@
 // The data of every event. The compiler checks each `events.publish` against these types.
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { editDistance } from '../../../base/config/keys.ts'
 import type { ErrorDocument } from '../../../base/host/errors.ts'
 import type { EventData } from '../../../base/host/events.ts'
 import type { PinEvent } from '../../../files/pins/service.ts'
@@ -87,3 +89,22 @@ export type EventType = keyof EventData
 export type KairosEvent<Type extends EventType = EventType> = {
   [One in Type]: { type: One; data: EventData[One]; time: number; cursor: number }
 }[Type]
+
+/**
+ * Plain JavaScript has no compiler to catch a misspelt type, and a subscription to it would wait for ever.
+ * @throws {CodedError} E_INVALID_INPUT
+ */
+export function checkEventTypes(wanted: unknown, known: readonly string[]): void {
+  if (!Array.isArray(wanted) || wanted.length === 0)
+    throw new CodedError('E_INVALID_INPUT', '`types` must be an array with at least one type of event', {
+      hint: "write for example `types: ['pin']`, or leave `types` out to get all events",
+    })
+  for (const type of wanted.map(String)) {
+    if (known.includes(type)) continue
+    const [nearest] = known.toSorted((a, b) => editDistance(a, type) - editDistance(b, type))
+    const guess = editDistance(nearest!, type) <= 2 ? `did you mean ${nearest}? ` : ''
+    throw new CodedError('E_INVALID_INPUT', `there is no event of the type ${type}`, {
+      hint: `${guess}the types are ${known.toSorted().join(', ')}`,
+    })
+  }
+}

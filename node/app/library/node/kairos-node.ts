@@ -26,7 +26,7 @@ import { streamOf } from '../../rpc/client/stream.ts'
 import type { CallOptions, Stream } from '../../rpc/client/types.ts'
 import type { HeliaOptions, NodeHelia } from '../helia/helia.ts'
 import { copyOf, createLocalClient, loadMethods, type Local } from './calls.ts'
-import type { EventType, KairosEvent } from './events.ts'
+import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
 import type * as types from './types.ts'
 
 const READY_POLL_MS = 100
@@ -142,6 +142,7 @@ export class KairosNode implements AsyncDisposable {
   ): AsyncIterable<KairosEvent<Type | 'gap'>> {
     const { events } = this.#node.local
     const { types: wanted, cursor = events.cursor } = options
+    if (wanted !== undefined) checkEventTypes(wanted, ['gap', ...events.types!])
     const signal = this.#untilStop(options)
     return (async function* () {
       for await (const event of events.watch(cursor, signal))
