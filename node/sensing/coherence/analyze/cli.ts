@@ -130,7 +130,8 @@ async function printAnalysis(file: string, flags: Flags, io: Io): Promise<void> 
   const result = await analyze(options, { signal: io.signal, stdin: io.stdin, onEvent }).catch(namingFlags)
   for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
   if (svg !== undefined) {
-    const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
+    const formatTime = (time: number): string => moment(hasTimes, time)
+    const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result), formatTime }))
     if (!(await writeOutput(io, svg, [picture], { isText: true, replaces: true }))) return
   }
   await io.document(result, () => describe(result, hasTimes, io))
@@ -193,7 +194,7 @@ function describe(result: AnalysisResult, hasTimes: boolean, io: Io): string {
   const { stdout } = io
   const width = Math.min(100, stdout.columns ?? 72)
   const plot = { title: titleOf(result), threshold: result.threshold, width, colour: colours(io, stdout) }
-  return `${facts}${spans}\n${terminalPlot(curve(result), plot)}`
+  return `${facts}${spans}\n${terminalPlot(curve(result), { ...plot, formatTime: (time) => moment(hasTimes, time) })}`
 }
 
 function describeLock({ collapsed, blocks, blocksNeeded, nEff, firstCollapse }: AnalysisResult): string {

@@ -14,6 +14,8 @@ export interface PlotOptions {
   /** characters, axis included; default 72 */
   readonly width?: number
   readonly colour?: boolean
+  /** Labels the ends of the time axis; by default in seconds. */
+  readonly formatTime?: (time: number) => string
 }
 
 const ROWS = 10
@@ -30,7 +32,7 @@ const DOTS = [
  * @returns lines ending in a line feed
  */
 export function terminalPlot(points: readonly PlotPoint[], options: PlotOptions): string {
-  const { title, threshold, width = 72, colour = false } = options
+  const { title, threshold, width = 72, colour = false, formatTime = seconds } = options
   const columns = Math.max(10, width - AXIS)
   const cells = brailleCells(points, columns)
   const thresholdRow = Math.min(ROWS - 1, Math.floor((1 - threshold) * ROWS))
@@ -41,7 +43,7 @@ export function terminalPlot(points: readonly PlotPoint[], options: PlotOptions)
     return `${dim}${label(at, thresholdRow, threshold)}┤${plain}${green}${text.trimEnd()}${plain}`
   })
   const last = points.at(-1)?.time ?? 0
-  const [from, to] = [seconds(points[0]?.time ?? 0), seconds(last)]
+  const [from, to] = [formatTime(points[0]?.time ?? 0), formatTime(last)]
   const base = `${' '.repeat(AXIS - 1)}${dim}└${'─'.repeat(columns)}${plain}`
   const scale = `${' '.repeat(AXIS)}${from}${to.padStart(Math.max(1, columns - from.length))}`
   return `${[title, ...drawn, base, scale].join('\n')}\n`
@@ -74,13 +76,14 @@ const SVG_WIDTH = 800
 const SVG_HEIGHT = 260
 const MARGIN = { left: 50, right: 15, top: 35, bottom: 30 }
 
-export interface SvgOptions extends Pick<PlotOptions, 'title' | 'threshold'> {
+export interface SvgOptions extends Pick<PlotOptions, 'title' | 'threshold' | 'formatTime'> {
   /** [from, to] in seconds, shaded */
   readonly intervals: readonly (readonly [number, number])[]
 }
 
 /** The same curve as a picture, with the intervals of phase lock shaded. */
 export function svgPlot(points: readonly PlotPoint[], options: SvgOptions): string {
+  const { formatTime = seconds } = options
   const first = points[0]?.time ?? 0
   const last = points.at(-1)?.time ?? 0
   const inner = SVG_WIDTH - MARGIN.left - MARGIN.right
@@ -103,8 +106,8 @@ export function svgPlot(points: readonly PlotPoint[], options: SvgOptions): stri
     `<polyline points="${curve}" fill="none" stroke="#264653" stroke-width="1.5"/>`,
     `<text x="${left - 6}" y="${level + 4}" text-anchor="end">${options.threshold}</text>`,
     `<text x="${left - 6}" y="${floor}" text-anchor="end">0</text>`,
-    `<text x="${left}" y="${SVG_HEIGHT - 10}">${seconds(first)}</text>`,
-    `<text x="${right}" y="${SVG_HEIGHT - 10}" text-anchor="end">${seconds(last)}</text>`,
+    `<text x="${left}" y="${SVG_HEIGHT - 10}">${formatTime(first)}</text>`,
+    `<text x="${right}" y="${SVG_HEIGHT - 10}" text-anchor="end">${formatTime(last)}</text>`,
     '</svg>',
   ].join('\n')}\n`
 }

@@ -150,6 +150,12 @@ describe('coherence analyze: the verb', () => {
     expect((await run(flags, csv(tone(400)), true)).stdout).to.include('\u001b[32m')
   })
 
+  it('labels the plot of a dated table with dates', async () => {
+    const rows = tone(400).map((phase, k) => `${new Date(Date.UTC(2025, 2, 1, 0, k)).toISOString()},${phase}`)
+    const { stdout } = await run(['--period', '600'], `time,phase\n${rows.join('\n')}\n`)
+    expect(stdout).to.match(/^ +2025-03-01T\S+ +2025-03-01T06:39:00Z\n$/m)
+  })
+
   it('warns on stderr and writes a picture', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'kairos-analyze-'))
     const svg = join(dir, 'plot.svg')
