@@ -137,7 +137,7 @@ class Replay {
     const add = ['signal', 'add', ...SIGNAL, '--rhythm', `${this.#options.source.curve.nominalHz}Hz`]
     for (const { path } of nodes) await kairos(path, add, this.#signal)
     for (const [at, { path }] of nodes.entries()) void this.#runSensor(path, at / 5)
-    await this.#waitUntil('the sites are phase-locked', async () => {
+    await this.#waitUntil('the sites are locked', async () => {
       const { isLocked, isSigning } = await this.#look()
       return isLocked && isSigning
     })
@@ -199,7 +199,7 @@ class Replay {
     const chain = (await documentAt<StatusDocument>(path, 'status'))?.chain
     const { isSigning = false, events } = (await documentAt<Events>(path, 'signals/mains/events')) ?? {}
     const isLocked = chain?.collapsed === true
-    const verdict = `${isLocked ? '' : 'not '}phase-locked${describeEvent(events?.[0])}`
+    const verdict = `${isLocked ? '' : 'not '}locked${describeEvent(events?.[0])}`
     return {
       isLocked,
       isSigning,

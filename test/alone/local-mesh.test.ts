@@ -78,7 +78,7 @@ describe('local mesh', () => {
       expect(launcher.stderr()).to.match(/\d of 9 nodes are ready/)
       await launcher.until('what is staged', () => launcher.stderr().includes('delta-1 replays 10 % faster'))
       const sights = [
-        [/has signed the lock\./, /phase-locked/],
+        [/has signed the lock\./, /of the sensors, locked/],
         [/names the dissenter delta-1\./, /^delta-1 .* 6[56][.\d]* a minute/m],
         [/weather\.csv is private, with [23] copies\./, /alpha-2/],
         [/sources\.md is shared, and beta has read it\./, /^pin +sources\.md +beta/m],

@@ -79,7 +79,7 @@ describe('the page, on a mesh of two nodes', function () {
     await looking.page.locator('coherence-chart canvas').waitFor()
     await looking.page.locator('.moment input:not([max="0"])').waitFor()
     await looking.page.getByRole('slider').press('End')
-    await sees(/T_sync [01]\.\d+, N_eff \d+\.\d, by chance: /)
+    await sees(/T_sync [01]\.\d+, by chance: /)
     await looking.inspect('coherence')
   })
 

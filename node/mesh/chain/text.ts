@@ -130,10 +130,11 @@ function columns(row: EpochRow): string[] {
   ]
 }
 
-export function epochText(epoch: EpochDocument, width?: number): string {
+/** @param isLong - adds the complex values and |T|², which only the mathematics needs */
+export function epochText(epoch: EpochDocument, width?: number, isLong = false): string {
   const { certificate, decision } = epoch
   const parts = [
-    list([...headPairs(epoch), ...factPairs(epoch)], width),
+    list([...headPairs(epoch, isLong), ...factPairs(epoch)], width),
     `\nSigned by ${share(certificate.power, certificate.total)} of the power, in round ${certificate.round}:\n`,
     table(
       ['SIGNER', 'POWER'],
@@ -146,35 +147,49 @@ export function epochText(epoch: EpochDocument, width?: number): string {
   const { reporting: heard = 0, agreeing = 0 } = decision ?? {}
   const reporting = `${Math.round(heard * 100)} % of the weight reports`
   parts.push(`\nReports of epoch ${epoch.height - 1} (${reporting}, ${Math.round(agreeing * 100)} % agrees):\n`)
-  if (summaries.length > 0) parts.push(table(SUMMARY_HEADER, summaries.map(summaryColumns)))
+  if (summaries.length > 0) {
+    const header = ['CELL', 'SITES', 'REPORTS', 'COUNTED', ...valueHeader('T_CELL', isLong), 'SIGNED BY']
+    parts.push(
+      table(
+        header,
+        summaries.map((summary) => summaryColumns(summary, isLong)),
+      ),
+    )
+  }
   if (epoch.reportRows.length === 0) return parts.join('')
   if (summaries.length > 0) parts.push('\n')
   const hasRhythms = epoch.reportRows.some(({ omega }) => omega !== undefined)
   const isCompared = epoch.reference === 'mesh'
   const rows = epoch.reportRows.map((row) => [
-    ...reportColumns(row),
+    ...reportColumns(row, isLong),
     ...(hasRhythms ? [row.omega === undefined ? '-' : omegaText(row.omega)] : []),
     ...(isCompared ? [ownFrequencyText(row)] : []),
   ])
   const more = [...(hasRhythms ? ['RHYTHM'] : []), ...(isCompared ? ['FREQUENCY'] : [])]
-  parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED', ...more], rows))
+  parts.push(table(['AUTHOR', 'CELL', ...valueHeader('T_SYNC', isLong), 'COUNTED', ...more], rows))
   return parts.join('')
 }
 
-const SUMMARY_HEADER = ['CELL', 'SITES', 'REPORTS', 'COUNTED', '|T|²', 'SIGNED BY']
-
-function summaryColumns(summary: NonNullable<EpochDocument['summaries']>[number]): string[] {
-  const [re, im] = summary.t
-  const counts = [summary.sites, summary.reports, summary.counted].map(String)
-  return [summary.cell, ...counts, (re * re + im * im).toFixed(3), printable(summary.signers.join(', '))]
+function valueHeader(title: string, isLong: boolean): string[] {
+  return isLong ? [title, '|T|²'] : [title]
 }
 
-function headPairs(epoch: EpochDocument): Pair[] {
+function valueColumns(t: [re: number, im: number], isLong: boolean): string[] {
+  const value = Math.hypot(...t)
+  return [value.toFixed(2), ...(isLong ? [(value ** 2).toFixed(3)] : [])]
+}
+
+function summaryColumns(summary: NonNullable<EpochDocument['summaries']>[number], isLong: boolean): string[] {
+  const counts = [summary.sites, summary.reports, summary.counted].map(String)
+  return [summary.cell, ...counts, ...valueColumns(summary.t, isLong), printable(summary.signers.join(', '))]
+}
+
+function headPairs(epoch: EpochDocument, isLong: boolean): Pair[] {
   return [
     ['epoch', `${epoch.height}, ${epoch.cid}`],
     ['time', epoch.time],
     ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
-    ...valuePairs(epoch),
+    ...valuePairs(epoch, isLong),
     ['previous', epoch.previous],
     ...recoveryPairs(epoch),
     ['state before', epoch.state],
@@ -184,7 +199,7 @@ function headPairs(epoch: EpochDocument): Pair[] {
 }
 
 /** The headline comes first, and the other source follows under its own name. */
-function valuePairs(epoch: EpochDocument): Pair[] {
+function valuePairs(epoch: EpochDocument, isLong: boolean): Pair[] {
   const { tGlobal, t, decision, median, inStep, clocks } = epoch
   const ofClocks: Pair[] = clocks ? [[tGlobal?.source === 'clocks' ? 'T_global' : 'clocks', formatClocks(clocks)]] : []
   if (t === null || decision === null || median === null) return ofClocks
@@ -192,11 +207,14 @@ function valuePairs(epoch: EpochDocument): Pair[] {
   const ofSensors = `${formatTGlobal(sensors)}${whyLow(sensors, decision.agreeing)}`
   const values: Pair[] =
     tGlobal?.source === 'sensors' ? [['T_global', ofSensors], ...ofClocks] : [...ofClocks, ['sensors', ofSensors]]
+  const details: Pair[] = [
+    ['mean', `${point(t)}, |T|² ${epoch.magnitudeSquared!.toFixed(3)}${decision.collapsed ? ', phase-locked' : ''}`],
+    ['median', point(median)],
+  ]
   return [
     ...values,
-    ['mean', `${point(t)}, |T|² ${epoch.magnitudeSquared!.toFixed(3)}${decision.collapsed ? ', phase-locked' : ''}`],
+    ...(isLong ? details : []),
     ...(inStep === undefined ? [] : [['in step', formatLockCount(inStep)] as Pair]),
-    ['median', point(median)],
     ...verdictPairs(epoch),
     ...epoch.reportRows.flatMap(listClaims),
     ...(epoch.summaries ?? []).flatMap(listUnnamedClaims),
@@ -225,17 +243,14 @@ function verdictPairs({ reference, frequency, dissent, event, split, collapsed }
   else if (reference === 'mesh')
     pairs.push([
       'frequency',
-      `unknown, because ${collapsed ? 'too few sites have measured it' : 'the sites are not phase-locked'}`,
+      `unknown, because ${collapsed ? 'too few sites have measured it' : 'the sensors are not locked'}`,
     ])
   if (event !== undefined) pairs.push(['event', formatEvent(event)])
   if (split !== undefined) pairs.push(['split', formatSplit(split)])
   if (dissent === undefined) return pairs
   for (const { name, peerId, cell, isIsland, frequencyHz } of dissent.named) {
     const at = frequencyHz === undefined ? '' : ` at ${rhythmText(frequencyHz)}`
-    pairs.push([
-      'dissent',
-      `${nameOr(name, peerId)} of cell ${cell}, ${isIsland ? 'an island' : 'not phase-locked'}${at}`,
-    ])
+    pairs.push(['dissent', `${nameOr(name, peerId)} of cell ${cell}, ${isIsland ? 'an island' : 'out of step'}${at}`])
   }
   const unnamed = dissent.sites - dissent.named.length
   return unnamed === 0 ? pairs : [...pairs, ['dissent', `${counted(unnamed, 'site')} that the epoch does not name`]]
@@ -268,8 +283,11 @@ function factPairs({ attestations, governanceRows, evidenceRows }: EpochDocument
   ]
 }
 
-function reportColumns({ name, peerId, cell, t: [re, im], counted }: EpochDocument['reportRows'][number]): string[] {
-  return [nameOr(name, peerId), cell, (re * re + im * im).toFixed(3), counted ? 'yes' : 'no']
+function reportColumns(
+  { name, peerId, cell, t, counted }: EpochDocument['reportRows'][number],
+  isLong: boolean,
+): string[] {
+  return [nameOr(name, peerId), cell, ...valueColumns(t, isLong), counted ? 'yes' : 'no']
 }
 
 export function nameOr(name: string, peerId: string): string {
@@ -356,7 +374,7 @@ function policyPairs(policy: Policy): [string, string][] {
   return [
     ['pace', pace],
     ['trusting period', humanDuration(policy.trustingMs / 1000)],
-    ['phase lock', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
+    ['in step', `from a T_sync of ${Math.sqrt(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
     ...(policy.version ? [] : [['rules', 'those of an earlier release; see `kairos doctor`'] as Pair]),

@@ -36,7 +36,7 @@ export function chainFacts(
     )
     const at = frequency === undefined ? '' : ` at ${rhythmText(frequency.hz)}`
     // The alert outlasts this epoch while the mesh has no lock, so it says what was, and not what is.
-    add('island', `${islands} left the other sites, which stayed phase-locked${at}`)
+    add('island', `${islands} left the other sites, which stayed locked${at}`)
   }
   const recent = event?.end === undefined || nowMs - Date.parse(event.end) < ENDED_MS ? event : undefined
   if (recent?.voltageLost !== undefined) add('voltage', `most sites lost their voltage at ${recent.voltageLost}`)

@@ -3,7 +3,7 @@ import type { HistoryRow } from '../journal/index.ts'
 const WIDTH = 960
 const HEIGHT = 320
 const PLOT = { left: 44, right: 944, top: 56, bottom: 252 }
-/** The strip below the plot that marks the phase-locked intervals. */
+/** The strip below the plot that marks the intervals in step. */
 const STRIP = { top: 260, height: 8 }
 const MAX_TICKS = 8
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000]
@@ -28,11 +28,12 @@ interface Picture {
 
 type Row = HistoryRow & { begin: number; end: number }
 
-/** Draws |T|² over time: its mean as a line, least to greatest as a band, and below where it was phase-locked. */
+/** Draws T_sync over time: its mean as a line, least to greatest as a band, and below where it was in step. */
 export function historyPicture(history: readonly HistoryRow[], { name, from, to, points }: Picture): string {
   const rows = history.map((row): Row => ({ ...row, begin: Date.parse(row.from), end: Date.parse(row.to) }))
   const x = (time: number): number => round(PLOT.left + ((time - from) / (to - from)) * (PLOT.right - PLOT.left))
-  const y = (power: number): number => round(PLOT.bottom - power * (PLOT.bottom - PLOT.top))
+  // The rows hold the square of T_sync.
+  const y = (square: number): number => round(PLOT.bottom - Math.sqrt(square) * (PLOT.bottom - PLOT.top))
   const middle = ({ begin, end }: Row): number => x((begin + end) / 2)
   const isOfClock = rows[0]?.source === 'clocks'
   const parts = unbroken(rows, Math.max(isOfClock ? CLOCK_GAP_MS : LEAST_GAP_MS, (1.5 * (to - from)) / points))
@@ -50,8 +51,8 @@ export function historyPicture(history: readonly HistoryRow[], { name, from, to,
     }),
   )
   const levels = [0, 0.25, 0.5, 0.75, 1].map(
-    (power) =>
-      `<path class="grid" d="M${PLOT.left} ${y(power)}H${PLOT.right}"/><text class="right" x="${PLOT.left - 8}" y="${y(power) + 4}">${power}</text>`,
+    (level) =>
+      `<path class="grid" d="M${PLOT.left} ${y(level ** 2)}H${PLOT.right}"/><text class="right" x="${PLOT.left - 8}" y="${y(level ** 2) + 4}">${level}</text>`,
   )
   const times = ticks(from, to).map(
     ({ time, label }) =>
@@ -77,9 +78,9 @@ text{font:12px system-ui,sans-serif;fill:#5b6673}.title{font-size:16px;font-weig
 .band{fill:#7ba4f5}.line{stroke:#9dbcff}.strip{fill:#3ecf9f}}
 `
 
-const LEGEND = `<path class="line" d="M600 26h20"/><text x="626" y="30">mean |T|²</text>
+const LEGEND = `<path class="line" d="M600 26h20"/><text x="626" y="30">T_sync</text>
 <rect class="band" x="700" y="20" width="20" height="12"/><text x="726" y="30">least to greatest</text>
-<rect class="strip" x="820" y="22" width="20" height="8"/><text x="846" y="30">phase-locked</text>`
+<rect class="strip" x="820" y="22" width="20" height="8"/><text x="846" y="30">in step</text>`
 
 /** Splits the rows at gaps. */
 function unbroken(rows: readonly Row[], gapMs: number): Row[][] {

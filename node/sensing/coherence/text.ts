@@ -32,17 +32,17 @@ export function lockStatusText(standing: LockStatus, reference: CoherenceDocumen
     return `steady, but not in step with two thirds of the weight${measuredText(standing)}`
   if (standing.state === 'off-rhythm') return `steady, but off the nominal rhythm${measuredText(standing)}`
   if (standing.state === 'unsteady') return 'not steady: the phase jitters, or the rhythm is missing'
-  return reference === 'mesh' ? 'phase-locked' : 'phase-locked to the oscillator'
+  return reference === 'mesh' ? 'locked' : 'locked to the oscillator'
 }
 
 export function outlookText(outlook: Outlook): string {
   const texts = {
-    collapsed: 'phase-locked',
+    collapsed: 'locked',
     warming: warmingText(outlook),
     'off-rhythm': `together, but off the nominal rhythm${measuredText(outlook)}`,
     apart: 'out of step',
     'too-few': 'less than two thirds of the weight reports',
-    unknown: 'not phase-locked; this node does not hear enough of the sites to tell why',
+    unknown: 'not locked; this node does not hear enough of the sites to tell why',
   }
   return texts[outlook.state]
 }

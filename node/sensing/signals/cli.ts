@@ -165,7 +165,7 @@ function settingFlags(command: Command): Command {
     )
     .option('--publish <url>', 'send the state, the lag and the beats to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
     .option('--rhythm <frequency>', 'the frequency, period or band, such as 50Hz, 24h or 0.7-3Hz', bandArgument)
-    .option('--only-locked', 'with --publish: send no beats while the signal is not phase-locked')
+    .option('--only-locked', 'with --publish: send no beats while the signal is not locked')
     .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')
     .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
     .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)

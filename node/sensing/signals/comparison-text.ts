@@ -62,9 +62,9 @@ function formatQuickAndDeep({ quickEmissary: quick, deepMaster: deep }: SignalCo
     ? `${formatDisturbance(quick.last)} at ${new Date(quick.last.timeMs).toISOString()}`
     : 'no disturbance so far'
   const lines = [
-    quick && `quick Emissary: |T| ${quick.value?.toFixed(3) ?? 'unknown'}; ${last}\n`,
+    quick && `quick Emissary: T ${quick.value?.toFixed(3) ?? 'unknown'}; ${last}\n`,
     deep &&
-      `deep Master: |T| ${deep.value.toFixed(3)} over ${humanDuration(deep.spanS)}, phase-locked for ${(100 * deep.lockedShare).toFixed(1)} % of it\n`,
+      `deep Master: T ${deep.value.toFixed(3)} over ${humanDuration(deep.spanS)}, locked for ${(100 * deep.lockedShare).toFixed(1)} % of it\n`,
   ]
   return lines.join('')
 }

@@ -43,7 +43,7 @@ describe('oscillators and acting, on a full and a light node', function () {
     await eventually('the journal has the lock', async () => /"lock".*"locked":true/.test(await journal('one')))
     expect(await journal('one')).not.to.contain('"beat"')
     expect(await stage.did('one', ['signal', 'pulse'])).to.match(
-      /\ntwo +0\.0°.*oscillator, locked\n[^]*oscillators: phase-locked/,
+      /\ntwo +0\.0°.*oscillator, locked\n[^]*oscillators: locked/,
     )
     expect(await stage.did('one', ['signal', 'ls'])).to.match(/pulse +60 a minute +2 .*oscillator/)
     const ran = await stage.did('two', [

@@ -12,7 +12,7 @@ async function added(scene: Scene): Promise<string[]> {
 export const CASES: Cases = {
   'signal add': { args: (s) => [s.name(), '--push', '--level', '--slot', '1h'], says: /^token: +ksig_/m, has: 'url' },
   'signal show': { args: added, says: /^together: /, has: 'sites' },
-  'signal watch': { args: async (s) => [...(await added(s)), '-n', '1'], says: /is not phase-locked/, has: 'locked' },
+  'signal watch': { args: async (s) => [...(await added(s)), '-n', '1'], says: /is not locked/, has: 'locked' },
   'signal events': { args: added, says: /not added with --chain/, has: 'events' },
   'signal ls': { args: async (s) => (await added(s)).slice(1), says: /TOGETHER/, has: 'signals' },
   'signal forget': { args: async (s) => [await kept(s), s.node], says: /removed the readings/, has: 'blocks' },

@@ -15,6 +15,7 @@ import { list, printable } from '../../../base/cli/text.ts'
 import { nodeWordPairs, readBounded, trustFlags, type NodeWord, type TrustFlags } from '../proofs/flags.ts'
 
 const MAX_LISTED = 1000
+const LONG_HELP = 'also show the mean, the median and |T|² of the sensors'
 /** A CID prefix needs ten characters, because all epoch CIDs share the first seven. */
 const CID_PREFIX = /^[a-z][a-z2-7]{9,}$/i
 
@@ -54,14 +55,13 @@ function restOf(last: number, { from, limit }: { from?: number; limit: number })
 }
 
 function registerShow(epoch: Command, io: Io): void {
-  const command = epoch
-    .command('show')
+  const command = longFlag(epoch.command('show'), io, LONG_HELP)
     .argument('[height]', 'a height, latest, or a CID prefix', epochArgument)
     .description('show an epoch (the latest by default) with its T_global, reports and signers')
     .action(async (epoch?: number | string) => {
       const client = createClient(io)
       const document = await client.ask(showEpoch, { height: await heightOf(client, epoch) })
-      await io.document(document, (width) => epochText(document, width))
+      await io.document(document, (width) => epochText(document, width, io.isLong))
     })
   examples(command, 'kairos epoch show', 'kairos epoch show 7 --json')
 }
@@ -116,15 +116,18 @@ const MESH = 'bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'
 
 /** Registers `epoch verify FILE`, which works without a running node. */
 function registerVerify(epoch: Command, io: Io): void {
-  const command = epoch
-    .command('verify <file>')
-    .description('verify the signatures of an exported epoch; no node is needed')
+  const command = longFlag(epoch.command('verify <file>'), io, LONG_HELP).description(
+    'verify the signatures of an exported epoch; no node is needed',
+  )
   trustFlags(command).action(async (file: string, flags: TrustFlags) => {
     const { verifyEpochFile } = await import('./epoch-file.ts')
     const { verifyTrusting } = await import('../proofs/cli-trust.ts')
     const bytes = await readBounded(file, 'give a file that `kairos epoch export` wrote', io.signal)
     const verified = await verifyTrusting(io, flags, { file: bytes }, (trust) => verifyEpochFile(bytes, trust))
-    await io.document(verified, (width) => verifiedText(verified, width))
+    await io.document(
+      verified,
+      (width) => `${verifiedText(verified, width)}\n${epochText(verified.epoch, width, io.isLong)}`,
+    )
   })
   examples(
     command,
@@ -134,10 +137,10 @@ function registerVerify(epoch: Command, io: Io): void {
   )
 }
 
-/** Shows the root of trust, the path of the proof and the epoch. */
+/** Shows the root of trust and the path of the proof. */
 function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }, width: number | undefined): string {
   const { trust, path, recomputed, epoch } = verified
-  const facts = list(
+  return list(
     [
       ['valid', 'yes'],
       ['trusted', trustedText(verified)],
@@ -155,7 +158,6 @@ function verifiedText(verified: VerifiedEpoch & { trustedNode: NodeWord | null }
     ],
     width,
   )
-  return `${facts}\n${epochText(epoch, width)}`
 }
 
 function reportPairs({ report }: VerifiedEpoch): [string, string][] {

@@ -69,7 +69,7 @@ export function registerExport(signal: Command, io: Io): void {
       '--zone <zone>',
       'the time zone of the steps’ days, and of times that name none, such as Europe/Berlin; by default UTC',
     )
-    .option('--only-locked', 'leave out the times at which a site was not phase-locked to the others')
+    .option('--only-locked', 'leave out the times at which a site was not locked to the others')
     .action(async (name: string, { output = STDOUT, step, from, to, ...others }: Flags) => {
       const zone = others.zone === undefined ? undefined : new Zone(others.zone)
       const flags = { ...others, ...(from && { from: readTime(from, zone) }), ...(to && { to: readTime(to, zone) }) }

@@ -64,8 +64,8 @@ function rowText({
   skipped,
 }: WatchRow): string {
   const what = {
-    state: locked ? 'is phase-locked' : 'is not phase-locked',
-    lock: locked ? 'is phase-locked' : 'lost its lock',
+    state: locked ? 'is locked' : 'is not locked',
+    lock: locked ? 'is locked' : 'lost its lock',
     disturbance: disturbance && `is disturbed: ${formatDisturbance(disturbance)}`,
   }
   const parts = [
@@ -85,7 +85,7 @@ export function actingText({ oscillators, publish }: SignalComparison): string {
   const lines: string[] = []
   if (oscillators !== undefined) {
     const pace = oscillators.followsSensors ? 'follow the sensors' : 'keep their own pace'
-    lines.push(`oscillators: ${oscillators.locked ? 'phase-locked' : 'not phase-locked'}; they ${pace}`)
+    lines.push(`oscillators: ${oscillators.locked ? 'locked' : 'not locked'}; they ${pace}`)
   }
   if (publish !== undefined) lines.push(`publishes to: ${publish.url}${publish.problem ? `; ${publish.problem}` : ''}`)
   return lines.map((line) => `${printable(line)}\n`).join('')

@@ -42,14 +42,26 @@ describe('the chain in text', () => {
 
   it('shows of one epoch who signed and which reports counted, attestations, changes and evidence', () => {
     const text = epochText(EPOCH)
-    expect(text).to.match(/^T_global: +0.92 of the sensors, not locked\nmean: +0.6000 \+ 0.7000i, \|T\|² 0.850$/m)
+    expect(text).to.match(/^T_global: +0.92 of the sensors, not locked$/m)
     expect(text).to.contain('Signed by 66.7 % of the power, in round 0:')
     expect(text).to.contain('Reports of epoch 1233 (100 % of the weight reports, 50 % agrees):')
-    expect(text).to.match(/^beta-1 +beta +0.890 +no$/m)
+    expect(text).to.match(/^beta-1 +beta +0.94 +no$/m)
     expect(text).to.match(/^attested: +cell alpha, epoch 1230, state bafy\w+, no T_cell; revokes 12D3KooW\w+$/m)
     expect(text).to.match(/^voted: +yes to 7f3a/m)
     expect(text).to.match(/^evidence: +12D3KooW\w+ contradicted itself at 1200 \(votes\)$/m)
     expect(epochText({ ...EPOCH, reportRows: [] })).to.not.contain('Reports of')
+  })
+
+  it('leaves |T|² and the complex values of an epoch to -l', () => {
+    const locked = { ...EPOCH, decision: { ...EPOCH.decision!, collapsed: true } }
+    const dissent = { sites: 1, named: [{ name: 'east', peerId: EPOCH.proposer, cell: 'beta', isIsland: false }] }
+    for (const epoch of [locked, { ...EPOCH, reference: 'mesh' as const, dissent }])
+      expect(epochText(epoch))
+        .to.match(/^AUTHOR +CELL +T_SYNC +COUNTED/m)
+        .and.not.match(/\|T\||phase-lock|median/)
+    expect(epochText(locked, undefined, true))
+      .to.match(/^mean: +0.6000 \+ 0.7000i, \|T\|² 0.850, phase-locked\nmedian: /m)
+      .and.match(/^beta-1 +beta +0.94 +0.890 +no$/m)
   })
 
   it('lets no control character of a name through', () => {

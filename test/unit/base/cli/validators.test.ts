@@ -19,7 +19,7 @@ describe('validators in text', () => {
     const fast = { ...VALIDATORS.policy, epochMs: 5 }
     expect(validatorsText({ ...VALIDATORS, policy: fast })).to.match(/^pace: +an epoch every 5 ms, /m)
     expect(text).to.match(/^trusting period: +14d/m)
-    expect(text).to.match(/^phase lock: +at \|T\|² 0.950$/m)
+    expect(text).to.match(/^in step: +from a T_sync of 0.975$/m)
     expect(text).to.match(/^two votes: +put a validator out for good$/m)
     expect(text).to.match(/^signal sites: +alpha-1;/m)
     expect(text).to.match(/^rules: +those of an earlier release/m)

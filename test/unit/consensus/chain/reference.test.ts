@@ -242,9 +242,7 @@ describe('the alerts of an epoch', () => {
       ...factsAt(50, false),
       ...factsAt(49.8, undefined, { frequencyBandPpm: 5000 }),
     ]).to.deep.equal([])
-    expect(factsAt(50.03, true)).to.deep.equal([
-      'island: east left the other sites, which stayed phase-locked at 50.03 Hz',
-    ])
+    expect(factsAt(50.03, true)).to.deep.equal(['island: east left the other sites, which stayed locked at 50.03 Hz'])
     expect(factsAt(49.8)).to.deep.equal([
       'frequency: the sites have moved together to 49.8 Hz, outside the band of 49.95 Hz to 50.05 Hz',
     ])

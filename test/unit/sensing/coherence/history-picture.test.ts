@@ -24,6 +24,14 @@ describe('the picture of a history', () => {
     expect(labels).to.deep.equal(['22:00', '23:00', '2026-03-02', '01:00', '02:00', '03:00', '04:00', '05:00', '06:00'])
   })
 
+  it('plots T_sync, and not its square', () => {
+    const svg = historyPicture([{ ...rowAt(0), mean: 0.25 }], range)
+    const [y] = valuesOf(svg, /<polyline [^>]*points="[\d.]+,([\d.]+)"/g)
+    expect(svg)
+      .to.include(`y="${Number(y) + 4}">0.5<`)
+      .and.not.match(/\|T\||phase-locked/)
+  })
+
   it('of years has months on its axis, and a name stays text', () => {
     const svg = historyPicture([rowAt(0)], { ...range, name: '<b>"', to: Date.UTC(2028, 1, 1) })
     expect(valuesOf(svg, /<text class="middle"[^>]*>([^<]*)/g).slice(0, 2)).to.deep.equal(['2026-04', '2026-07'])

@@ -23,8 +23,8 @@ export const deCoherence = {
   'over after {0}': 'vorbei nach {0}',
   Moment: 'Zeitpunkt',
   'no data': 'nichts notiert',
-  '{0}, N_eff {1}, by chance: {2}': '{0}, N_eff {1}, durch Zufall: {2}',
-  'mean {0}, above the threshold {1} % of the time': 'im Mittel {0}, {1} % der Zeit über der Schwelle',
+  '{0}, by chance: {1}': '{0}, durch Zufall: {1}',
+  'mean {0}, in step {1} % of the time': 'im Mittel {0}, {1} % der Zeit im Gleichtakt',
   '10 minutes': '10 Minuten',
   '1 hour': '1 Stunde',
   '1 day': '1 Tag',
@@ -81,6 +81,6 @@ export const deCoherence = {
   'A signal is something that your sites measure, such as a temperature. This room then shows whether the sites move together.':
     'Ein Signal ist etwas, das die Standorte messen, etwa eine Temperatur. Dieser Raum zeigt dann, ob sie sich gemeinsam bewegen.',
   'Nothing was recorded in this range.': 'In diesem Zeitraum wurde nichts aufgezeichnet.',
-  'T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was above the threshold. {0} Drag across the chart to zoom in.':
-    'T_sync ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann es über der Schwelle lag. {0} Ziehen im Diagramm vergrößert.',
+  'T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was in step. {0} Drag across the chart to zoom in.':
+    'T_sync ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann es im Gleichtakt war. {0} Ziehen im Diagramm vergrößert.',
 } as const

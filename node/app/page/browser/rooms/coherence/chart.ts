@@ -201,9 +201,9 @@ function dataOf(all: readonly Stretch[][]): AlignedData {
 function valueAt(stretches: readonly Stretch[], time: number): string {
   const row = stretches.findLast(({ from }) => from <= time)?.row
   if (row === undefined) return t('no data')
-  const { mean, nEff, falseAlarm } = row
+  const { mean, falseAlarm } = row
   const value = `T_sync ${decimal(Math.sqrt(mean), 2)}`
-  return nEff === null ? value : t('{0}, N_eff {1}, by chance: {2}', value, decimal(nEff, 1), chance(falseAlarm!))
+  return falseAlarm === null ? value : t('{0}, by chance: {1}', value, chance(falseAlarm))
 }
 
 function summary(rows: Past['rows']): string {
@@ -212,7 +212,7 @@ function summary(rows: Past['rows']): string {
   const part = (of: (row: Past['rows'][number]) => number) =>
     rows.reduce((sum, row) => sum + of(row) * row.count, 0) / values
   return t(
-    'mean {0}, above the threshold {1} % of the time',
+    'mean {0}, in step {1} % of the time',
     decimal(
       part(({ mean }) => Math.sqrt(mean)),
       2,

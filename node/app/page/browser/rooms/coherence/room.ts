@@ -190,7 +190,7 @@ export default class CoherenceRoom extends Room {
         ></coherence-chart>
       </div>
       <p class="quiet">
-        ${t('T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was above the threshold. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
+        ${t('T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was in step. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
         ${forecast === undefined ? '' : coverageText(forecast)}
       </p>`
   }
