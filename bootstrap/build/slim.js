@@ -10,10 +10,11 @@ const MARK = '# kairos-pack\n'
 const NEVER_LOADED = ['@helia/http', '@helia/libp2p']
 /** Source maps, TypeScript sources, manuals, builds for a script tag, and the C++ of a module that comes compiled. */
 const UNREAD = /\.(map|md|markdown|wat|cc|h)$|(?<!\.d)\.[cm]?ts$|^dist\/(index|mqtt)\.min\.js$/
-/** Builds for other runtimes, and test data. */
+/** A library's own tests, benchmarks and examples. */
+const UNREAD_FOLDERS = /^(test|benchmark|example)s?\//
+/** Builds for other runtimes. */
 const UNREAD_IN = {
   '@cedar-policy/cedar-wasm': /^(esm|web)\//,
-  bintrees: /^test\//,
   graphql: /^__dev__\//,
 }
 /** npm needs the manifest of every library, and the licences go wherever a library goes. */
@@ -67,7 +68,7 @@ function* findUnread(root) {
     const library = join(root, path)
     if (!existsSync(library)) continue
     const unreadHere = UNREAD_IN[path.split('node_modules/').at(-1)]
-    const isUnread = (file) => !loaded.has(path) || UNREAD.test(file) || unreadHere?.test(file)
+    const isUnread = (file) => !loaded.has(path) || UNREAD.test(file) || UNREAD_FOLDERS.test(file) || unreadHere?.test(file)
     for (const file of filesIn(library))
       if (!file.startsWith('node_modules/') && !ALWAYS_KEPT.test(file) && isUnread(file)) yield { library, file }
   }

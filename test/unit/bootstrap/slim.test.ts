@@ -22,6 +22,7 @@ const KEPT = [
   'helia/a.d.ts',
   'helia/src/a.js',
   'shared/a.js',
+  'shared/lib/test/a.js',
   'axios/package.json',
   'axios/LICENSE.md',
   'tool/a.js.map',
@@ -30,6 +31,7 @@ const UNREAD = [
   'helia/a.js.map',
   'helia/src/a.ts',
   'helia/src/[b].ts',
+  'helia/test/a.js',
   'axios/a.js',
   '@helia/http/node_modules/shared/a.js',
 ]
