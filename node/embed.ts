@@ -1,10 +1,11 @@
 // What `kairos up` does, for a node that runs in the caller's process.
 import { Readable, Writable } from 'node:stream'
-import { parseTicket, routesOf } from '../protocols/admission/index.ts'
+import { meshIdOf, parseTicket, routesOf } from '../protocols/admission/index.ts'
 import { CodedError } from '../protocols/shared/errors.ts'
 // oxlint-disable-next-line import/no-unassigned-import -- it registers the features
 import './features.ts'
 import { KairosNode } from './app/library/node/kairos-node.ts'
+import type { InviteOptions } from './app/library/node/types.ts'
 import { startQuietly } from './app/start/start-quietly.ts'
 import { createIo, type Io } from './base/cli/io.ts'
 import { atWorkplace } from './base/cli/workplace.ts'
@@ -14,6 +15,7 @@ import { requireNodeVersion } from './base/host/node-version.ts'
 import { requireOwner } from './base/system/owner.ts'
 import { createLog, type NodeLog } from './base/telemetry/log.ts'
 import { setUp, type SetUpFlags } from './mesh/membership/cli/set-up.ts'
+import { readMembership } from './mesh/membership/files.ts'
 import { ticketIn } from './mesh/membership/invitation.ts'
 import { areProfiles, PROFILE_NAMES, type Profile } from './mesh/membership/profiles.ts'
 import { awaitReady } from './ops/admin/bring-up.ts'
@@ -40,6 +42,11 @@ export interface JoinOptions extends OpenOptions {
   listen?: readonly string[] | undefined
 }
 
+export interface InvitedOptions extends JoinOptions {
+  /** What the inviting node gives a new node, such as `{ role: 'light' }` or `{ operator: 'beta' }`. */
+  invite?: InviteOptions | undefined
+}
+
 export interface FoundOptions extends JoinOptions {
   /** The name of the first cell. */
   cell?: string | undefined
@@ -54,7 +61,11 @@ export function foundMesh(options: FoundOptions): Promise<KairosNode> {
  * Joins a mesh in the role that the ticket gives, and starts the node. If the directory has joined that mesh already, its
  * node is started, and the ticket only tells it where to find the mesh.
  */
-export async function joinMesh(ticket: string, options: JoinOptions): Promise<KairosNode> {
+export function joinMesh(ticket: string, options: JoinOptions): Promise<KairosNode>
+/** Joins through a node of this program, which makes a ticket only if the directory has no node yet. */
+export function joinMesh(inviter: KairosNode, options: InvitedOptions): Promise<KairosNode>
+export async function joinMesh(ticket: string | KairosNode, options: InvitedOptions): Promise<KairosNode> {
+  if (ticket instanceof KairosNode) return bringUp(options, (io) => setUpThrough(io, ticket, options), ticket.addresses)
   if (typeof ticket !== 'string')
     throw new CodedError('E_USAGE', 'joinMesh needs a ticket as its first argument', {
       hint: 'give the text from `await node.invite()` or from `kairos invite -q`',
@@ -62,6 +73,12 @@ export async function joinMesh(ticket: string, options: JoinOptions): Promise<Ka
   // A text that is no ticket must leave no directory behind.
   const addresses = routesOf(parseTicket(ticketIn(ticket)))
   return bringUp(options, (io) => setUp(io, ticket, flagsOf(options), []), addresses)
+}
+
+async function setUpThrough(io: Io, inviter: KairosNode, options: InvitedOptions): ReturnType<typeof setUp> {
+  const files = await readMembership(resolvePaths({ path: options.path }))
+  const isMember = files !== undefined && meshIdOf(files.genesis) === inviter.meshId
+  return setUp(io, isMember ? undefined : await inviter.invite(options.invite), flagsOf(options), [])
 }
 
 /** Starts the node that a directory has already, in place of `kairos run`. */

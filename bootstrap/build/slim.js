@@ -68,7 +68,8 @@ function* findUnread(root) {
     const library = join(root, path)
     if (!existsSync(library)) continue
     const unreadHere = UNREAD_IN[path.split('node_modules/').at(-1)]
-    const isUnread = (file) => !loaded.has(path) || UNREAD.test(file) || UNREAD_FOLDERS.test(file) || unreadHere?.test(file)
+    const isUnread = (file) =>
+      !loaded.has(path) || UNREAD.test(file) || UNREAD_FOLDERS.test(file) || unreadHere?.test(file)
     for (const file of filesIn(library))
       if (!file.startsWith('node_modules/') && !ALWAYS_KEPT.test(file) && isUnread(file)) yield { library, file }
   }

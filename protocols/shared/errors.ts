@@ -5,6 +5,7 @@ export type ErrorCase =
   | 'broken-off'
   | 'damaged-database'
   | 'epochs-missing'
+  | 'operator-exists'
   | 'operator-forgotten'
   | 'invalid-parameter'
   | 'limited-node'

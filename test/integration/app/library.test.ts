@@ -148,6 +148,8 @@ describe('the library of a node', () => {
     expect(again.peerId).to.equal(first.peerId)
     const feed = await again.feed({ ...settings, signal: new AbortController().signal })
     expect(await feed.push(new Float64Array([0.5]), [Date.now()])).to.include({ accepted: 1 })
+    const second = await again.feed({ ...settings, name: 'second' }).catch((error: Error) => error.message)
+    expect(second).to.include('already feeds the chain')
     await feed.remove()
     expect((await again.memories()).map(({ note }) => note)).to.deep.equal(['before'])
   })
@@ -160,6 +162,21 @@ describe('the library of a node', () => {
     await Promise.all((await start()).map((node) => node.stop()))
     const { status } = await (await start())[1]!.routes()
     await until(async () => (await status()).peers.connected === 1)
+  })
+
+  it('starts the nodes of two owners again, and invites only once', async () => {
+    const invite = { operator: 'beta' }
+    const start = async () => {
+      const alpha = keep(await foundMesh(optionsOf('alpha')))
+      return [alpha, keep(await joinMesh(alpha, { ...optionsOf('beta'), invite }))] as const
+    }
+    const first = await start()
+    await until(async () => (await first[0].tGlobal()) !== null && (await first[1].tGlobal()) !== null)
+    await Promise.all(first.map((node) => node.stop()))
+    const [alpha, beta] = await start()
+    expect(beta).to.include({ cell: 'beta', peerId: first[1].peerId })
+    await until(async () => (await beta.query('status')).filter(({ data }) => data).length === 2)
+    expect(await alpha.invite(invite).catch((error: Error) => error.message)).to.include('call joinMesh(node')
   })
 
   it('leaves no directory behind for a wrong ticket, profile or setting', async () => {

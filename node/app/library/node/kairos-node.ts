@@ -1,5 +1,5 @@
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, isCase } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { Role } from '../../../../protocols/admission/index.ts'
 import type { Client } from '../../../base/cli/client.ts'
@@ -91,7 +91,19 @@ export class KairosNode implements AsyncDisposable {
   /** Returns a ticket for `joinMesh`. By default it admits one full node to this cell, within a day. */
   async invite({ signal, role, ...params }: types.InviteOptions = {}): Promise<string> {
     const usual = params.folder === undefined ? 'full' : 'light'
-    return (await this.#client({ signal }).ask(inviteMember, { ...params, role: role ?? usual })).ticket
+    try {
+      return (await this.#client({ signal }).ask(inviteMember, { ...params, role: role ?? usual })).ticket
+    } catch (error) {
+      if (!isCase(error, 'operator-exists')) throw error
+      // The usual cause is the second run of a program.
+      const remedy = `to start its node again, call joinMesh(node, { path, invite: { operator: '${params.operator}' } }) or openNode({ path })`
+      throw new CodedError(error.code, `${error.message}; ${remedy}`, { hint: error.hint, details: error.details })
+    }
+  }
+
+  /** The multiaddrs at which other nodes reach this one. */
+  get addresses(): string[] {
+    return [...this.#node.operations.id().addresses]
   }
 
   /** Adds a signal that takes its readings from the program. A signal that has this name already gets these settings. */
@@ -106,7 +118,10 @@ export class KairosNode implements AsyncDisposable {
     const settings = { ...more, phases, level, chain, push: true }
     await adding.ask(addSignal, settings).catch((error: unknown) => {
       if (codeOf(error) !== 'E_SIGNAL_EXISTS') throw error
-      return adding.ask(changeSignal, settings)
+      // The code also means that another signal feeds the chain, and then the first error says what to do.
+      return adding.ask(changeSignal, settings).catch((next: unknown) => {
+        throw codeOf(next) === 'E_NO_SIGNAL' ? error : next
+      })
     })
     return {
       name,

@@ -43,10 +43,10 @@ export async function inviteOperator(
       hint: '`kairos validators` lists these nodes',
     })
   if (state.operators.some((one) => one.cell === cell || one.name === cell))
-    throw refuse(
-      `${cell} is an operator already`,
-      `choose another name; to add a machine to ${cell}, run \`kairos invite\` there`,
-    )
+    throw new CodedError('E_INVALID_INPUT', `${cell} is an operator already`, {
+      hint: `choose another name; to add a machine to ${cell}, run \`kairos invite\` there`,
+      details: { kind: 'operator-exists' },
+    })
   const weight = chosen ?? Math.min(...voters.map((one) => one.weight))
   const code =
     weight === 0 && !isVersion9(state.policy) ? 'E_GOVERNANCE_VERSION' : problemOfWeights([...voters, { weight }])
