@@ -1,3 +1,4 @@
+import { mkdir } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Household } from '../helpers/cell/household.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -69,9 +70,13 @@ describe('several owners', function () {
     })
 
     it('tell a newcomer who has voted against it, and do not ask again', async () => {
-      await invite('delta')
+      await invite('delta', '--weight', '0')
       await answer('gamma', /delta joins/, '--no')
       await told('delta', /ended, because gamma voted against it/)
+      for (const verb of ['status', 'doctor'])
+        expect((await mesh.kairos('delta', verb)).stdout)
+          .to.include('`kairos validator move operator --cell delta --weight 0 ')
+          .and.not.match(/all is well|waiting to be admitted/)
       await eventually('the invitation has ended', async () => (await waitingAt('desk')).length === 0)
       await mesh.end('delta')
     })
@@ -88,6 +93,20 @@ describe('several owners', function () {
       await mesh.did('beta', 'validator', 'withdraw', other.id)
       await answer('beta', /late joins/, '--no')
       await mesh.end('late')
+    })
+
+    it('let nobody wait for a newcomer that was refused', async () => {
+      const [own, other] = [mesh.stage.path('notes'), mesh.stage.path('notes at beta')]
+      await mkdir(own)
+      await mesh.did('desk', 'folder', 'add', own, '--key-file', mesh.stage.path('notes.key'))
+      await mesh.did('desk', 'folder', 'share', 'notes', 'beta')
+      await mesh.did('beta', 'folder', 'join', 'notes', other)
+    })
+
+    it('name the cells after a typo in one', async () => {
+      expect((await mesh.kairos('beta', 'ls', '@gama/survey')).stderr).to.match(/cells are called .*gamma/)
+      const { stderr } = await mesh.kairos('beta', 'validator', 'move', 'operator', '--cell', 'gama', '--weight', '1')
+      expect(stderr).to.match(/no operator with the cell gama\n.*gamma/)
     })
 
     it('find all that in the log', async () => {
@@ -180,6 +199,12 @@ describe('several owners', function () {
       await mesh.run('desk')
       await mesh.succeeds('desk', 'validator', 'move', 'policy', 'doubleVote=remove')
       expect((await mesh.json('desk', 'validators')).operators.map(({ cell }) => cell)).to.include('friend')
+    })
+
+    it('give the friend a vote by the command that invite names', async () => {
+      const { stderr } = await mesh.kairos('desk', 'invite', '--operator', 'friend')
+      const words = /(validator move .*)N`/.exec(stderr)![1]!.trim().split(' ')
+      expect(await mesh.json('desk', ...words, '1')).to.include({ text: 'friend gets a vote of weight 1' })
     })
   })
 })

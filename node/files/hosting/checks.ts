@@ -1,5 +1,5 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
-import { command, phrase, suggest, type Action, type Advice } from '../../../protocols/shared/advice.ts'
+import { command, joinAdvice, phrase, suggest, type Action, type Advice } from '../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
 import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -102,7 +102,10 @@ export async function checkCopies(
   const [worst] = troubles
   const named = troubles.slice(0, 4).map(({ message }) => message)
   if (troubles.length > named.length) named.push(`and ${troubles.length - named.length} more`)
-  if (worst !== undefined) return [(worst.isBad ? bad : warning)(check, named.join('; '), worst.remedy)]
+  // A lost copy never returns, so its remedy must not hide behind that of another host.
+  const lost = troubles.find(({ host }) => times.hasLeft(host))
+  const remedy = joinAdvice(troubles.filter((one) => one === worst || one === lost).map((one) => one.remedy))
+  if (worst !== undefined) return [(worst.isBad ? bad : warning)(check, named.join('; '), remedy)]
   const held = rows.filter(({ state }) => state === 'held').length
   const subjects = [...new Set(rows.map(({ subject }) => subject))]
   const canName = subjects.length <= MAX_NAMED && !subjects.some(isFolder)

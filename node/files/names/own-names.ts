@@ -3,6 +3,7 @@ import { CodedError, codeOf, messageOf, suggestName } from '../../../protocols/s
 import type { CellState } from '../../mesh/cell/index.ts'
 import { setShare } from '../../mesh/shares/index.ts'
 import { PRIVATE, type Audience } from '../../base/host/audience.ts'
+import { someOf } from '../../base/cli/text.ts'
 import { editDistance } from '../../base/config/keys.ts'
 import { editClaims, pinCidOfText, timeOf, follows } from '../pins/index.ts'
 import { nameRemove, agreedNames, nameSet, type Version, type Versions } from './commands.ts'
@@ -172,12 +173,15 @@ export class OwnNames {
     })
   }
 
-  /** @throws {CodedError} E_NAME_UNKNOWN, with the name that is most like it */
-  refuse(name: string): never {
+  /**
+   * @param cells - the other cells, if a path follows the name, because `@CELL/NAME` with a typo looks the same
+   * @throws {CodedError} E_NAME_UNKNOWN, with the name that is most like it
+   */
+  refuse(name: string, cells: readonly string[] = []): never {
     const nearest = this.#nearest(name.toLowerCase())
     throw new CodedError(
       'E_NAME_UNKNOWN',
-      `nothing is called ${name} in this cell`,
+      `nothing is called ${name} in this cell${cells.length === 0 ? '' : `, and the other cells are called ${someOf(cells)}`}`,
       nearest === undefined ? { hint: '`kairos name ls` lists the names' } : suggestName(nearest),
     )
   }

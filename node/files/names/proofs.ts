@@ -86,6 +86,11 @@ export class NameProofs {
     return this.#node.chain.state.operators.some((operator) => operator.cell === cell)
   }
 
+  otherCells(): string[] {
+    const { chain, membership } = this.#node
+    return chain.state.operators.map(({ cell }) => cell).filter((cell) => cell !== membership.self.cell)
+  }
+
   /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
   async find(cell: string, name: string, signal: AbortSignal): Promise<Versions | undefined> {
     const root = this.#operator(cell).attested?.root
@@ -215,7 +220,7 @@ export function refuseUnknown(cell: string, name: string): never {
     'E_NAME_UNKNOWN',
     `nothing is called ${name} in the cell ${cell}, or it is not shared with this node`,
     {
-      hint: `its operator must share it first, with \`name set ${name} @${name} --share CELL\`; a new name is known within seconds, and \`kairos name ls\` lists what you may read`,
+      hint: `\`kairos name ls\` lists what you may read, and a new name is known within seconds; the operator of ${cell} shares a name with \`name set ${name} @${name} --share CELL\``,
     },
   )
 }

@@ -89,7 +89,10 @@ export class Resolver {
     if (own !== undefined) return [own[0][0], ...rest].join('/')
     const [second, ...below] = rest
     if (second === undefined || !this.#proofs.isCell(first))
-      return this.#own?.refuse(first) ?? refuseUnknown(this.#cell, first)
+      return (
+        this.#own?.refuse(first, second === undefined ? [] : this.#proofs.otherCells()) ??
+        refuseUnknown(this.#cell, first)
+      )
     const [[cid]] = (await this.#find(first, second, signal)) ?? refuseUnknown(first, second)
     return [cid, ...below].join('/')
   }

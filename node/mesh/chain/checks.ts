@@ -94,7 +94,11 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total)
     return lasting(
-      warning('chain quorum', message, 'start it, or find out with kairos peers why it is not connected'),
+      warning(
+        'chain quorum',
+        message,
+        'start it, or ask its operator to; `kairos peers` shows why it is not connected',
+      ),
       'Only its operator can start or remove it.',
     )
   const remedy = 'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile'

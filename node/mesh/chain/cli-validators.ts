@@ -80,7 +80,7 @@ export interface When {
 }
 
 interface OperatorFlags extends When {
-  name: string
+  name?: string
   cell: string
   weight: number
   member?: string[]
@@ -104,7 +104,7 @@ function registerOperator(move: Command, io: Io): void {
     move
       .command('operator')
       .description('add an operator with its first nodes, or change the weight or name of an existing one')
-      .requiredOption('--name <name>', 'for people')
+      .option('--name <name>', 'its name for people; by default its present name, or else that of its cell')
       .requiredOption('--cell <cell>', 'its cell')
       .requiredOption(
         '--weight <n>',
@@ -115,7 +115,11 @@ function registerOperator(move: Command, io: Io): void {
   ).action(({ name, cell, weight, member = [], ...when }: OperatorFlags) =>
     sendMotion(io, { type: 'operator-set', name, cell, weight, members: member }, when),
   )
-  examples(command, `kairos validator move operator --name Delta --cell delta --weight 3 --member ${PEER}`)
+  examples(
+    command,
+    'kairos validator move operator --cell friend --weight 1',
+    `kairos validator move operator --name Delta --cell delta --weight 3 --member ${PEER}`,
+  )
 }
 
 function registerRemove(move: Command, io: Io): void {

@@ -150,7 +150,7 @@ export const ERRORS: ErrorTable = {
   E_GOVERNANCE_BUSY: unhealthy('Too many commands are waiting for the next epochs; try again after a few epochs.'),
   E_GOVERNANCE_HEIGHT: invalid('The motion expires before the next epoch, or it or its effect lies too far ahead.'),
   E_GOVERNANCE_MOTIONS: refused(
-    'The limit of motions, in total or for one operator, is reached. A motion counts for 256 epochs, even after it has ended. Wait, or let another operator move this one.',
+    'This operator, or the mesh, has made too many motions lately. A motion counts while it is open, and for at least 256 epochs, which the chain now makes as fast as it can. Try again in some minutes, or let another operator make this one.',
   ),
   E_GOVERNANCE_MOTION: refused('There is no such motion.', 404),
   E_GOVERNANCE_CLOSED: refused('The motion has ended and accepts no more votes.'),

@@ -63,7 +63,15 @@ function changeOf(change: ChangeDocument, parts: ChainParts): Change {
   if (change.type === 'policy-set' && typeof change.policy.rhythm === 'number')
     return { ...change, policy: { ...change.policy, rhythm: roundedOmega(change.policy.rhythm) } }
   if (!('members' in change)) return change
-  return { ...change, members: change.members.map((member) => keyOfMember(member, parts)).sort(Buffer.compare) }
+  const members = change.members.map((member) => keyOfMember(member, parts)).sort(Buffer.compare)
+  if (change.type !== 'operator-set') return { ...change, members }
+  const { operators } = parts.chain.state
+  const present = operators.find(({ cell }) => cell === change.cell)
+  if (present === undefined && members.length === 0)
+    throw new CodedError('E_MOTION_REFUSED', `the mesh has no operator with the cell ${change.cell}`, {
+      hint: `the cells are ${operators.map(({ cell }) => cell).join(', ')}; a new operator needs --member, or \`kairos invite --operator ${change.cell}\``,
+    })
+  return { ...change, name: change.name ?? present?.name ?? change.cell, members }
 }
 
 /** @param text - any peer id, or the name of a known node */

@@ -351,7 +351,7 @@ export const changeDocument = z
   .discriminatedUnion('type', [
     z.strictObject({
       type: z.literal('operator-set'),
-      name: lineOfText(64).min(1),
+      name: lineOfText(64).min(1).optional().describe('By default its present name, or else that of its cell'),
       cell,
       weight: z
         .number()

@@ -25,12 +25,19 @@ export const register: Register = async (program, io) => {
   for (const option of options) command.addOption(option)
   // There are several parts if a ticket was pasted with line breaks and without quotes.
   command.action(async (parts: string[], flags: Flags) => {
+    parts.push(...takeTicket(flags.listen), ...takeTicket(flags.at))
     const ticket = parts.length === 0 ? undefined : parts.join(' ')
     const typed = options.filter((option) => isTyped(command, option))
     requireFitting(typed, ticket === undefined ? ofInit : ofJoin, ticket !== undefined)
     await up(io, ticket, flags, typed)
   })
   examples(command, 'kairos up', 'kairos up kairos1…', 'kairos up --name desk --no-service')
+}
+
+/** A list of addresses takes all words that follow it, and so also a ticket at the end of the line. */
+function takeTicket(addresses: string[] = []): string[] {
+  const start = addresses.findIndex((word, at) => at > 0 && /kairos(1|:)/i.test(word) && !word.startsWith('/'))
+  return start < 0 ? [] : addresses.splice(start)
 }
 
 const isAmong = (option: Option, others: readonly Option[]): boolean => others.some(({ long }) => long === option.long)

@@ -335,16 +335,16 @@ function wantedBy({ cell, without = [], generation, members, found }: Terms, cha
       change: { type: 'operator-remove', cell: gone },
       text: `the operator ${gone} is removed`,
     }))
-  const text = `${members?.join(', ')} speaks for the cell ${cell} from now on`
+  const nameOf = (peer: string): string => known?.members.find(({ peerId }) => peerId === peer)?.name || peer
+  const text = `the cell ${cell} goes on with the node${members?.length === 1 ? '' : 's'} ${members?.map(nameOf).join(', ')}`
   const listed = new Set(known?.members.map(({ peerId }) => peerId))
   if (members !== undefined && generation !== undefined && generation > (known?.generation ?? 0))
     wanted.push({ change: { type: 'cell-generation', cell, generation, members }, text })
   if (members !== undefined && generation === undefined && !isDeepStrictEqual(listed, new Set(members)))
     wanted.push({ change: { type: 'cell-members', cell, members }, text })
   if (found !== undefined && known?.found !== found) {
-    const name = known?.members.find(({ peerId }) => peerId === found)?.name ?? found
     const change: Change = { type: 'resolution', ...foundResolution(cell, found) }
-    wanted.push({ change, text: `${name} of the cell ${cell} may invite new operators` })
+    wanted.push({ change, text: `${nameOf(found)} of the cell ${cell} may invite new operators` })
   }
   return wanted
 }

@@ -10,7 +10,6 @@ import { linksText, reachText } from '../../mesh/network/index.ts'
 import { pinSummaryText } from '../../files/pins/index.ts'
 import { examples, limitArgument, type Register } from '../../base/cli/program.ts'
 import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
-import { forThisNode } from '../../base/cli/io.ts'
 import { describeWaiting } from './health.ts'
 import { describeMeshSync, describeOwnSync } from './sync-text.ts'
 import { watch } from '../../base/cli/watch.ts'
@@ -32,7 +31,7 @@ export const register: Register = (program, io) => {
           return { document: status, text: (width) => describe(status, width) }
         const { formatShortStatus, loadMeshView } = await import('./short-status.ts')
         const view = { ...(await loadMeshView(client, status.role)), isElsewhere: io.peer !== undefined }
-        return { document: status, text: (width) => forThisNode(io, formatShortStatus(status, view, width)) }
+        return { document: status, text: (width) => formatShortStatus(status, view, width, io) }
       })
     })
   examples(

@@ -1,6 +1,7 @@
 // What `kairos status` shows: a verdict, and one table of the nodes.
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
+import { asTypedHere, forThisNode, type Io } from '../../base/cli/io.ts'
 import { clipped, narrowTable } from '../../base/cli/narrow.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
 import type { DocumentOf, GivenParams, Route } from '../../base/http/route.ts'
@@ -44,16 +45,26 @@ export async function loadMeshView(client: Client, role: string): Promise<MeshVi
   return { health, peers, sync, members: listed?.members }
 }
 
-export function formatShortStatus(status: StatusDocument, view: MeshView, width = Infinity): string {
+/** @param io - its `--path` goes into the commands before the lines are folded, which may part their words */
+export function formatShortStatus(
+  status: StatusDocument,
+  view: MeshView,
+  width = Infinity,
+  io: Pick<Io, 'flags' | 'env'> = { flags: { progress: false }, env: {} },
+): string {
+  const actions = (status.waiting ?? []).flatMap((one) => one.actions ?? [])
   const labelled = (label: string, text: string): string[] =>
-    folded(printable(text), Math.max(20, width - 10)).map((line, at) => `${(at === 0 ? label : '').padEnd(10)}${line}`)
+    folded(printable(asTypedHere(io, { text, actions })), Math.max(20, width - 10)).map(
+      (line, at) => `${(at === 0 ? label : '').padEnd(10)}${line}`,
+    )
   const below = [
     ...(status.overview === undefined ? [] : labelled('T_global', describeMeshSync(status.overview))),
     ...(status.pins === null || status.role === 'witness' ? [] : labelled('Pins', describePins(status.pins))),
     ...(status.waiting ?? []).flatMap((one) => labelled(...describeWaiting(one))),
     ...status.warnings.filter((text) => !status.caveats?.includes(text)).flatMap((text) => labelled('Note', text)),
   ]
-  return [...formatVerdict(status, view.health, width), '', formatNodes(status, view, width), ...below].join('\n')
+  const verdict = formatVerdict(status, view.health, width).map((line) => forThisNode(io, line))
+  return [...verdict, '', formatNodes(status, view, width), ...below].join('\n')
 }
 
 function formatVerdict(status: StatusDocument, health: Health | undefined, width: number): string[] {

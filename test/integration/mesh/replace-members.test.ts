@@ -30,7 +30,9 @@ describe('a cell that has removed a member whose signature the chain needs', () 
     await mesh.end('second')
     await mesh.end('beta')
     await Promise.all([mesh.run('alpha'), mesh.run('beta')])
-    await eventually('doctor prints the plan', async () => /Its plan: Move that \w+ speaks for/.test(await doctor()))
+    await eventually('doctor prints the plan', async () =>
+      /Its plan: Move that the cell \S+ goes on with/.test(await doctor()),
+    )
     const line = await eventually('the motion is moved', async () => {
       const { stdout } = await mesh.stage.kairos('beta', ['recover', '--yes', '--json'])
       return stdout !== '' && JSON.parse(stdout).line

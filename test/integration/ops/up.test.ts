@@ -78,6 +78,7 @@ describe('kairos up', function () {
       [['--dry-run'], 128, '--dry-run needs a ticket'],
       [['--role', 'light'], 128, 'kairos invite --role light'],
       [['kairos1abc'], 3, 'E_TICKET_ALTERED'],
+      [['--listen', '/ip4/127.0.0.1/tcp/0', 'kairos1abc'], 3, 'E_TICKET_ALTERED'],
     ] as const) {
       const ended = await upHere('none', ...args)
       expect([ended.code, ended.stderr.includes(says)], ended.stderr).to.deep.equal([code, true])

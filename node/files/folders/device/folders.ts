@@ -4,6 +4,7 @@ import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/erro
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import { namesOf } from '../../../mesh/cell/index.ts'
+import { hasLeftMesh } from '../../../mesh/membership/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import {
   formatIdentity,
@@ -320,7 +321,7 @@ export class Folders {
   async #sharedIn(cells: readonly string[], silent: string[], signal: AbortSignal): Promise<FoundFolder[]> {
     const ask = (cell: string): Promise<FoundFolder[]> =>
       this.#shared(cell, signal).catch(() => {
-        silent.push(cell)
+        if (!hasLeftMesh(this.device.node, cell)) silent.push(cell)
         return []
       })
     return (await Promise.all(cells.map(ask))).flat()

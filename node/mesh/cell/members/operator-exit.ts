@@ -93,7 +93,7 @@ export function checkSeats(node: NodeContext): Finding[] {
   const { self } = node.membership
   if (!hasLostSeat(node)) return []
   const member = self.role === 'full' ? self.peerId : 'PEER'
-  const terms = ['--name', self.cell, '--cell', self.cell, '--weight', '1', '--member', member]
+  const terms = ['--cell', self.cell, '--weight', '1', '--member', member]
   const motion = command('validator move operator', terms, { on: 'cells' })
   const message = `the cell ${self.cell} has lost its seat: it is no longer an operator, so its votes and reports do not count`
   return [

@@ -44,7 +44,7 @@ export async function inviteOperator(
     })
   if (state.operators.some((one) => one.cell === cell || one.name === cell))
     throw new CodedError('E_INVALID_INPUT', `${cell} is an operator already`, {
-      hint: `choose another name; to add a machine to ${cell}, run \`kairos invite\` there`,
+      hint: `choose another name; to add a machine to ${cell}, run \`kairos invite\` there, and to change its vote, run \`kairos validator move operator --cell ${cell} --weight N\``,
       details: { kind: 'operator-exists' },
     })
   const weight = chosen ?? Math.min(...voters.map((one) => one.weight))

@@ -3,7 +3,7 @@ import { includesKey } from '../../../../consensus/chain/validators.ts'
 import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { someOf } from '../../../base/cli/text.ts'
-import { asUnknown, awaitingOthers, awaitingYou, type Finding } from '../../../base/host/findings.ts'
+import { asUnknown, awaitingOthers, awaitingYou, bad, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isNewcomer } from '../../cell/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
@@ -78,7 +78,9 @@ function describeAdmission({ chain, membership: { self }, privateKey }: NodeCont
     const finding = awaitingOthers('admission', message, remedy)
     return row.awaited.every((name) => name === mover?.name) ? asUnknown(finding) : finding
   }
-  const terms = ['--name', self.cell, '--cell', self.cell, '--weight', '1', '--member', self.peerId]
+  // Whoever was invited without a vote must not be proposed again with one.
+  const weight = motion?.change.type === 'operator-set' ? motion.change.weight : 1
+  const terms = ['--cell', self.cell, '--weight', String(weight), '--member', self.peerId]
   const move = command('validator move operator', terms, { on: 'cells' })
   // This node cannot know whether its inviter is about to make the motion.
   if (row === undefined || row.state === 'carried')
@@ -96,7 +98,7 @@ function describeAdmission({ chain, membership: { self }, privateKey }: NodeCont
     row.state === 'defeated'
       ? `${someOf(against.map(({ name }) => name))} voted against it`
       : `it has ${row.state === 'lapsed' ? 'lapsed' : 'been withdrawn'}`
-  return awaitingOthers(
+  return bad(
     'admission',
     `the motion to admit ${self.cell} has ended, because ${why}`,
     suggest`stop this node with ${command('stop')}, or ask an operator to propose it again with ${move}`,

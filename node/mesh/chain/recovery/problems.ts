@@ -80,9 +80,7 @@ export function obstacleText(
   const { cell } = obstacle
   switch (obstacle.kind) {
     case 'operator':
-      return cell === own
-        ? 'this node is not a voting member of its cell yet'
-        : `a majority of cell ${cell} has not run \`${recoverCommand(without)}\` yet`
+      return cell === own ? 'this node is not a voting member of its cell yet' : `the cell ${cell} has not agreed yet`
     case 'invalid':
       return `cell ${cell} names members or validators that the chain cannot have`
     case 'floor': {

@@ -4,6 +4,8 @@ import { pbkdf2Sync } from 'node:crypto'
 import { changesMembers } from '../../../../consensus/cell-state/index.ts'
 import { isOpen } from '../../../../consensus/chain/governance.ts'
 import { decidesAlone, withWeight } from '../../../../consensus/chain/sites.ts'
+import type { MeshState, Motion } from '../../../../consensus/chain/types.ts'
+import { includesKey } from '../../../../consensus/chain/validators.ts'
 import { command, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import { awaitingOthers, awaitingYou, type Finding } from '../../../base/host/findings.ts'
@@ -87,6 +89,13 @@ export function listRequests({ network, membership, chain }: NodeContext): Heard
   })
 }
 
+/** Whether this motion is open, and would accept new members of the cell. */
+function isOpenFor(cell: string, motion: Motion, { height }: MeshState): boolean {
+  const { change } = motion
+  const isAboutMembers = change.type === 'cell-generation' || change.type === 'cell-members'
+  return isAboutMembers && change.cell === cell && isOpen(motion, height + 1)
+}
+
 function isAnswered(
   { chain }: NodeContext,
   { cell, hasNewMembers }: HeardRequest,
@@ -96,9 +105,7 @@ function isAnswered(
   if (all.some((one) => one.cell === cell && chain.recovery.accepts(one.peerId))) return true
   // A motion helps only while the chain runs.
   return chain.state.motions.some((motion) => {
-    const { change } = motion
-    if ((change.type !== 'cell-generation' && change.type !== 'cell-members') || change.cell !== cell) return false
-    const isRunning = isOpen(motion, chain.state.height + 1) && chain.summary().problem === null
+    const isRunning = isOpenFor(cell, motion, chain.state) && chain.summary().problem === null
     return isRunning && !chain.motion(idOf(motion)).isAwaitedHere
   })
 }
@@ -123,8 +130,16 @@ export function listWaitingRequests(node: NodeContext): Finding[] {
   const findings = listWaitingForApproval(node)
   const words = findOwnWords(node)
   if (words === undefined) return findings
-  const others = voters.filter(({ cell }) => cell !== self.cell && !node.chain.recovery.request?.without.includes(cell))
-  const message = `this cell waits for ${someOf(others.map(({ name }) => name))} to approve its recovery`
-  const remedy = suggest`tell them the words ${words}, which their status shows too${node.chain.recovery.request ? '' : suggest`, and run ${RECOVER} here`}`
+  const { state, recovery } = node.chain
+  // Votes help only while the chain runs.
+  const motion = recovery.request ? undefined : state.motions.find((one) => isOpenFor(self.cell, one, state))
+  const others = voters.filter(
+    ({ cell, members }) =>
+      cell !== self.cell &&
+      !recovery.request?.without.includes(cell) &&
+      !members.some((key) => includesKey(motion?.yes ?? [], key)),
+  )
+  const message = `this cell waits for ${others.length > 0 ? someOf(others.map(({ name }) => name)) : 'its own validators'} to approve its recovery`
+  const remedy = suggest`tell them the words ${words}, which their status shows too${recovery.request ? '' : suggest`, and run ${RECOVER} here`}`
   return [...findings, awaitingOthers('recovery', message, remedy)]
 }
