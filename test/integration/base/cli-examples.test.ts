@@ -32,6 +32,7 @@ const ELSEWHERE = [
   'kairos up',
   // It must never reach a router or an authority.
   'kairos https setup',
+  'kairos invite --operator',
   'kairos invite --require-tpm',
   'kairos invite ls',
   'kairos invite rm',
