@@ -60,7 +60,8 @@ describe('a mesh with a node of each role', () => {
       expect(status).to.match(/^NODE +ROLE +ADDRESS +T_SYNC/m)
       expect(status).to.match(new RegExp(`^${node} +\\w+ +this machine`, 'm'))
       expect(status).to.match(/^\w+ +full +127\.0\.0\.1 /m)
-      expect(status.trimEnd().split('\n').length - 6, status).to.be.at.most(6)
+      // The path of the node, which a command in the text names, may fold one more line.
+      expect(status.trimEnd().split('\n').length - 6, status).to.be.at.most(status.includes('--path') ? 7 : 6)
       expect(await onTerminal(node, 'query', 'status')).to.match(/T_GLOBAL +MADE FROM\n.* clocks\n/)
       expect(await onTerminal(node, 'status', '-l'))
         .to.match(/^T_global: /m)
