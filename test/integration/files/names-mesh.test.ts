@@ -55,7 +55,7 @@ describe('names of another cell of the mesh', () => {
       (await refused('beta', 'name', 'get', `alpha/${name}`)).replaceAll(name, 'N')
     expect(await refusal('taxes'))
       .to.equal(await refusal('missing'))
-      .and.include('its operator must share')
+      .and.include('shares a name with')
     expect(await did('beta', 'query', 'names', '--all', '--json')).not.to.include('taxes')
     expect(await cidOf('guest', 'taxes')).to.equal(site)
     const [shared, own] = [
