@@ -193,7 +193,7 @@ describe('the chain on the command line, with real nodes', () => {
     const asked = await request('one', '/metrics')
     expect(Number(/^kairos_mesh_height_count (\d+)$/m.exec(asked)?.[1])).to.be.greaterThan(2)
     expect(asked).to.match(/^kairos_mesh_finality_duration_seconds_count [1-9]/m)
-    expect(await until('one', '/api/v1/events?cursor=0', 'event: epoch')).to.match(/"reports":\d+,"t":\[/)
+    expect(await until('one', '/api/v1/events?cursor=0', 'event: epoch')).to.match(/"reports":\d+,"tGlobal":.*"t":null/)
   })
 
   it('goes on after a restart, where it had got to', async () => {
