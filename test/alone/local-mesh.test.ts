@@ -81,7 +81,7 @@ describe('local mesh', () => {
         [/has signed the lock\./, /of the sensors, locked/],
         [/names the dissenter delta-1\./, /^delta-1 .* 6[56][.\d]* a minute/m],
         [/weather\.csv is private, with [23] copies\./, /alpha-2/],
-        [/sources\.md is shared, and beta has read it\./, /^pin +sources\.md +beta/m],
+        [/sources\.md is shared, and beta has read it\./, /^name +sources\.md +beta/m],
         [/The glyph Box is signed and pinned\./, /Four sides of four seconds/],
         [/A memory snapshot keeps that moment\./, /^verified: +yes/m],
       ]
