@@ -3,6 +3,7 @@ import { codeOf, messageOf } from '../shared/errors.ts'
 import type { OpenStream } from './client.ts'
 import type { LaneName, RaftFrame } from './codec.ts'
 import { MAX_MEMBERS } from './constants.ts'
+import type { FrameKind } from './lane.ts'
 import { MemberLink } from './member-link.ts'
 
 export interface MemberLinksInit {
@@ -59,16 +60,20 @@ export class MemberLinks {
   }
 
   /** Never throws: what cannot be sent is logged and lost. */
-  send(lane: LaneName, frame: RaftFrame, isLazy = false): void {
+  send(lane: LaneName, frame: RaftFrame, kind?: FrameKind): void {
     if (this.#isStopped) return
     try {
       const link = this.#linkOf(frame.to)
       if (link === undefined) this.#unreachable(frame.to)
-      else link.send(lane, frame, isLazy)
+      else link.send(lane, frame, kind)
     } catch (error) {
       this.#init.log.error('a message to member %d is lost - %s %s', frame.to, codeOf(error), messageOf(error))
       later(() => this.#init.unreachable(frame.to))
     }
+  }
+
+  flush(): void {
+    for (const { link } of this.#links.values()) link.flush()
   }
 
   settle(id: number, index: number, ok: boolean): void {

@@ -11,7 +11,7 @@ import {
 } from '../../../protocols/raft/index.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
-import { isCommitNotice, isForwarded, isUrgent } from '../../../wasm/raft/messages.ts'
+import { isAppend, isCommitNotice, isForwarded, isUrgent } from '../../../wasm/raft/messages.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
 import { aheadBy } from './clocks.ts'
@@ -65,7 +65,10 @@ export function createTransport(init: TransportInit): RaftTransport {
       const raftId = init.raftIdOf(peer)
       return raftId === undefined ? undefined : { raftId }
     },
-    isLazy: (to, message) => isCommitNotice(message) && !isAsking(to),
+    kindOf(to, message) {
+      if (!isAppend(message)) return undefined
+      return isCommitNotice(message) && !isAsking(to) ? 'notice' : 'append'
+    },
     deliver(message) {
       // This bounds the map. Clearing it only delays a few commit notices.
       if (askedAt.size > MAX_MEMBERS) askedAt.clear()

@@ -7,6 +7,7 @@ import type { Connection as PeerConnection, MultiaddrConnection, Transport, Upgr
 import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
+import { holdWrite } from '../../../../protocols/shared/held-writes.ts'
 import type { LanePort } from '../lanes/port.ts'
 
 type Upgraders = { upgrader: Upgrader }
@@ -112,7 +113,7 @@ function divertLane(connection: MultiaddrConnection, port: LanePort | undefined)
   return () => isLane
 }
 
-/** Holds what is written until this turn and its microtasks are over. */
+/** Holds what is written until this turn and its microtasks are over, unless a protocol releases it earlier. */
 export function coalesced<Connection extends MultiaddrConnection>(connection: Connection): Connection {
   const inner = connection as SocketConnection
   const { socket, sendData } = inner
@@ -126,7 +127,7 @@ export function coalesced<Connection extends MultiaddrConnection>(connection: Co
     if (!isHeld) {
       isHeld = true
       socket.cork()
-      process.nextTick(release)
+      holdWrite(release)
     }
     // Write all the data. libp2p would stop after 64 KiB, buffer the rest, and make one system call after another.
     let canSendMore = true

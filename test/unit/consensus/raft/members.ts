@@ -131,6 +131,8 @@ export class Members {
   readonly fatal = new Map<number, unknown>()
   readonly traps: unknown[] = []
   readonly cut = new Set<number>()
+  /** The members that have sent something since their last flush. */
+  readonly unflushed = new Set<number>()
   /** to whom snapshots were offered */
   readonly offers: number[] = []
   losesOffers = false
@@ -187,7 +189,9 @@ export class Members {
       machine,
       clock: this.#clock,
       transport: {
+        flush: () => this.unflushed.delete(id),
         send: (to, message, snapshot) => {
+          this.unflushed.add(id)
           if (snapshot !== undefined) this.offers.push(to)
           if (snapshot === undefined || !this.losesOffers) this.#send(id, to, message, snapshot)
         },

@@ -120,7 +120,7 @@ describe('a lane', () => {
 })
 
 describe('a lane between two members', () => {
-  it('what is lazy waits for company and keeps its order; alone it goes a moment later', async () => {
+  it('lets a notice wait for the next frame, drops it for an append, and writes at once on a flush', async () => {
     const sent: Uint8Array[] = []
     const stream = {
       send: (bytes: { subarray(): Uint8Array }) => sent.push(bytes.subarray()),
@@ -139,15 +139,20 @@ describe('a lane between two members', () => {
     })
     lane.push(Uint8Array.of(1))
     await until(() => sent.length === 2)
-    lane.push(Uint8Array.of(2), true)
-    lane.push(Uint8Array.of(3), true)
+    lane.push(Uint8Array.of(2), 'notice')
+    lane.push(Uint8Array.of(3), 'notice')
     lane.push(Uint8Array.of(4))
     await until(() => sent.length === 3)
-    expect([...sent[2]!]).to.deep.equal([1, 2, 1, 3, 1, 4])
-    lane.push(Uint8Array.of(5), true)
+    expect([...sent[2]!]).to.deep.equal([1, 3, 1, 4])
+    lane.push(Uint8Array.of(5), 'notice')
+    lane.flush()
     expect(sent).to.have.length(3)
     await until(() => sent.length === 4)
     expect([...sent[3]!]).to.deep.equal([1, 5])
+    lane.push(Uint8Array.of(6), 'notice')
+    lane.push(Uint8Array.of(7), 'append')
+    lane.flush()
+    expect([...sent[4]!]).to.deep.equal([1, 7])
     lane.stop()
   })
 })
