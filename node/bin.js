@@ -3,8 +3,8 @@
 // with the one that came along as the npm package `node`.
 import module, { createRequire } from 'node:module'
 import { dirname, isAbsolute, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { freshBundle } from './fresh-bundle.js'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { folder, freshBundle } from './fresh-bundle.js'
 
 const require = createRequire(import.meta.url)
 // Required, not imported: an import also loads Node's file streams and watchers.
@@ -18,10 +18,15 @@ if (isNewEnough(process.versions.node)) {
   if (cache) module.enableCompileCache?.(cache)
   const source = new URL('./main.ts', import.meta.url)
   // Without the source this is the published package, which brings its own build.
-  const bundle = existsSync(source) ? freshBundle() : new URL('../dist/program/main.js', import.meta.url)
-  // A node starts faster from the script, and other commands from the modules. Both have every verb.
-  if (bundle === undefined || verbOf(process.argv.slice(2)) !== 'run') await import((bundle ?? source).href)
-  else await import('./run-script.js').then(({ runScript }) => runScript(new URL('script.js', bundle)))
+  const isCheckout = existsSync(source)
+  const main = isCheckout ? pathToFileURL(join(folder, 'main.js')) : new URL('../dist/program/main.js', import.meta.url)
+  const verb = verbOf(process.argv.slice(2))
+  const { Parts, runScript } = await import('./run-script.js')
+  // A node starts faster from the script, and other commands from the parts. Both have every verb.
+  const parts = verb === 'run' ? undefined : new Parts(main, verb)
+  if (isCheckout && !(parts?.areFresh() ?? freshBundle())) await import(source.href)
+  else if (parts === undefined) await runScript(new URL('script.js', main))
+  else parts.run()
 } else {
   const bundled = bundledNode()
   if (bundled === undefined) refuse()

@@ -19,9 +19,15 @@ export function freshBundle() {
 /** @param list - JSON with the files that something was made of, from the root on, and the times of their last change */
 export function isFresh(list) {
   try {
-    const times = Object.entries(JSON.parse(readFileSync(list, 'utf8')))
-    return times.every(([file, time]) => statSync(`${root}/${file}`).mtimeMs === time)
+    return areUnchanged(JSON.parse(readFileSync(list, 'utf8')))
   } catch {
     return false
   }
+}
+
+/** @param times - the last changes of files, by their paths from the root on */
+export function areUnchanged(times) {
+  return Object.keys(times).every(
+    (file) => statSync(`${root}/${file}`, { throwIfNoEntry: false })?.mtimeMs === times[file],
+  )
 }

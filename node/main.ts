@@ -16,7 +16,10 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 const interrupted = new AbortController()
 const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'interrupted'))
 process.once('SIGINT', interrupt)
-const code = await runProgram(interrupted.signal, withUpdates)
-process.off('SIGINT', interrupt)
-// An empty write completes after all earlier ones, so no output is lost.
-process.stdout.write('', () => process.exit(code))
+// The bundle's parts cannot await at their top level. A command that is left with nothing to wait for has still failed.
+process.exitCode = EXIT.error
+void runProgram(interrupted.signal, withUpdates).then((code) => {
+  process.off('SIGINT', interrupt)
+  // An empty write completes after all earlier ones, so no output is lost.
+  process.stdout.write('', () => process.exit(code))
+})

@@ -21,7 +21,7 @@ export const lazyBuiltins = {
   },
 }
 
-/** To import a part of Node reads all its exports, and some load more of Node. Each importer requires what it uses. */
+/** Some exports of Node load more of it. Each importer gets its own copy of `required`'s module, with what it uses. */
 export const requiredBuiltins = {
   name: 'required-builtins',
   setup(build) {
@@ -30,7 +30,6 @@ export const requiredBuiltins = {
         ? { path, suffix: `?${importer}`, namespace: 'required' }
         : undefined,
     )
-    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({ contents: exportsOf(path) }))
   },
 }
 

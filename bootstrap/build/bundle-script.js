@@ -45,12 +45,12 @@ function withOneKey(code) {
 }
 
 /** esbuild leaves other characters in regular expressions; one of them doubles what the source takes in memory. */
-function inAscii(code) {
+export function inAscii(code) {
   return code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 /** A script has no import statements: what stays outside it is required. */
-const required = (external) => ({
+export const required = (external) => ({
   name: 'required',
   setup(build) {
     build.onResolve({ filter: /^[@a-z]/ }, ({ path, kind }) => {

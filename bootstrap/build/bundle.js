@@ -12,7 +12,7 @@ import { HELIA_FOR_LIBRARY, heliaLight } from './helia-light.js'
 /** They change with whatever npm installs, and with how the bundle is built. */
 const TOOLS = [
   'node_modules/.package-lock.json',
-  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script', 'direct-imports', 'helia-light'].map(
+  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script', 'direct-imports', 'helia-light', 'part-graph'].map(
     (name) => `bootstrap/build/${name}.js`,
   ),
 ]
@@ -57,8 +57,8 @@ const require = createBundleRequire(import.meta.url), importUnbundled = (url) =>
 /** Does nothing where esbuild is not installed: a node then starts from its sources. */
 export async function bundle() {
   if (freshBundle() !== undefined) return
-  const { build } = await import('esbuild').catch(() => ({}))
-  if (build === undefined) return
+  const esbuild = await import('esbuild').catch(() => undefined)
+  if (esbuild === undefined) return
   rmSync(madeOf, { force: true })
   mkdirSync(folder, { recursive: true })
   // Otherwise Node reads each file to find out.
@@ -66,9 +66,9 @@ export async function bundle() {
   const times = Object.fromEntries(TOOLS.map((file) => [file, statSync(join(root, file)).mtimeMs]))
   const runnerFiles = {}
   const options = program('node/main.ts', folder, times, runnerFiles)
-  await buildBoth(build, options)
+  await buildBoth(esbuild, options, times)
   // From the sources, a runner and each of its threads would load the compiler that strips types, and keep its memory.
-  await build({ ...options, entryPoints: runnerFiles })
+  await esbuild.build({ ...options, entryPoints: runnerFiles })
   removeOld()
   writeFileSync(`${madeOf}.new`, JSON.stringify(times))
   renameSync(`${madeOf}.new`, madeOf)
@@ -90,20 +90,20 @@ export async function bundleVariant(start, { name = basename(start, extname(star
 
 /** For a package that is installed elsewhere, of what the compiler has made. */
 async function bundlePackage() {
-  const { build } = await import('esbuild')
+  const esbuild = await import('esbuild')
   // Programs that embed a node load these files one by one.
   for (const name of readdirSync(COMPILED, { recursive: true }).filter((name) => name.endsWith('.js'))) {
     const file = join(COMPILED, name)
     writeFileSync(file, withDirectImports(readFileSync(file, 'utf8'), file))
   }
   const helia = join(COMPILED, 'files/content/helia-light.js')
-  await build({ ...HELIA_FOR_LIBRARY, entryPoints: [helia], outfile: helia, allowOverwrite: true })
-  await buildBoth(build, program('dist/node/main.js', PACKAGED))
+  await esbuild.build({ ...HELIA_FOR_LIBRARY, entryPoints: [helia], outfile: helia, allowOverwrite: true })
+  await buildBoth(esbuild, program('dist/node/main.js', PACKAGED), {})
 }
 
-async function buildBoth(build, options) {
-  await bundleCommands(build, options)
-  await bundleScript(build, options)
+async function buildBoth(esbuild, options, times) {
+  await bundleCommands(esbuild, options, times)
+  await bundleScript(esbuild.build, options)
 }
 
 const program = (entry, outdir, times = {}, runnerFiles = undefined, rewrite = (text) => text) => ({

@@ -4,6 +4,7 @@ import { createIo, type Streams } from '../../node/base/cli/io.ts'
 import { loadConfig } from '../../node/app/start/configuration.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { freshBundle } from '../../node/fresh-bundle.js'
+import { Parts } from '../../node/run-script.js'
 import { startNode, type RunningNode } from '../../node/node.ts'
 import { createLog } from '../../node/base/telemetry/log.ts'
 import type { Ended, RunOptions } from './kairos.ts'
@@ -11,12 +12,9 @@ import type { Ended, RunOptions } from './kairos.ts'
 const NEVER = new AbortController().signal
 
 /** From the bundle, as users get it. Like the program itself, this falls back to the sources when they are newer. */
-const { runCommand } = await import(
-  new URL(
-    freshBundle() === undefined ? '../../node/app/start/command-line.ts' : 'commands.js',
-    freshBundle() ?? import.meta.url,
-  ).href
-)
+const bundle = freshBundle()
+const { runCommand } =
+  bundle === undefined ? await import('../../node/app/start/command-line.ts') : new Parts(bundle).load('commands.js')
 
 type Told = Pick<RunOptions, 'env' | 'input'>
 

@@ -37,7 +37,8 @@ export class Waits {
 
   /** The command has shown that it is alive. */
   noteOutput(): void {
-    this.#outputAt = performance.now()
+    // Node loads `performance` on first use, and a wait counts from its own beginning anyway.
+    if (this.#open.size > 0) this.#outputAt = performance.now()
   }
 
   #look(): void {

@@ -34,7 +34,7 @@ describe('what the program loads', function () {
   }
 
   const filesOf = async (...args: string[]): Promise<string[]> =>
-    (await evaluated(args.join('-'), (env) => kairos(args, { env }))).map(({ url }) => url)
+    (await evaluated(args.join('-').replaceAll('/', ''), (env) => kairos(args, { env }))).map(({ url }) => url)
 
   it('is no verb for a mistyped command, the overview or --version', async () => {
     const version = await filesOf('version')
@@ -42,6 +42,17 @@ describe('what the program loads', function () {
       const files = await filesOf(...args)
       expect(files.length, args.join(' ')).to.be.within(1, version.length - 1)
       expect(version).to.include.members(files)
+    }
+  })
+
+  it('is nothing that only a node needs for the verbs that are used most', async () => {
+    const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
+    const commands = ['status', `cat ${cid}`, `get ${cid}`, 'add -', 'pin ls', 'kv get key', 'query status --all']
+    for (const command of commands) {
+      const parts = await filesOf('--path', stage.path('nowhere'), ...command.split(' '))
+      const names = (await Promise.all(parts.map((url) => readFile(new URL(url), 'latin1')))).join()
+      expect(names, command).to.include('function runCommand(')
+      expect(/function (callNode|callCell)\(/.exec(names)?.[1], command).to.equal(undefined)
     }
   })
 
