@@ -7,6 +7,7 @@ import {
   readPieces,
   Tree,
   writePiecesTo,
+  type Entry,
   type FileEntry,
   type Get,
   type Keyring,
@@ -49,6 +50,13 @@ function storedFile({ pieces, hash, size, mtimeMs, executable, isPrivate, isLink
   return file
 }
 
+const storedEntry = ([name, entry]: [string, Entry]): [string, StoredEntry] => [
+  copyOf(name),
+  entry.kind === 'file'
+    ? storedFile(entry)
+    : { kind: 'directory', ref: copyOf(entry.cid), ...(entry.isPrivate && { isPrivate: true }) },
+]
+
 export const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
 
 export function readerOf(
@@ -56,15 +64,12 @@ export function readerOf(
   keyring: () => Keyring,
   onLost?: (files: number) => void,
 ): Required<VersionReader> {
+  const treeOf = (signal: AbortSignal): Tree => new Tree({ get: getting(signal), put: noPut }, keyring())
   return {
-    async list(ref, signal, sought) {
-      const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref, onLost, sought)
-      return entries.map(([name, entry]): [string, StoredEntry] => [
-        copyOf(name),
-        entry.kind === 'file'
-          ? storedFile(entry)
-          : { kind: 'directory', ref: copyOf(entry.cid), ...(entry.isPrivate && { isPrivate: true }) },
-      ])
+    list: async (ref, signal, sought) => (await treeOf(signal).list(ref, onLost, sought)).map(storedEntry),
+    async listChanges(ref, signal, before) {
+      const changes = await treeOf(signal).listChanges(ref, before)
+      return { ...changes, entries: changes.entries.map(storedEntry) }
     },
     read: (file, signal, similar) => readPieces(getting(signal), keyring(), piecesOf(file), similar),
     readInto: (file, signal, target) => writePiecesTo(getting(signal), keyring(), piecesOf(file), target),

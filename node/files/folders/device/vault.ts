@@ -83,6 +83,7 @@ function withRemedy(error: unknown): never {
 export class Vault implements VersionStore {
   readonly address: FolderAddress
   readonly list: VersionReader['list']
+  readonly listChanges: Required<VersionReader>['listChanges']
   readonly read: VersionReader['read']
   readonly readInto: Required<VersionReader>['readInto']
   readonly copies: HomeCopies
@@ -113,6 +114,7 @@ export class Vault implements VersionStore {
       () => this.opened!.keyring,
     )
     this.list = reader.list
+    this.listChanges = reader.listChanges
     this.read = reader.read
     this.readInto = reader.readInto
     this.#ahead = new SendAhead(device.node, cell)

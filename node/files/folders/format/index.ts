@@ -21,6 +21,6 @@ export { linkIdOf, linkRootCodec, openLabel, sealLabel, writeLink } from './link
 export type { Entry, FileEntry, Piece } from './listing.ts'
 export { readPieces, writePieces, type CutContent, type SimilarFile } from './pieces.ts'
 export { hashed } from './sealed.ts'
-export { Tree, type TreeChange } from './tree.ts'
+export { digitsOf, MAX_LINKS, Tree, type ListedChanges, type PartCids, type TreeChange } from './tree.ts'
 export { leavesOf, type Blocks, type Get, type Put } from './unixfs.ts'
 export { checkSuccessor, continuesAccess, newestFirst, readVersion, writeVersion, type Version } from './version.ts'

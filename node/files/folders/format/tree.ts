@@ -7,7 +7,7 @@ import { getDecrypted, putEncrypted } from './sealed.ts'
 import { getEntry, invalid, putDirectory, type Blocks } from './unixfs.ts'
 
 const LIST = 'list.age'
-const MAX_LINKS = 256
+export const MAX_LINKS = 256
 const MAX_FILES = 250_000
 const MAX_ENTRIES = 50_000
 const MAX_LEVELS = 64
@@ -16,6 +16,18 @@ const MAX_PART_LEVELS = 16
 export interface TreeChange {
   path: string
   entry: FileEntry | { kind: 'directory'; isPrivate?: true } | undefined
+}
+
+type Named = [name: string, entry: Entry]
+
+/** The CIDs of the parts of a wide directory, by the digits that lead to them. */
+export type PartCids = ReadonlyMap<string, string>
+
+export interface ListedChanges<Listed> {
+  entries: [name: string, entry: Listed][]
+  parts?: PartCids
+  /** Whether the name lies in a part that was left out, because it is as it was before. */
+  isUnchanged(name: string): boolean
 }
 
 interface DirectoryEdit {
@@ -34,7 +46,8 @@ const limit = (what: string): CodedError =>
   new CodedError('E_FOLDER_LIMIT', `a folder can have at most ${what}`, {
     hint: 'list some directories in .kairosignore, or split the folder',
   })
-const digitsOf = (name: string): string => hash('sha256', name)
+/** The digits choose the part of a wide directory that holds the name. */
+export const digitsOf = (name: string): string => hash('sha256', name)
 const sum = (counts: Iterable<number>): number => [...counts].reduce((a, b) => a + b, 0)
 const linksOf = (entry: Entry): string[] => (entry.kind === 'file' ? entry.pieces.map(({ cid }) => cid) : [entry.cid])
 const emptyListing = (): Listing => ({ entries: new Map(), parts: new Map() })
@@ -78,13 +91,33 @@ export class Tree {
    * @param sought - if given, only the parts that may hold one of these names are read
    * @throws {CodedError} E_FOLDER_INVALID, E_FOLDER_KEY
    */
-  async list(
-    directory: string,
-    onLost?: (files: number) => void,
-    sought?: readonly string[],
-  ): Promise<[name: string, entry: Entry][]> {
+  list(directory: string, onLost?: (files: number) => void, sought?: readonly string[]): Promise<Named[]> {
     const hashes = sought?.map(digitsOf)
-    const found: [string, Entry][] = []
+    return this.#list(directory, (prefix) => hashes?.some((digits) => digits.startsWith(prefix)) ?? true, onLost)
+  }
+
+  /** Reads only the parts that differ from those of an earlier listing of the directory. @throws as `list` */
+  async listChanges(directory: string, before: PartCids = new Map()): Promise<ListedChanges<Entry>> {
+    const [parts, kept] = [new Map<string, string>(), new Set<string>()]
+    const entries = await this.#list(directory, (prefix, cid) => {
+      parts.set(prefix, cid)
+      if (before.get(prefix) === cid) kept.add(prefix)
+      return !kept.has(prefix)
+    })
+    const isKept = (digits: string): boolean => {
+      for (let length = 1; length <= MAX_PART_LEVELS; length++) if (kept.has(digits.slice(0, length))) return true
+      return false
+    }
+    for (const [prefix, cid] of before) if (isKept(prefix)) parts.set(prefix, cid)
+    return { entries, ...(parts.size > 0 && { parts }), isUnchanged: (name) => kept.size > 0 && isKept(digitsOf(name)) }
+  }
+
+  async #list(
+    directory: string,
+    isWanted: (prefix: string, cid: string) => boolean,
+    onLost?: (files: number) => void,
+  ): Promise<Named[]> {
+    const found: Named[] = []
     const visit = async (cid: string, prefix: string): Promise<void> => {
       const { entries, parts } = await this.#read(cid)
       // A part that is empty or holds another part's names could be linked many times, which would never end.
@@ -98,7 +131,7 @@ export class Tree {
     }
     let lost = 0
     const visitPart = async ({ cid, files }: Part, prefix: string): Promise<void> => {
-      if (hashes?.some((digits) => digits.startsWith(prefix)) === false) return
+      if (!isWanted(prefix, cid)) return
       await visit(cid, prefix).catch((error: unknown) => {
         if (onLost === undefined || codeOf(error) !== 'E_CONTENT_NOT_FOUND' || ++lost > MAX_ENTRIES) throw error
         onLost(files)
@@ -137,7 +170,10 @@ export class Tree {
       if (entry === undefined) entries.delete(name)
       else entries.set(name, entry)
     }
-    await Promise.all(parts.size > 0 ? byDigit(edits, level).map(editPart) : Array.from(edits, editEntry))
+    if (parts.size === 0) await Promise.all(Array.from(edits, editEntry))
+    // All parts at once would hold the whole directory in memory.
+    else if (level > 0) for (const group of byDigit(edits, level)) await editPart(group)
+    else await Promise.all(byDigit(edits, level).map(editPart))
     return this.#write(listing, level)
   }
 

@@ -82,6 +82,8 @@ export async function getFile(get: Get, file: string): Promise<Uint8Array> {
 
 export async function putDirectory(put: Put, entries: Iterable<readonly [name: string, cid: string]>): Promise<string> {
   const Links = Array.from(new Map(entries), ([Name, cid]) => ({ Name, Hash: parseCid(cid), Tsize: 0 }))
+  // The codec encodes both names for each comparison, and needs few of them if the links are in order already.
+  Links.sort((a, b) => (a.Name < b.Name ? -1 : 1))
   const node = dagPb.prepare({ Data: new UnixFS({ type: 'directory' }).marshal(), Links })
   return String(await putBlock(put, dagPb.code, dagPb.encode(node)))
 }

@@ -1,8 +1,9 @@
+import { digitsOf, MAX_LINKS } from '../format/index.ts'
 import { MAX_DIRECTORY_ENTRIES, MAX_FILES, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
 import type { RemoteStep, Trees } from './plan.ts'
 import type { StoredFile } from './ports.ts'
 import { batches } from './transfer.ts'
-import { parentOf, upFrom } from './tree.ts'
+import { nameOf, parentOf, upFrom } from './tree.ts'
 
 const MAX_CANDIDATES = 64
 
@@ -65,8 +66,8 @@ export class Moves {
       ({ path }) => path,
     )
     const early = new Set<RemoteStep>()
-    for (const step of this.#steps) {
-      if (step.do !== 'upload' || this.sourceOf(step) !== undefined || this.dropsDirectory(step)) continue
+    for (const step of this.#uploadsByPart()) {
+      if (this.sourceOf(step) !== undefined || this.dropsDirectory(step)) continue
       const above = [...upFrom(step.path)].reverse()
       if (above.some((path) => departures.has(path))) continue
       for (const needed of above.flatMap((path) => directories.get(path) ?? [])) early.add(needed)
@@ -90,6 +91,16 @@ export class Moves {
       if (step.do !== 'add directory' && (files += change) > MAX_FILES) yield [step.path, TOO_MANY_FILES]
       else if (width > MAX_DIRECTORY_ENTRIES) yield [step.path, TOO_WIDE]
     }
+  }
+
+  /** In the order of their names, each batch would change every part of a wide directory, and store it all again. */
+  #uploadsByPart(): RemoteStep[] {
+    const uploads = this.#steps.filter((step) => step.do === 'upload')
+    return [...Map.groupBy(uploads, ({ path }) => parentOf(path)).values()].flatMap((siblings) => {
+      if (siblings.length <= MAX_LINKS) return siblings
+      const placed = siblings.map((step) => ({ step, digits: digitsOf(nameOf(step.path)) }))
+      return placed.sort((a, b) => (a.digits < b.digits ? -1 : 1)).map(({ step }) => step)
+    })
   }
 
   #displacedBy(step: RemoteStep): StoredFile | undefined {

@@ -1,7 +1,7 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
 import type { WallClock } from '../../../base/host/wall-clock.ts'
-import type { CutContent, FileTarget, SimilarFile } from '../format/index.ts'
+import type { CutContent, FileTarget, ListedChanges, PartCids, SimilarFile } from '../format/index.ts'
 import type { Cause } from './causes.ts'
 import type { DirectAnswer, DirectRequest } from './direct/schemas.ts'
 import type { Linkage, LocalDirectory, LocalEntry, Privacy, Tree } from './tree.ts'
@@ -102,6 +102,8 @@ export interface VersionReader {
    * @param sought - if given, the list may lack the entries with other names
    */
   list(ref: string, signal: AbortSignal, sought?: readonly string[]): Promise<Array<[name: string, entry: StoredEntry]>>
+  /** Lists a directory without the parts that an earlier listing of it had. */
+  listChanges?(ref: string, signal: AbortSignal, before?: PartCids): Promise<ListedChanges<StoredEntry>>
   /** Yields the plaintext. The caller checks its size and hash. What `similar` has need not be fetched. */
   read(file: StoredFile, signal: AbortSignal, similar?: SimilarFile): AsyncIterable<Uint8Array>
   /** Writes the plaintext to an open file. The caller checks the size and hash that it returns. */

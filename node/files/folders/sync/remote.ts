@@ -1,6 +1,8 @@
+import type { ListedChanges, PartCids } from '../format/index.ts'
 import { inParallel } from './content.ts'
 import { reasonOf } from './disk.ts'
-import { faultOfListing, faultOfName, isTooDeep, MAX_ENTRIES, TOO_DEEP, TOO_MANY_FILES } from './names.ts'
+import { faultOfListing, faultOfName, isTooDeep, MAX_DIRECTORY_ENTRIES, MAX_ENTRIES } from './names.ts'
+import { TOO_DEEP, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
 import type { StoredEntry, VersionReader } from './ports.ts'
 import { childOf, parentOf, same, type RemoteEntry, type Tree } from './tree.ts'
 
@@ -11,7 +13,10 @@ export async function listChecked(
   signal: AbortSignal,
   sought?: readonly string[],
 ): Promise<Map<string, StoredEntry>> {
-  const listing = await reader.list(ref, signal, sought)
+  return checked(await reader.list(ref, signal, sought))
+}
+
+function checked(listing: Array<[string, StoredEntry]>): Map<string, StoredEntry> {
   const fault = faultOfListing(listing.map(([name]) => name))
   if (fault !== undefined) throw new Error(fault)
   return new Map(listing)
@@ -20,12 +25,20 @@ export async function listChecked(
 export const faultOfPath = (path: string, name: string): string | undefined =>
   isTooDeep(path) ? TOO_DEEP : faultOfName(name)
 
-/** Keeps a tree equal to a stored version. It lists only the directories whose reference has changed. */
+interface Listed {
+  ref: string
+  parts: PartCids | undefined
+}
+
+/** A directory that is to be listed, with the parts that the tree has of it. */
+type Due = [path: string, ref: string, parts: PartCids | undefined]
+
+/** Keeps a tree equal to a stored version. It lists only the directories, and the parts of them, that have changed. */
 export class Mirror {
   readonly #tree: Tree<RemoteEntry>
   readonly #reader: VersionReader
-  /** The reference of each directory that was read whole, with everything below it. */
-  #whole = new Map<string, string>()
+  /** Each directory that was read whole, with everything below it. */
+  #whole = new Map<string, Listed>()
 
   constructor(tree: Tree<RemoteEntry>, reader: VersionReader) {
     this.#tree = tree
@@ -42,12 +55,14 @@ export class Mirror {
       this.#tree.clear()
       return true
     }
-    for (let level: Array<[string, string]> = whole.get('') === root ? [] : [['', root]]; level.length > 0;) {
-      const below: Array<[string, string]> = []
-      await inParallel(level, async ([path, ref]) => {
+    const top = whole.get('')
+    for (let level: Due[] = top?.ref === root ? [] : [['', root, top?.parts]]; level.length > 0;) {
+      const below: Due[] = []
+      await inParallel(level, async ([path, ref, before]) => {
         try {
-          this.#take(path, await listChecked(this.#reader, ref, signal), whole, below)
-          whole.set(path, ref)
+          const changes = await this.#listChanges(ref, signal, before)
+          this.#take(path, changes, whole, below)
+          whole.set(path, { ref, parts: changes.parts })
         } catch (error) {
           if (path === '' || signal.aborted) throw error
           this.#tree.set(path, { kind: 'blocked', reason: reasonOf(error) })
@@ -66,14 +81,17 @@ export class Mirror {
     return complete
   }
 
-  #take(
-    directory: string,
-    listing: Map<string, StoredEntry>,
-    whole: Map<string, string>,
-    below: Array<[string, string]>,
-  ): void {
-    const known = this.#tree.children(directory)
-    for (const name of known.keys()) if (!listing.has(name)) this.#tree.set(childOf(directory, name), undefined)
+  async #listChanges(ref: string, signal: AbortSignal, before?: PartCids): Promise<ListedChanges<StoredEntry>> {
+    const reader = this.#reader
+    return reader.listChanges?.(ref, signal, before) ?? { entries: await reader.list(ref, signal), isUnchanged: () => false }
+  }
+
+  #take(directory: string, changes: ListedChanges<StoredEntry>, whole: Map<string, Listed>, below: Due[]): void {
+    const [known, listing] = [this.#tree.children(directory), checked(changes.entries)]
+    const gone = [...known.keys().filter((name) => !listing.has(name) && !changes.isUnchanged(name))]
+    const added = [...listing.keys().filter((name) => !known.has(name))]
+    if (known.size - gone.length + added.length > MAX_DIRECTORY_ENTRIES) throw new Error(TOO_WIDE)
+    for (const name of gone) this.#tree.set(childOf(directory, name), undefined)
     for (const [name, entry] of listing) {
       const path = childOf(directory, name)
       const old = known.get(name)
@@ -81,11 +99,11 @@ export class Mirror {
       if (hasSamePrivacy && old?.kind === 'file' && entry.kind === 'file') {
         if (old.ref === entry.ref && same(old, entry)) continue
       }
-      if (hasSamePrivacy && old?.kind === 'directory' && entry.kind === 'directory' && whole.get(path) === entry.ref)
-        continue
+      const listed = old?.kind === 'directory' ? whole.get(path) : undefined
+      if (hasSamePrivacy && entry.kind === 'directory' && listed?.ref === entry.ref) continue
       const reason = faultOfPath(path, name)
       this.#tree.set(path, reason === undefined ? entry : { kind: 'blocked', reason })
-      if (reason === undefined && entry.kind === 'directory') below.push([path, entry.ref])
+      if (reason === undefined && entry.kind === 'directory') below.push([path, entry.ref, listed?.parts])
     }
   }
 }
