@@ -58,8 +58,16 @@ export function sealChunks(payloadKey: Uint8Array, plain: Uint8Array): Buffer[] 
   ).flat()
 }
 
+/** Returns memory of this length, with any content. */
+export type Allocate = (length: number) => Buffer
+
 /** @param mark - the arguments of a first stanza that has no body */
-export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[], mark?: string): Buffer {
+export function encrypt(
+  plain: Uint8Array,
+  recipients: readonly Uint8Array[],
+  mark?: string,
+  allocate?: Allocate,
+): Buffer {
   const fileKey = crypto.randomBytes(16)
   const stanzas = recipients.map((recipient) => {
     const { privateKey, publicKey } = crypto.generateKeyPairSync('x25519')
@@ -71,7 +79,7 @@ export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[], ma
   const header = `${INTRO}\n${stanzas.join('')}---`
   const nonce = crypto.randomBytes(16)
   const head = Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`)
-  return joined([head, nonce], sealChunks(derive(fileKey, nonce, 'payload'), plain))
+  return joined([head, nonce], sealChunks(derive(fileKey, nonce, 'payload'), plain), allocate)
 }
 
 /** Frees a buffer that is large and has no other content. Left to V8, a stream of them would keep its collector busy. */
@@ -79,8 +87,14 @@ export function free({ buffer, length }: Uint8Array): void {
   if (length >= CHUNK_BYTES && length === buffer.byteLength) (buffer as ArrayBuffer).transfer?.(0)
 }
 
-function joined(start: Uint8Array[], chunks: Uint8Array[]): Buffer {
-  const all = Buffer.concat([...start, ...chunks])
+function joined(start: Uint8Array[], chunks: Uint8Array[], allocate: Allocate = Buffer.allocUnsafe): Buffer {
+  const parts = [...start, ...chunks]
+  const all = allocate(parts.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const part of parts) {
+    all.set(part, at)
+    at += part.length
+  }
   chunks.forEach(free)
   return all
 }

@@ -1,7 +1,7 @@
 /** The cryptography of folders, as jobs that run in either thread. A job takes its input in parts, which it must not keep. */
 import { createHash } from 'node:crypto'
 import type { Identity } from './age-keys.ts'
-import { decrypt, encrypt } from './age.ts'
+import { decrypt, encrypt, type Allocate } from './age.ts'
 import { cut } from './cuts.ts'
 import { putFile } from './unixfs.ts'
 
@@ -21,19 +21,21 @@ export interface CutPiece {
 
 export type ChunkOptions = Parameters<typeof cut>[1] & { recipient?: Uint8Array }
 
-async function seal(plain: Uint8Array, recipient: Uint8Array): Promise<Sealed> {
+async function seal(plain: Uint8Array, recipient: Uint8Array, allocate?: Allocate): Promise<Sealed> {
   const blocks: Sealed['blocks'] = []
-  const cid = await putFile(async (block, bytes) => void blocks.push([block.bytes, bytes]), encrypt(plain, [recipient]))
+  const file = encrypt(plain, [recipient], undefined, allocate)
+  const cid = await putFile(async (block, bytes) => void blocks.push([block.bytes, bytes]), file)
   return { cid, blocks }
 }
 
 export async function* piecesOf(
   content: AsyncIterable<Uint8Array>,
   { recipient, ...cutting }: ChunkOptions,
+  allocate?: Allocate,
 ): AsyncGenerator<CutPiece> {
   const known = new Set(cutting.like.map(({ hash }) => hash))
   for await (const { bytes, hash, offset } of cut(content, cutting)) {
-    const sealed = recipient === undefined || known.has(hash) ? undefined : await seal(bytes, recipient)
+    const sealed = recipient === undefined || known.has(hash) ? undefined : await seal(bytes, recipient, allocate)
     known.add(hash)
     yield { hash, offset, size: bytes.length, ...(sealed && { sealed }) }
   }

@@ -11,6 +11,8 @@ const WORTH_JOBS = 32
 const IDLE_MS = 10_000
 const SLOT_BYTES = 1_048_576
 const MIN_SHARED_BYTES = 16_384
+/** Keys and ciphers hold memory outside the heap until they are collected, which a large young generation would put off. */
+const HEAP = { maxYoungGenerationSizeMb: 6 }
 
 type Name = keyof typeof NODE_JOBS
 type InitOf<N extends Name> = Parameters<(typeof NODE_JOBS)[N]>[0]
@@ -31,7 +33,7 @@ let cannotStart = false
 const recent = { sinceMs: -Infinity, jobs: 0 }
 
 class Thread {
-  readonly #worker = new Worker(beside(import.meta.url, 'cipher-worker'))
+  readonly #worker = new Worker(beside(import.meta.url, 'cipher-worker'), { resourceLimits: HEAP })
   readonly #waiting = new Map<number, PromiseWithResolvers<Reply>>()
   /** Input travels through shared memory that is used again, because fresh buffers would keep the collector busy. */
   readonly #slots: Uint8Array[] = []
@@ -62,6 +64,8 @@ class Thread {
       step: (parts, isLast) => {
         const start = state === 'new' && { start: [name, init] as [Name, unknown] }
         state = isLast ? 'ended' : 'begun'
+        // The leaves that are written to a file are freed one by one.
+        if (name !== 'writeFile') countBuffers(parts.reduce((sum, { length }) => sum + length, 0))
         return this.#ask({ id, turn: ++this.#lastTurn, isLast, ...start }, parts)
       },
       close: () => {
@@ -71,6 +75,10 @@ class Thread {
         if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref()
       },
     }
+  }
+
+  giveBack(buffer: ArrayBuffer): void {
+    this.#worker.postMessage(buffer, [buffer])
   }
 
   async #ask(request: Request, given: Uint8Array[]): Promise<unknown> {
@@ -98,7 +106,6 @@ class Thread {
     this.#waiting.delete(request.turn)
     if (this.#waiting.size === 0) this.#worker.unref()
     this.#slots.push(...taken)
-    countBuffers(given.reduce((sum, { length }) => sum + length, 0))
     if (!('error' in reply)) return reply.value
     const { code, message, syscall } = reply.error
     throw syscall === undefined ? new CodedError(code, message) : Object.assign(new Error(message), { code, syscall })
@@ -121,6 +128,12 @@ class Thread {
     this.#failure ??= error
     for (const { reject } of this.#waiting.values()) reject(error)
   }
+}
+
+/** Detaches the buffer of a stored piece, and lets the thread use it for another. */
+export function giveBack(buffer: ArrayBuffer): void {
+  if (running === undefined) buffer.transfer(0)
+  else running.giveBack(buffer)
 }
 
 export function beginHere<N extends Name>(name: N, init: InitOf<N>): Job<OutputOf<N>> {

@@ -2,7 +2,7 @@
 import { parentPort } from 'node:worker_threads'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Step } from './cipher-jobs.ts'
-import { stepOf, type Reply, type Request } from './file-jobs.ts'
+import { keepSpare, stepOf, type Reply, type Request } from './file-jobs.ts'
 
 /** A reply waits this long for the others of its message. */
 const GATHER_MS = 2
@@ -47,4 +47,6 @@ async function answerAll(requests: Request[]): Promise<void> {
   }
 }
 
-parentPort!.on('message', (requests: Request[]) => void answerAll(requests))
+parentPort!.on('message', (message: Request[] | ArrayBuffer) =>
+  Array.isArray(message) ? void answerAll(message) : keepSpare(message),
+)

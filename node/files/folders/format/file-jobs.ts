@@ -1,14 +1,18 @@
 /** Jobs that read or write an open file themselves. They use its descriptor only during a step. */
 import { createCipheriv, createHash } from 'node:crypto'
-import { readSync, writeSync } from 'node:fs'
+import { readSync } from 'node:fs'
 import type { Identity } from './age-keys.ts'
 import { decryptChunks, free } from './age.ts'
 import { JOBS, piecesOf, type ChunkOptions, type CutPiece, type Step } from './cipher-jobs.ts'
+import { FileFiller } from './file-filler.ts'
 
 /** A chunk stays in the processor's cache from its reading to its hashing. */
 const CHUNK_BYTES = 262_144
 /** A step ends after about this much, so that other jobs get their turn. */
 const STEP_BYTES = 4 * 1_048_576
+/** Nineteen in twenty of the usual pieces fit into a spare buffer. */
+const SPARE_BYTES = 2.5 * 1_048_576
+const MAX_SPARES = 12
 
 /** What a job has read or written. A digest that was not asked for is empty. */
 export interface Digests {
@@ -53,13 +57,26 @@ function hashFile(reading: Reading) {
   }
 }
 
+const spares: ArrayBuffer[] = []
+
+/** Takes back the buffer of a piece that has been stored, because fresh memory costs as much as the cipher. */
+export function keepSpare(buffer: ArrayBuffer): void {
+  if (buffer.byteLength === SPARE_BYTES && spares.length < MAX_SPARES) spares.push(buffer)
+  else free(new Uint8Array(buffer))
+}
+
+function takeSpare(length: number): Buffer {
+  if (length < SPARE_BYTES / 4 || length > SPARE_BYTES) return Buffer.allocUnsafe(length)
+  return Buffer.from(spares.pop() ?? Buffer.allocUnsafeSlow(SPARE_BYTES).buffer, 0, length)
+}
+
 /** The digests come with the last pieces. */
 function cutFile({ reading, cutting }: { reading: Reading; cutting: ChunkOptions }) {
   let digests: Digests | undefined
   async function* content(): AsyncGenerator<Uint8Array> {
     digests = yield* chunksOf(reading)
   }
-  const cuts = piecesOf(content(), cutting)
+  const cuts = piecesOf(content(), cutting, takeSpare)
   return async (): Promise<{ pieces: CutPiece[]; digests?: Digests }> => {
     const pieces: CutPiece[] = []
     for (let bytes = 0; bytes < STEP_BYTES; bytes += pieces.at(-1)!.size) {
@@ -73,20 +90,22 @@ function cutFile({ reading, cutting }: { reading: Reading; cutting: ChunkOptions
 
 /** Each step but the last takes the leaves of one piece. It writes nothing beyond `size`. */
 function writeFile({ fd, size: most, identities }: { fd: number; size: number; identities: readonly Identity[] }) {
-  const hash = createHash('sha256')
+  const [hash, filler] = [createHash('sha256'), new FileFiller(fd, most)]
   let [size, joined] = [0, Buffer.alloc(0)]
   return (leaves: Uint8Array[], isLast: boolean): Omit<Digests, 'checksum'> => {
-    if (isLast) return { size, hash: hash.digest('hex') }
+    if (isLast) {
+      filler.end()
+      return { size, hash: hash.digest('hex') }
+    }
     const length = leaves.reduce((sum, leaf) => sum + leaf.length, 0)
     if (joined.length < length) joined = Buffer.allocUnsafeSlow(length + CHUNK_BYTES)
     let end = 0
     // `set` would copy from shared memory in small atomic steps.
     for (const leaf of leaves) if (leaf.length > 0) joined.fill(leaf, end, (end += leaf.length))
     for (const chunk of decryptChunks(joined.subarray(0, length), identities)) {
-      const position = size
       if ((size += chunk.length) > most) break
       hash.update(chunk)
-      for (let at = 0; at < chunk.length;) at += writeSync(fd, chunk, at, chunk.length - at, position + at)
+      filler.append(chunk)
       free(chunk)
     }
     return { size, hash: '' }

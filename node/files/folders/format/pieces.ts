@@ -1,8 +1,7 @@
 /** A file is cut into pieces, and each piece is an age file. */
 import type { Keyring } from './access.ts'
-import { free } from './age.ts'
 import type { CutPiece, ChunkOptions, Sealed } from './cipher-jobs.ts'
-import { begin, runOnce } from './cipher-thread.ts'
+import { begin, giveBack, runOnce } from './cipher-thread.ts'
 import { MAX_PIECE_BYTES, type Piece } from './listing.ts'
 import { getDecrypted, putSealed } from './sealed.ts'
 import type { Get, Put } from './unixfs.ts'
@@ -67,7 +66,7 @@ export async function writePieces(
     const cid = await putSealed(put, sealed)
     // The leaves of a piece share one buffer.
     const { buffer } = sealed.blocks[0]![1]
-    if (content.cut !== undefined && buffer.byteLength > Buffer.poolSize) free(new Uint8Array(buffer))
+    if (content.cut !== undefined && buffer.byteLength > Buffer.poolSize) giveBack(buffer as ArrayBuffer)
     return cid
   }
   try {

@@ -83,7 +83,9 @@ export class Mirror {
 
   async #listChanges(ref: string, signal: AbortSignal, before?: PartCids): Promise<ListedChanges<StoredEntry>> {
     const reader = this.#reader
-    return reader.listChanges?.(ref, signal, before) ?? { entries: await reader.list(ref, signal), isUnchanged: () => false }
+    return (
+      reader.listChanges?.(ref, signal, before) ?? { entries: await reader.list(ref, signal), isUnchanged: () => false }
+    )
   }
 
   #take(directory: string, changes: ListedChanges<StoredEntry>, whole: Map<string, Listed>, below: Due[]): void {

@@ -4,6 +4,7 @@ import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readerOf, refOf } from '../../../../node/files/folders/device/blocks.ts'
+import { FileFiller } from '../../../../node/files/folders/format/file-filler.ts'
 import { identityOf, readPieces, writePieces } from '../../../../node/files/folders/format/index.ts'
 import {
   Changed,
@@ -84,6 +85,16 @@ describe('a large file in the cipher thread', function () {
     assert.ok((await disk.stat(join(directory, 'size')))!.size <= 2_000_000)
     for (const bytes of blocks.values()) if (bytes.length > 500_000) bytes[400_000]! ^= 1
     await assert.rejects(create('altered', { ref }), { code: 'E_FOLDER_INVALID' })
+  })
+
+  it('is written whole when it bypasses the page cache, whatever the lengths of its chunks', async () => {
+    const handle = await open(join(directory, 'direct'), 'wx')
+    const filler = new FileFiller(handle.fd, 2 ** 30)
+    const cuts = [0, 1, 65_537, 2 ** 21, 2 ** 22 + 5, plain.length]
+    for (const [index, end] of cuts.entries()) filler.append(plain.subarray(cuts[index - 1], end))
+    filler.end()
+    await handle.close()
+    assert.ok((await readFile(join(directory, 'direct'))).equals(plain))
   })
 
   inFull.it('keeps the code of an error of the disk', async () => {

@@ -36,11 +36,17 @@ function store() {
 describe('a wide directory of a folder', () => {
   it('is stored about once, although it takes several commits', async () => {
     const [whole, batched, paths] = [store(), store(), names(4000)]
-    await whole.tree.change(undefined, Array.from(paths, (path) => file(path)))
+    await whole.tree.change(
+      undefined,
+      Array.from(paths, (path) => file(path)),
+    )
     const steps = paths.map((path) => ({ do: 'upload', path, file: file(path).entry }))
     let root: string | undefined
     for (const batch of new Moves(steps as never, new Paths<RemoteEntry>()).commits())
-      root = await batched.tree.change(root, Array.from(batch, ({ path }) => file(path)))
+      root = await batched.tree.change(
+        root,
+        Array.from(batch, ({ path }) => file(path)),
+      )
     assert.ok(batched.cost.writtenBytes < 1.3 * whole.cost.writtenBytes)
   })
 
@@ -62,7 +68,10 @@ describe('a wide directory of a folder', () => {
     const { follower, tree } = store()
     const [follow, all] = [follower(), names(600).map((path) => file(path))]
     const full = await tree.change(undefined, [...all, file('other')])
-    const thinned = await tree.change(full, Array.from(all.slice(3), ({ path }) => ({ path, entry: undefined })))
+    const thinned = await tree.change(
+      full,
+      Array.from(all.slice(3), ({ path }) => ({ path, entry: undefined })),
+    )
     const gone = await tree.change(full, [{ path: 'wide', entry: undefined }, file('another')])
     for (const root of [full, thinned, full, gone, full]) assert.deepEqual(await follow(root), await follower()(root))
   })
