@@ -1,8 +1,17 @@
+import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
-import { damaged, decodeFrames, SIGNATURE_DOMAIN, type Frame, type Row } from './frames.ts'
+import {
+  damaged,
+  decodeFrames,
+  encodeLonger,
+  SIGNATURE_DOMAIN,
+  type Frame,
+  type ReadFrame,
+  type Row,
+} from './frames.ts'
 
 export const FORMAT = 2
 const count = z.int().min(0)
@@ -74,6 +83,7 @@ export class ArchiveReader {
   readonly #files: Contents['files'] = {}
   readonly #localFiles = new Map<string, Buffer>()
   #digest: string | undefined
+  #end: ReadFrame | undefined
 
   /** Known from the first frame on. */
   get header(): Header {
@@ -98,14 +108,23 @@ export class ArchiveReader {
    *
    * @throws {CodedError} E_BACKUP_DAMAGED, E_DATA_VERSION
    */
-  async *frames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Frame> {
+  async *frames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ReadFrame> {
     for await (const frame of decodeFrames(chunks)) {
-      if (frame.section === 'end') return this.#checkSignature(frame.rows[0]!)
+      if (frame.section === 'end') return this.#checkSignature((this.#end = frame).rows[0]!)
       if (this.#header === undefined) this.#header = headerOf(frame)
       else if (frame.section === 'summary') this.#summary = parsed(summarySchema, frame)
       else if (frame.section === 'files') for (const row of frame.rows) this.#keepFile(row)
       yield frame
     }
+  }
+
+  /** Returns the bytes that end a copy of the frames. With more files, which then count as contents, the copy is signed again. */
+  async ending(more?: { files: Row[]; key: Ed25519PrivateKey }): Promise<Uint8Array[]> {
+    if (more === undefined) return this.#end!.encoded
+    const { encoded, digest } = await encodeLonger(this.#end!, { section: 'files', rows: more.files }, more.key)
+    for (const row of more.files) this.#keepFile(row)
+    this.#digest = digest.toString('hex')
+    return encoded
   }
 
   #keepFile([key, value]: Row): void {

@@ -10,12 +10,12 @@ import { resolvePaths, type Paths } from '../../base/config/paths.ts'
 import { openNodeKey, passphraseFrom, sealOf } from '../../base/sealing/node-key.ts'
 import { formatNodeKey, readKeyFile } from '../../base/storage/key-file.ts'
 import { readOptional } from '../../base/storage/files.ts'
-import { ArchiveReader, fileRow, LOCAL_FILE, type Contents } from './archive.ts'
-import { encodeFrames, type Frame, type Row } from './frames.ts'
+import { ArchiveReader, fileRow, LOCAL_FILE } from './archive.ts'
+import type { Row } from './frames.ts'
 import { mergedConfig } from '../../base/config/node-config.ts'
 import { backupDocument, backupText, keyText, reportIncomplete } from './report.ts'
 import { makeBackup, noteBackup } from './routes.ts'
-import { verifiedFrames } from './verify.ts'
+import { checkKey, verifiedFrames } from './verify.ts'
 
 export interface BackupFlags {
   /** True only if it was asked for, which also unseals a sealed key. */
@@ -42,10 +42,10 @@ export async function download(io: Io, output: string, flags: BackupFlags): Prom
   await client.url()
   const own = secrets ? await readOwnKey(io, paths, flags.secrets === true) : undefined
   const served = client.bytes(makeBackup, { content, stale, stores: secrets })
-  const chunks = own === undefined ? served : encodeFrames(withSecrets(served, own, paths), own.key)
-  let contents!: Contents
-  const verified = verifying(chunks, (found) => (contents = found))
-  const isStdoutFree = await writeOutput(io, output, verified, { mode: 0o600, isDurable: true })
+  const reader = new ArchiveReader()
+  const chunks = verifiedCopy(served, reader, own, paths)
+  const isStdoutFree = await writeOutput(io, output, chunks, { mode: 0o600, isDurable: true })
+  const { contents } = reader
   const hasAllContent = content && !stale && contents.summary.incompletePins === 0
   await client
     .ask(noteBackup, { created: contents.header.created, secrets, content: hasAllContent })
@@ -73,42 +73,31 @@ async function readOwnKey(io: Io, paths: Paths, mayUnseal: boolean): Promise<Own
   return { key, text: seal === undefined ? formatNodeKey(key) : await readKeyFile(paths.key) }
 }
 
-/** The secrets are read from the disk and never travel through the API. The file is then signed again. */
-async function* withSecrets(served: AsyncIterable<Uint8Array>, own: OwnKey, paths: Paths): AsyncGenerator<Frame> {
-  const reader = new ArchiveReader()
-  for await (const frame of reader.frames(served)) {
-    if (reader.header.peerId !== own.key.publicKey.toString())
+/** Passes each frame on after it has been checked, and the signature only when the whole backup has been. */
+async function* verifiedCopy(
+  served: AsyncIterable<Uint8Array>,
+  reader: ArchiveReader,
+  own: OwnKey | undefined,
+  paths: Paths,
+): AsyncGenerator<Uint8Array> {
+  for await (const { encoded } of verifiedFrames(served, undefined, reader)) {
+    if (own !== undefined && reader.header.peerId !== own.key.publicKey.toString())
       throw new CodedError('E_BACKUP_FOREIGN', `${paths.key} is not the key of the node that was asked`, {
         hint: AT_THE_NODE,
       })
-    yield frame
+    yield* encoded
   }
+  const ending = await reader.ending(own && { files: await readSecrets(own, paths), key: own.key })
+  checkKey(reader.contents)
+  yield* ending
+}
+
+/** The secrets are read from the disk and never travel through the API. */
+async function readSecrets(own: OwnKey, paths: Paths): Promise<Row[]> {
   const rows: Row[] = []
   for (const folder of ['', 'update/'].filter((name) => existsSync(join(paths.root, name))))
     for (const name of (await readdir(join(paths.root, folder))).map((file) => folder + file))
       if (LOCAL_FILE.test(name)) rows.push([Buffer.from(name), await readFile(join(paths.root, name))])
   const config = (await mergedConfig(paths.config)) ?? (await readOptional(paths.config))
-  yield {
-    section: 'files',
-    rows: [...rows, ...(config ? [fileRow('config', config)] : []), fileRow('key', Buffer.from(own.text))],
-  }
-}
-
-/** Passes bytes on after they have been checked, and throws what the check finds. */
-async function* verifying(
-  chunks: AsyncIterable<Uint8Array>,
-  onEnd: (contents: Contents) => void,
-): AsyncGenerator<Uint8Array> {
-  const taken: Uint8Array[] = []
-  async function* noted(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks) {
-      taken.push(chunk)
-      yield chunk
-    }
-  }
-  async function* frames(): AsyncGenerator<Frame> {
-    onEnd(yield* verifiedFrames(noted()))
-  }
-  for await (const _ of frames()) yield* taken.splice(0)
-  yield* taken
+  return [...rows, ...(config ? [fileRow('config', config)] : []), fileRow('key', Buffer.from(own.text))]
 }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, type Hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -20,6 +20,13 @@ export interface Frame {
   rows: Row[]
 }
 
+export interface ReadFrame extends Frame {
+  /** The bytes that were read since the frame before. The rows lie in them. */
+  encoded: Uint8Array[]
+  /** Only the last frame has the hash of all before it. */
+  hashBefore?: Hash
+}
+
 /** Groups rows into frames of a bounded size. */
 export async function* framesOf(section: Section, source: AsyncIterable<Row> | Iterable<Row>): AsyncGenerator<Frame> {
   let [rows, bytes] = [[] as Row[], 0]
@@ -39,28 +46,48 @@ export async function* encodeFrames(frames: AsyncIterable<Frame>, key: Ed25519Pr
   let start = [MAGIC]
   for await (const frame of frames) {
     // The magic waits for the first frame, so that a refusal comes before any byte.
-    for (const bytes of [...start, encodeFrame(frame)]) {
+    for (const bytes of [...start, ...encodeFrame(frame)]) {
       hash.update(bytes)
       yield bytes
     }
     start = []
   }
-  const digest = hash.digest()
-  yield encodeFrame({ section: 'end', rows: [[digest, await sign(key, SIGNATURE_DOMAIN, digest)]] })
+  yield* await encodeEnd(hash.digest(), key)
 }
 
-function encodeFrame({ section, rows }: Frame): Buffer {
+async function encodeEnd(digest: Buffer, key: Ed25519PrivateKey): Promise<Uint8Array[]> {
+  return encodeFrame({ section: 'end', rows: [[digest, await sign(key, SIGNATURE_DOMAIN, digest)]] })
+}
+
+/** Returns what takes the place of a backup's last frame, if one more frame goes before it. */
+export async function encodeLonger(
+  end: ReadFrame,
+  frame: Frame,
+  key: Ed25519PrivateKey,
+): Promise<{ encoded: Uint8Array[]; digest: Buffer }> {
+  const [hash, encoded] = [end.hashBefore!.copy(), encodeFrame(frame)]
+  for (const bytes of encoded) hash.update(bytes)
+  const digest = hash.digest()
+  return { encoded: [...encoded, ...(await encodeEnd(digest, key))], digest }
+}
+
+/** A large value ends its frame, and follows the rest without being copied. */
+function encodeFrame({ section, rows }: Frame): Uint8Array[] {
   const length = rows.reduce((sum, [key, value]) => sum + 8 + key.length + value.length, 0)
-  const frame = Buffer.allocUnsafe(FRAME_HEAD + length)
+  const parts = rows.flat()
+  const large = parts.slice(-1).find((last) => last.length >= FRAME_BYTES)
+  const frame = Buffer.allocUnsafe(FRAME_HEAD + length - (large?.length ?? 0))
   let at = FRAME_HEAD
-  for (const part of rows.flat()) {
-    frame.set(part, frame.writeUInt32BE(part.length, at))
-    at += 4 + part.length
+  for (const part of parts) {
+    at = frame.writeUInt32BE(part.length, at)
+    if (at < frame.length) frame.set(part, at)
+    at += part.length
   }
   frame[0] = SECTIONS.indexOf(section)
   frame.writeUInt32BE(length, 1)
-  frame.writeUInt32BE(crc32(frame.subarray(FRAME_HEAD), crc32(frame.subarray(0, 5))), 5)
-  return frame
+  const checksum = crc32(frame.subarray(FRAME_HEAD), crc32(frame.subarray(0, 5)))
+  frame.writeUInt32BE(large === undefined ? checksum : crc32(large, checksum), 5)
+  return large === undefined ? [frame] : [frame, large]
 }
 
 /**
@@ -68,20 +95,27 @@ function encodeFrame({ section, rows }: Frame): Buffer {
  *
  * @throws {CodedError} E_BACKUP_DAMAGED
  */
-export async function* decodeFrames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Frame> {
+export async function* decodeFrames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ReadFrame> {
   const input = new Input(chunks)
   try {
     if (!MAGIC.equals(await input.read(MAGIC.length))) throw damaged('it does not begin as a backup of Kairos')
     const hash = createHash('sha256').update(MAGIC)
-    for (;;) {
+    for (let start = [MAGIC]; ; start = []) {
       const { frame, head, body } = await readFrame(input)
+      const encoded = [...start, head, body]
       if (frame.section === 'end') {
-        if (!hash.digest().equals(frame.rows[0]?.[0] ?? Buffer.alloc(0))) throw damaged('it does not match its hash')
+        if (
+          !hash
+            .copy()
+            .digest()
+            .equals(frame.rows[0]?.[0] ?? Buffer.alloc(0))
+        )
+          throw damaged('it does not match its hash')
         if ((await input.read(1)).length > 0) throw damaged('there are bytes after its end')
-        return yield frame
+        return yield { ...frame, encoded, hashBefore: hash }
       }
       hash.update(head).update(body)
-      yield frame
+      yield { ...frame, encoded }
     }
   } finally {
     await input.close()

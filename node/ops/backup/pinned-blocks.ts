@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { pins, seats, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
-import { traverse, linksOf, type GetBlock } from '../../files/content/index.ts'
+import { traverse, linksOf, pipelined, type GetBlock } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Summary } from './archive.ts'
 import type { Row } from './frames.ts'
@@ -9,6 +9,7 @@ import type { Row } from './frames.ts'
 const PAGE_BLOCKS = 512
 /** A block that pins share is written once while it is among this many; writing it twice only costs space. */
 const REMEMBERED_BLOCKS = 100_000
+const READ_AHEAD = { tasks: 8, weight: Infinity, weightOf: () => 0 }
 const NAMED_PINS = 20
 const LOST = new Uint8Array()
 
@@ -73,9 +74,10 @@ async function* heldBlocks({ content }: Source, root: CID, written: Set<string>)
   let isWhole = (await content.local.get(root))?.state === 'pinned'
   for (let after: Uint8Array | undefined; ;) {
     const page = await content.local.blocksOf(root, { limit: PAGE_BLOCKS, ...(after && { after }) })
-    for (const cid of page) {
-      if (written.has(nameOf(cid))) continue
-      const bytes = await content.stored(cid)
+    const wanted = page.filter((cid) => !written.has(nameOf(cid)))
+    // A restore checks the hashes, so the checksums are enough to find damage here.
+    const read = async (cid: CID) => ({ cid, bytes: await content.stored(cid, 'checksum') })
+    for await (const { cid, bytes } of pipelined(wanted, READ_AHEAD, read)) {
       if (bytes === undefined) isWhole = false
       else yield { cid, bytes }
     }

@@ -2,7 +2,14 @@ import { existsSync } from 'node:fs'
 import { CID } from 'multiformats/cid'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { ChainStore } from '../../mesh/chain/index.ts'
-import { BlockStore, isEmptyStore, markAsUnrecorded, matches, MAX_BLOCK_BYTES } from '../../files/content/index.ts'
+import {
+  BlockStore,
+  isEmptyStore,
+  markAsUnrecorded,
+  matches,
+  MAX_BLOCK_BYTES,
+  pipelined,
+} from '../../files/content/index.ts'
 import { loadRows, openDatabase, type Database } from '../../base/storage/database.ts'
 import { ArchiveReader } from './archive.ts'
 import { damaged, RECORDED, type Row, type Section } from './frames.ts'
@@ -11,6 +18,12 @@ import type { Identity } from './identity.ts'
 /** A failed write is thrown as well, so nobody needs to be told. */
 const OPTIONS = { onFatal: () => undefined }
 const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_MESH_STORE_DAMAGED', 'E_MESH_STORE_FOREIGN'])
+/** The blocks of several frames are written at once, so that they share their syncs. */
+const AHEAD = {
+  tasks: 16,
+  weight: 16 * 1_048_576,
+  weightOf: (rows: Row[]): number => rows.reduce((sum, [, bytes]) => sum + Math.max(bytes.length, 16_384), 0),
+}
 
 /** Whether a database exists, all of it can be read, and `isUsable` agrees. */
 export async function isWhole(
@@ -73,10 +86,14 @@ export async function unpack(
       sinks.set('blocks', (rows) => Promise.all(rows.map(([cid, bytes]) => putBlock(store, CID.decode(cid), bytes))))
     }
     const reader = new ArchiveReader()
-    for await (const { section, rows } of reader.frames(chunks)) {
-      isRecorded ||= section === 'db' && rows.some(([key]) => RECORDED.equals(key))
-      await sinks.get(section)?.(rows)
+    async function* blockFrames(): AsyncGenerator<Row[]> {
+      for await (const { section, rows } of reader.frames(chunks)) {
+        isRecorded ||= section === 'db' && rows.some(([key]) => RECORDED.equals(key))
+        if (section === 'blocks') yield rows
+        else await sinks.get(section)?.(rows)
+      }
     }
+    for await (const _ of pipelined(blockFrames(), AHEAD, async (rows) => sinks.get('blocks')?.(rows)));
     if (reader.contents.digest !== digest) throw damaged('the file was replaced while it was read')
     // The content of an earlier release counts as built here, as it would after an upgrade.
     if (isNewStore && knowsForeign && !isRecorded) await markAsUnrecorded(blocks)

@@ -13,7 +13,7 @@ import { streamInput } from '../../base/system/owner.ts'
 import { parseSeal } from '../../base/sealing/seal-file.ts'
 import { isSealed, parseNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
-import { damaged, type Frame } from './frames.ts'
+import { damaged, type Frame, type ReadFrame } from './frames.ts'
 
 /** The most bytes of the agreed state that are built in memory at a time. */
 const MEMORY_BYTES = 8_388_608
@@ -51,15 +51,15 @@ export async function verifyBackup(
 export async function* verifiedFrames(
   chunks: AsyncIterable<Uint8Array>,
   store?: Store,
-): AsyncGenerator<Frame, Verified> {
-  const reader = new ArchiveReader()
+  reader = new ArchiveReader(),
+): AsyncGenerator<ReadFrame, Verified> {
   const builder = new TreeBuilder()
   const format: TreeEntry[] = []
   let bytes = 0
-  for await (const { section, rows } of reader.frames(chunks)) {
-    yield { section, rows }
-    if (section !== 'state') continue
-    for (const row of rows) {
+  for await (const frame of reader.frames(chunks)) {
+    yield frame
+    if (frame.section !== 'state') continue
+    for (const row of frame.rows) {
       // The values are copied, so that the tree does not hold on to the frames.
       const [key, value] = [Buffer.from(row[0]).toString(), Uint8Array.from(row[1])]
       inspected(() => builder.add(key, value))
@@ -77,9 +77,14 @@ export async function* verifiedFrames(
   stateOf(fromSorted(format))
   const genesis = inspected(() => parseGenesis(JSON.parse(String(files.genesis))))
   if (meshIdOf(genesis) !== header.meshId) throw damaged('its genesis is that of another mesh')
+  checkKey(reader.contents)
+  return { ...reader.contents, genesis, tree }
+}
+
+/** @throws {CodedError} E_BACKUP_DAMAGED */
+export function checkKey({ header, files }: Contents): void {
   if (files.key !== undefined && inspected(() => peerIdIn(String(files.key))) !== header.peerId)
     throw damaged('its key is that of another node')
-  return { ...reader.contents, genesis, tree }
 }
 
 function peerIdIn(key: string): string {
