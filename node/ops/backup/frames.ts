@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
+import { countBuffers } from '../../base/host/heap.ts'
 
 /** The format is described in spec.md. */
 const MAGIC = Buffer.from('kairos-backup\n')
@@ -144,6 +145,12 @@ async function readFrame(input: Input): Promise<{ frame: Frame; head: Buffer; bo
   }
 }
 
+/** Frees the memory of a frame's rows, which the collector would find only in a collection of the whole heap. */
+export function freeFrame({ encoded }: ReadFrame): void {
+  const body = encoded.at(-1)!
+  if (body.length >= FRAME_BYTES && body.length === body.buffer.byteLength) (body.buffer as ArrayBuffer).transfer(0)
+}
+
 export function damaged(why: string, cause?: unknown): CodedError {
   return new CodedError('E_BACKUP_DAMAGED', `the backup cannot be used: ${why}`, {
     hint: 'nothing was changed; use another copy of the file, or an earlier backup',
@@ -162,6 +169,8 @@ class Input {
 
   /** @returns fewer bytes only at the end of the input */
   async read(length: number): Promise<Buffer> {
+    // The chunks take as much memory as their copy.
+    countBuffers(2 * length)
     const bytes = Buffer.allocUnsafe(length)
     let at = 0
     while (at < length) {

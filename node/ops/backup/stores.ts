@@ -12,7 +12,7 @@ import {
 } from '../../files/content/index.ts'
 import { loadRows, openDatabase, type Database } from '../../base/storage/database.ts'
 import { ArchiveReader } from './archive.ts'
-import { damaged, RECORDED, type Row, type Section } from './frames.ts'
+import { damaged, freeFrame, RECORDED, type ReadFrame, type Row, type Section } from './frames.ts'
 import type { Identity } from './identity.ts'
 
 /** A failed write is thrown as well, so nobody needs to be told. */
@@ -22,7 +22,7 @@ const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_MESH_STORE_DAMAGED', 'E_MESH_STO
 const AHEAD = {
   tasks: 16,
   weight: 16 * 1_048_576,
-  weightOf: (rows: Row[]): number => rows.reduce((sum, [, bytes]) => sum + Math.max(bytes.length, 16_384), 0),
+  weightOf: ({ rows }: ReadFrame): number => rows.reduce((sum, [, bytes]) => sum + Math.max(bytes.length, 16_384), 0),
 }
 
 /** Whether a database exists, all of it can be read, and `isUsable` agrees. */
@@ -86,14 +86,19 @@ export async function unpack(
       sinks.set('blocks', (rows) => Promise.all(rows.map(([cid, bytes]) => putBlock(store, CID.decode(cid), bytes))))
     }
     const reader = new ArchiveReader()
-    async function* blockFrames(): AsyncGenerator<Row[]> {
-      for await (const { section, rows } of reader.frames(chunks)) {
+    async function* blockFrames(): AsyncGenerator<ReadFrame> {
+      for await (const frame of reader.frames(chunks)) {
+        const { section, rows } = frame
         isRecorded ||= section === 'db' && rows.some(([key]) => RECORDED.equals(key))
-        if (section === 'blocks') yield rows
+        if (section === 'blocks') yield frame
         else await sinks.get(section)?.(rows)
       }
     }
-    for await (const _ of pipelined(blockFrames(), AHEAD, async (rows) => sinks.get('blocks')?.(rows)));
+    const put = async (frame: ReadFrame): Promise<void> => {
+      await sinks.get('blocks')?.(frame.rows)
+      freeFrame(frame)
+    }
+    for await (const _ of pipelined(blockFrames(), AHEAD, put));
     if (reader.contents.digest !== digest) throw damaged('the file was replaced while it was read')
     // The content of an earlier release counts as built here, as it would after an upgrade.
     if (isNewStore && knowsForeign && !isRecorded) await markAsUnrecorded(blocks)

@@ -13,7 +13,7 @@ import { streamInput } from '../../base/system/owner.ts'
 import { parseSeal } from '../../base/sealing/seal-file.ts'
 import { isSealed, parseNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
-import { damaged, type Frame, type ReadFrame } from './frames.ts'
+import { damaged, freeFrame, type Frame, type ReadFrame } from './frames.ts'
 
 /** The most bytes of the agreed state that are built in memory at a time. */
 const MEMORY_BYTES = 8_388_608
@@ -29,7 +29,7 @@ export interface Verified extends Contents {
 
 type Store = (subtrees: TreeNode[]) => Promise<void>
 
-/** Reads all of {@link verifiedFrames}. @param onFrame - sees each frame, which is not verified before the call returns */
+/** Reads all of {@link verifiedFrames}. @param onFrame - sees each frame but those of blocks, which is not verified before the call returns */
 export async function verifyBackup(
   chunks: AsyncIterable<Uint8Array>,
   store?: Store,
@@ -38,7 +38,8 @@ export async function verifyBackup(
   for (const frames = verifiedFrames(chunks, store); ;) {
     const next = await frames.next()
     if (next.done === true) return next.value
-    onFrame?.(next.value)
+    if (next.value.section === 'blocks') freeFrame(next.value)
+    else onFrame?.(next.value)
   }
 }
 
