@@ -23,8 +23,8 @@ export interface Marked {
 }
 
 /** @returns undefined when the mark is missing or damaged; it then proves nothing */
-export async function readMark(directory: string): Promise<Marked | undefined> {
-  const file = await open(join(directory, MARK_FILE)).catch(() => undefined)
+export async function readMark(directory: string, name = MARK_FILE): Promise<Marked | undefined> {
+  const file = await open(join(directory, name)).catch(() => undefined)
   try {
     const bytes = await file?.readFile()
     if (bytes?.length !== MARK_BYTES || bytes.readUInt32BE(17) !== crc32(bytes.subarray(0, 17))) return undefined
@@ -66,9 +66,9 @@ export class SyncMark {
   /**
    * @param sequence - the number of the last write in the database, which LevelDB has just opened and thereby synced
    */
-  static async open(directory: string, sequence: number, isFlushed = false): Promise<SyncMark> {
+  static async open(directory: string, sequence: number, isFlushed = false, name = MARK_FILE): Promise<SyncMark> {
     const flags = constants.O_WRONLY | constants.O_CREAT
-    const file = await open(join(directory, MARK_FILE), flags, 0o600).catch(() => undefined)
+    const file = await open(join(directory, name), flags, 0o600).catch(() => undefined)
     const mark = new SyncMark(file, file === undefined ? 0n : await inodeOf(file), sequence, isFlushed)
     await mark.#save()
     return mark

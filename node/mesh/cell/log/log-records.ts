@@ -5,7 +5,9 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { marked, unmarked } from '../../../base/storage/mark.ts'
 
 /** The version of the log format, which is separate from the database's version. A newer one is refused. */
-export const LOG_VERSION = 1
+export const LOG_VERSION = 2
+/** A log has the newest version only while it has a journal, because an earlier release would overlook those entries. */
+export const VERSION_WITHOUT_JOURNAL = 1
 /** The limit on an entry's data. It is above anything that the engine is given. */
 export const MAX_ENTRY_BYTES = 8_388_608
 const MAX_MEMBERS = 1024
@@ -23,18 +25,18 @@ const configurationSchema = z.strictObject({
 })
 
 const identitySchema = z.strictObject({
-  version: z.literal(LOG_VERSION),
+  version: z.literal([VERSION_WITHOUT_JOURNAL, LOG_VERSION]),
   meshId: z.string().max(256),
   peerId: z.string().max(256),
   cell: z.string().max(256),
   incarnation: bytes(16),
 })
 
-/** Identifies the owner of the log. It never changes. */
+/** Identifies the owner of the log. Only its version ever changes. */
 export type LogIdentity = z.infer<typeof identitySchema>
 
 const headSchema = z.strictObject({
-  /** The number of batches written so far. */
+  /** The number of batches and records of the journal written so far. */
   sequence: count,
   raftId: count,
   term: count,

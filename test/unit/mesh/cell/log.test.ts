@@ -209,7 +209,7 @@ describe('raft log', () => {
           IDENTITY_KEY,
           unseal(IDENTITY_KEY, await sealedAt(IDENTITY_KEY)(raw, 'cell-log')),
         )
-        const newer = identityFormat.encode(IDENTITY_KEY, { ...record, version: 2 as 1 })
+        const newer = identityFormat.encode(IDENTITY_KEY, { ...record, version: 3 as 1 })
         await raw.put(fullKey('cell-log', IDENTITY_KEY), Buffer.from(seal(IDENTITY_KEY, newer)))
       })
       expect((await openRefused()).code).to.equal('E_DATA_VERSION')
