@@ -28,8 +28,11 @@ export interface OnDemand {
 }
 
 export function hasPath({ paths }: OnDemand, path: string): boolean {
-  // Every request asks this of each feature that is not loaded, so the usual case builds no string.
-  return paths.some((prefix) => (prefix.length === path.length + 1 ? prefix === `${path}$` : path.startsWith(prefix)))
+  // Every request asks this of each feature that is not loaded, so the usual case allocates nothing.
+  for (const prefix of paths)
+    if (prefix.length === path.length + 1 ? prefix.endsWith('$') && prefix.startsWith(path) : path.startsWith(prefix))
+      return true
+  return false
 }
 
 export function hasAgreedState({ maps = [] }: OnDemand, { cellState }: NodeContext): boolean {
@@ -44,6 +47,6 @@ export function onAgreedState(onDemand: OnDemand, node: NodeContext, load: () =>
     if (hasAgreedState(onDemand, node)) load()
   }
   return node.cellState.subscribe((keys) => {
-    if (keys.some((key) => prefixes.some((prefix) => key.startsWith(prefix)))) check()
+    for (const key of keys) for (const prefix of prefixes) if (key.startsWith(prefix)) return check()
   }, check)
 }

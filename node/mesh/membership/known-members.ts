@@ -7,6 +7,8 @@ interface KnownMember {
   member: Member
   /** When the member's proof expires, in Unix milliseconds. */
   expires: number
+  /** How many members had been added at its last use. */
+  touchedAt?: number
 }
 
 /** The members that this node has seen proof of. Those given at the start are never forgotten. */
@@ -18,6 +20,7 @@ export class KnownMembers {
   /** The light nodes of other cells, which must not displace this cell's nodes or the full nodes. */
   readonly #visitors = new Map<string, KnownMember>()
   readonly #cell: string
+  #added = 0
 
   /** @param cell - this node's cell */
   constructor(lasting: readonly Member[], cell: string) {
@@ -28,6 +31,7 @@ export class KnownMembers {
   /** @param expires - Unix milliseconds; absent when the proof does not end */
   add(member: Member, expires = Infinity): void {
     if (this.#lasting.has(member.peerId)) return
+    this.#added += 1
     this.#touch({ member, expires })
     const group = this.#groupOf(member)
     if (group.size > MAX_KNOWN_MEMBERS) group.delete(group.keys().next().value!)
@@ -38,7 +42,8 @@ export class KnownMembers {
     if (lasting !== undefined) return lasting
     const known = this.#met.get(peerId) ?? this.#visitors.get(peerId)
     if (known === undefined || known.expires <= now) return undefined
-    this.#touch(known)
+    // Every message asks for its sender, and each move in a long-lived map leaves garbage in the old generation.
+    if (known.touchedAt !== this.#added) this.#touch(known)
     return known.member
   }
 
@@ -48,6 +53,7 @@ export class KnownMembers {
   }
 
   #touch(known: KnownMember): void {
+    known.touchedAt = this.#added
     this.#met.delete(known.member.peerId)
     this.#visitors.delete(known.member.peerId)
     this.#groupOf(known.member).set(known.member.peerId, known)
