@@ -77,7 +77,8 @@ class PushStream implements Push {
     sent.result.promise.catch(() => {})
     // Blocks are sent in order, each as soon as it fits the window.
     this.#turn = this.#turn.then(() => this.#send(cid, bytes)).catch((error: unknown) => this.#end(asError(error)))
-    return sent.result.promise
+    // The caller may free the bytes next, so an acknowledgement that comes too early does not count before they have left.
+    await Promise.all([sent.result.promise, this.#turn])
   }
 
   async room(): Promise<void> {

@@ -16,7 +16,7 @@ export interface Lease {
 export interface PushSink {
   /** Whether the bytes are those of the CID. */
   matches(cid: CID, bytes: Uint8Array): Promise<boolean>
-  /** Resolves when the block is durable. @throws {CodedError} E_QUOTA, E_BLOCK_TOO_LARGE, E_DISK_FULL, … */
+  /** Resolves when the block is durable, and may free its bytes. @throws {CodedError} E_QUOTA, E_BLOCK_TOO_LARGE, E_DISK_FULL, … */
   put(cid: CID, bytes: Uint8Array): Promise<void>
 }
 
@@ -58,7 +58,7 @@ class Push {
   readonly #lease: Lease
   readonly #writing = new Set<Promise<void>>()
   last: CID | undefined
-  #stored: Block[] = []
+  #stored: { cid: Uint8Array; bytes: number }[] = []
   #acknowledging: Promise<void> | undefined
   #bytes = 0
   #blocks = 0
@@ -79,7 +79,8 @@ class Push {
 
   accept(blocks: readonly Block[]): void {
     for (const block of blocks) {
-      const cid = parseCid(block.cid)
+      // The CID is a view of the frame, which the sink may free.
+      const cid = parseCid(Uint8Array.from(block.cid))
       this.#count(block)
       this.last = cid
       const writing = this.#store(cid, block)
@@ -107,6 +108,7 @@ class Push {
   }
 
   async #store(cid: CID, block: Block): Promise<void> {
+    const stored = { cid: cid.bytes, bytes: block.bytes.byteLength }
     try {
       if (!(await this.#sink.matches(cid, block.bytes))) {
         throw new CodedError('E_BLOCKS_WRONG', `the bytes pushed as ${cid} are others`)
@@ -118,7 +120,7 @@ class Push {
       this.#failed.abort(error)
       return
     }
-    this.#stored.push(block)
+    this.#stored.push(stored)
     this.#acknowledging ??= this.#acknowledge()
   }
 
@@ -130,7 +132,7 @@ class Push {
         const stored = this.#stored.splice(0)
         // Update the counts first, because the pusher may send more as soon as it reads the acknowledgement.
         this.#blocks -= stored.length
-        this.#bytes -= stored.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
+        this.#bytes -= stored.reduce((sum, { bytes }) => sum + bytes, 0)
         const cids = stored.map(({ cid }) => cid)
         await writeFrame(this.#served.stream, answerCodec.encode({ type: 'stored', cids }), this.#served.signal)
       }

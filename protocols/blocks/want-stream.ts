@@ -7,7 +7,7 @@ import { answerCodec, requestCodec, type Answer, type Block } from './codec.ts'
 import { IDLE_MS, MAX_FRAME_BYTES, MAX_UNSTORED_BYTES, MAX_WANTS } from './constants.ts'
 import { sendFrame } from './frame-stream.ts'
 
-/** Stores a received block. The block counts as held in memory until the promise settles. */
+/** Stores a received block. The block counts as held in memory until the promise settles, and may then be freed. */
 export type Take = (bytes: Uint8Array) => Promise<void>
 
 export interface WantStreamInit {
@@ -192,7 +192,8 @@ export class WantStream {
   }
 
   async #store({ cid, take, result }: Want, bytes: Uint8Array): Promise<void> {
-    this.#unstoredBytes += bytes.byteLength
+    const { byteLength } = bytes
+    this.#unstoredBytes += byteLength
     try {
       if (!(await this.#init.matches(cid, bytes))) throw wrong(cid)
       await take(bytes)
@@ -201,7 +202,7 @@ export class WantStream {
       result.reject(error)
       if (codeOf(error) === 'E_BLOCKS_WRONG') this.end(error as CodedError)
     } finally {
-      this.#unstoredBytes -= bytes.byteLength
+      this.#unstoredBytes -= byteLength
       this.#onStored?.()
     }
   }

@@ -15,6 +15,8 @@ export function recordHead(type: keyof typeof RECORD, length = 0): Buffer {
 export interface RecordListener {
   /** Each frame has a buffer of its own, which its reader may free. */
   frame(bytes: Uint8Array): void
+  /** Returns the memory for the next frame, with any content. */
+  allocate(length: number): Uint8Array
   marker(): void
   answer(): void
   end(): void
@@ -102,7 +104,7 @@ export class RecordReader {
     this.#length += (byte & 0x7f) * 128 ** this.#prefixBytes++
     if (this.#length > this.#maxFrameBytes || (byte >= 0x80 && this.#prefixBytes === MAX_PREFIX_BYTES))
       throw new CodedError('E_FRAME_TOO_LARGE', `a frame is over the limit of ${this.#maxFrameBytes} bytes`)
-    if (byte < 0x80) this.#frame = new Uint8Array(Buffer.allocUnsafeSlow(this.#length).buffer)
+    if (byte < 0x80) this.#frame = this.#listener.allocate(this.#length)
   }
 }
 

@@ -26,6 +26,7 @@ export interface CallContext {
 /** A call over HTTP. Handlers destructure it, so the functions of `Call` are bound. */
 export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
   readonly outgoing: ServerResponse
+  readonly isForSending = true
   readonly #target: Target
   readonly #context: CallContext
   /** The code of the error that ended the answer early. */

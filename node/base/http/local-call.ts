@@ -10,7 +10,7 @@ import { whileAllowed } from './rights.ts'
 import { BYTES_TYPE, JSON_TYPE, NDJSON_TYPE, type Route } from './route.ts'
 import { contentOf, type Call, type Content, type TypedBytes } from './serve.ts'
 
-export interface CallOptions {
+export interface CallOptions extends Pick<Call, 'isForSending'> {
   caller: Caller
   /** Cancels the call. */
   signal?: AbortSignal
@@ -46,6 +46,10 @@ export class LocalCall extends Exchange<Content> implements Call {
       this.caller,
       this.params,
     ))
+  }
+
+  get isForSending(): boolean | undefined {
+    return this.#options.isForSending
   }
 
   readonly header = (name: string): string | undefined =>

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { afterSending } from '../host/block-buffers.ts'
 
 /** How long a client may keep sending after a refusal, so that it has time to read the error. */
 const LINGER_MS = 500
@@ -40,7 +41,7 @@ async function sendStream(chunks: AsyncIterable<Chunk>, outgoing: ServerResponse
     // Waiting before the write lets the source produce the next chunk while this one is being sent.
     if (outgoing.writableNeedDrain) await drainedOrClosed(outgoing)
     if (outgoing.destroyed || outgoing.writableEnded) return
-    outgoing.write(chunk)
+    outgoing.write(chunk, afterSending(chunk))
   }
   outgoing.end()
 }

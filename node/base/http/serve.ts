@@ -18,6 +18,8 @@ export interface Call<P = Record<string, unknown>> {
   signal: AbortSignal
   /** The HTTP response, for adding a trailer or cutting the connection. A call within the process has none. */
   outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket' | 'req'> | undefined
+  /** The bytes of the answer go straight to a socket, which may free them (host/block-buffers.ts). */
+  isForSending?: boolean | undefined
   /** Reports the answer's document or one of its rows, so that the journal can record the CID that a call created. */
   answered(document: unknown): void
   /** Reports the error that ended an answer after its first byte. */

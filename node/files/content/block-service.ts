@@ -11,10 +11,11 @@ import {
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
+import { freeBuffer, freeWhenSent } from '../../base/host/block-buffers.ts'
 import type { Service } from '../../base/host/service.ts'
 import { createLanes } from '../../mesh/network/index.ts'
+import { POOLED_FROM_BYTES } from './blocks/hashes.ts'
 import { matches, type BlockStore } from './blocks/index.ts'
-import { hasOwnBuffer } from './fetch/fetcher.ts'
 
 /** What other members may do with the blocks of this node. */
 export interface MemberPorts {
@@ -56,19 +57,12 @@ export interface BlockService extends Service {
  */
 export function inTurn(check: typeof matches): typeof matches {
   const hashes = new Semaphore(2)
-  return (cid, bytes) => (hasOwnBuffer(bytes) ? hashes.run(() => check(cid, bytes)) : check(cid, bytes))
+  return (cid, bytes) => (bytes.length >= POOLED_FROM_BYTES ? hashes.run(() => check(cid, bytes)) : check(cid, bytes))
 }
 
-async function readToSend(
-  store: BlockStore,
-  cid: CID,
-  log: Logger,
-  freeWhenSent?: (bytes: Uint8Array) => void,
-): Promise<Uint8Array | undefined> {
+async function readToSend(store: BlockStore, cid: CID, log: Logger): Promise<Uint8Array | undefined> {
   try {
-    const bytes = await store.getByChecksum(cid)
-    if (hasOwnBuffer(bytes)) freeWhenSent?.(bytes)
-    return bytes
+    return freeWhenSent(await store.borrow(cid))
   } catch (error) {
     if (!(error instanceof Error && error.name === 'NotFoundError')) log.error('cannot read %c - %e', cid, error)
     return undefined
@@ -99,13 +93,14 @@ export function createBlockService(init: {
     lanes,
     source: {
       sizeOf: (cid) => store.sizeOf(cid),
-      get: (cid) => readToSend(store, cid, log, lanes?.freeWhenSent),
+      get: (cid) => readToSend(store, cid, log),
     },
     sink: {
       matches,
       put: async (cid, bytes) => {
         await store.put(cid, bytes)
         members.transferred?.('pushed', 1, bytes.byteLength)
+        freeBuffer(bytes)
       },
     },
     mayPush: (peer) => members.mayPush(peer),

@@ -3,10 +3,13 @@ import { open, stat, type FileHandle } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { z } from 'zod'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { takeBuffer } from '../../base/host/block-buffers.ts'
 import { isOwnerOnSocket, type Call } from '../../base/http/serve.ts'
-import { takeLeafBuffer } from './chunker.ts'
+import { pipelined } from './blocks/pipelined.ts'
+import { USUAL_LAYOUT } from './layout.ts'
 
 const MAX_BODY_BYTES = 16_384
+const READS_AHEAD = { tasks: 4, weight: Infinity, weightOf: () => 0 }
 const decimal = z.string().regex(/^\d{1,20}$/)
 /** The device and the inode show that the node and the caller see the same file under this path. */
 const handedFile = z.strictObject({ path: z.string().refine(isAbsolute), device: decimal, inode: decimal })
@@ -79,13 +82,17 @@ function unseen(message: string): CodedError {
 }
 
 /** Each chunk has the size of a leaf, so that the chunker need not copy it. */
-async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
-  const pool: Uint8Array[] = []
-  for (let at = 0; at < size;) {
-    const chunk = takeLeafBuffer(pool)
-    const { bytesRead } = await file.read(chunk, 0, Math.min(chunk.byteLength, size - at), at)
-    if (bytesRead === 0) return
-    at += bytesRead
-    yield chunk.subarray(0, bytesRead)
+function chunksOf(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+  const { leafBytes } = USUAL_LAYOUT
+  function* offsets(): Generator<number> {
+    for (let at = 0; at < size; at += leafBytes) yield at
   }
+  return pipelined(offsets(), READS_AHEAD, async (offset) => {
+    const chunk = takeBuffer(Math.min(leafBytes, size - offset))
+    let filled = 0
+    for (let count = -1; count !== 0 && filled < chunk.length; filled += count)
+      count = (await file.read(chunk, filled, chunk.length - filled, offset + filled)).bytesRead
+    // A file that has shrunk leaves the total short, which the caller reports.
+    return chunk.subarray(0, filled)
+  })
 }

@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { takeBuffer } from '../../base/host/block-buffers.ts'
 import { countBuffers } from '../../base/host/heap.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 
@@ -28,8 +29,7 @@ class CarReader implements BytesReader {
 
   async upTo(length: number): Promise<Uint8Array> {
     const size = await this.#fill(length)
-    const bytes =
-      size < UNZEROED_FROM_BYTES ? new Uint8Array(size) : new Uint8Array(Buffer.allocUnsafeSlow(size).buffer)
+    const bytes = size < UNZEROED_FROM_BYTES ? new Uint8Array(size) : takeBuffer(size)
     for (let [at, index, from] = [0, 0, this.#passed]; at < bytes.length; index++, from = 0) {
       const part = this.#chunks[index]!.subarray(from, from + bytes.length - at)
       bytes.set(part, at)

@@ -16,6 +16,7 @@ import type {
   ContentOperations,
   OriginOptions,
   RepoOperations,
+  Sending,
   WalkEntry,
   YieldingContent,
 } from './types.ts'
@@ -29,7 +30,7 @@ import { BUILT_BATCH, BuiltRoots } from './built.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 import type { GetBlock } from './dag.ts'
 import type { SearchPorts } from './fetch/cell-first.ts'
-import { Fetcher, type FetchOptions } from './fetch/fetcher.ts'
+import { Fetcher, handOver, type FetchOptions } from './fetch/fetcher.ts'
 import { StoreHealth } from './health/store-health.ts'
 import { startBlockExchange, type BlockExchange } from './helia.ts'
 import { coded, inOurCodes } from './error-mapping.ts'
@@ -235,7 +236,7 @@ class ContentService implements Content {
       },
     }
     const held = { has: (cid: CID) => lease.add(cid).then(() => this.has(cid)), get: (cid: CID) => this.stored(cid) }
-    const target = { store, held, signal, isCopying: hooks.onBlock === undefined }
+    const target = { store, held, signal }
     const built: CID[] = []
     const made = options.car === true ? importCar : addEntries
     try {
@@ -313,8 +314,11 @@ class ContentService implements Content {
     return sent !== undefined
   }
 
-  async stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined> {
-    const bytes = check === undefined ? collect(this.#store.get(cid)) : this.#store.getByChecksum(cid)
+  async stored(cid: CID, check?: 'checksum', sending: Sending = {}): Promise<Uint8Array | undefined> {
+    const bytes =
+      check === undefined
+        ? collect(this.#store.get(cid))
+        : this.#store.borrow(cid).then((borrowed) => handOver(cid, borrowed, sending))
     return bytes.catch((error: unknown) => {
       if (error instanceof Error && error.name === 'NotFoundError') return undefined
       throw error
@@ -334,18 +338,18 @@ class ContentService implements Content {
   async *cat(path: string, range: ByteRange, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     yield* coded(
       signal,
-      this.#read(path, signal, (cid, tree) => readFile(cid, { ...tree, ...range })),
+      this.#read(path, signal, (cid, tree) => readFile(cid, { ...tree, ...range }), range),
     )
   }
 
-  async *walk(path: string, signal: AbortSignal): AsyncGenerator<WalkEntry> {
-    for await (const entry of coded(signal, this.#read(path, signal, walkTree))) {
+  async *walk(path: string, signal: AbortSignal, sending?: Sending): AsyncGenerator<WalkEntry> {
+    for await (const entry of coded(signal, this.#read(path, signal, walkTree, sending))) {
       yield entry.content === undefined ? entry : { ...entry, content: coded(signal, entry.content) }
     }
   }
 
-  async *car(path: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    yield* coded(signal, this.#read(path, signal, exportCar))
+  async *car(path: string, signal: AbortSignal, sending?: Sending): AsyncGenerator<Uint8Array> {
+    yield* coded(signal, this.#read(path, signal, exportCar, sending))
   }
 
   async *ls(path: string, signal: AbortSignal): AsyncGenerator<LsRow> {
@@ -361,15 +365,15 @@ class ContentService implements Content {
     }
   }
 
-  async *#read<T>(path: string, signal: AbortSignal, read: Read<T>): AsyncGenerator<T> {
-    const { cid, tree } = await this.#resolve(path, signal)
+  async *#read<T>(path: string, signal: AbortSignal, read: Read<T>, sending?: Sending): AsyncGenerator<T> {
+    const { cid, tree } = await this.#resolve(path, signal, sending)
     yield* read(cid, tree)
   }
 
-  async #resolve(path: string, signal: AbortSignal): Promise<{ cid: CID; tree: TreeOptions }> {
+  async #resolve(path: string, signal: AbortSignal, { isForSending }: Sending = {}): Promise<{ cid: CID; tree: TreeOptions }> {
     const { resolveName } = this.#init
     const parsed = parsePath(isNamed(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
-    const tree = { get: this.#running().operation({ isReadOnly: true }), signal }
+    const tree = { get: this.#running().operation({ isReadOnly: true, isForSending }), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }
 

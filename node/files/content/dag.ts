@@ -13,9 +13,16 @@ export interface GetBlock {
   (cid: CID, signal: AbortSignal): Promise<Uint8Array>
   /** The caller keeps nothing of these bytes, not even a view: their memory may be freed at once. */
   release?: (bytes: Uint8Array) => void
+  /** As `release`, once a socket has sent this part of a block. Only a reader that sends all it reads has this. */
+  releaseWhenSent?: (part: Uint8Array) => void
   /** Whether the call that returned these bytes has itself stored them durably. */
   hasStored?: (bytes: Uint8Array) => boolean
+  /** Fetches distinct blocks together, and stores them durably. It may leave out any of them, for whatever reason. */
+  storeRun?: (cids: readonly CID[], signal: AbortSignal) => Promise<StoredRun>
 }
+
+/** The sizes of the blocks that a run has stored. */
+export type StoredRun = ReadonlyMap<CID, number>
 
 /** A block to visit, with what its parent knows about it. */
 export interface Visit<Context> {

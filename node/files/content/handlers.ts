@@ -26,13 +26,13 @@ export function create(node: NodeContext): RunningFeature {
     stop: async () => health?.stop(),
     serveRoutes: async (route: typeof routes) => [
       await serveAdding(node),
-      serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
-      serve(route.getContent, ({ params: { path, car, name }, signal }) => {
-        if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
-        return {
-          type: TAR_TYPE,
-          chunks: writeTar(asTarEntries(content.walk(path, signal), path, name), { isPrivate: true }),
-        }
+      serve(route.readContent, ({ params: { path, ...range }, signal, isForSending }) =>
+        content.cat(path, { ...range, isForSending }, signal),
+      ),
+      serve(route.getContent, ({ params: { path, car, name }, signal, isForSending }) => {
+        if (car) return { type: CAR_TYPE, chunks: content.car(path, signal, { isForSending }) }
+        const entries = asTarEntries(content.walk(path, signal, { isForSending }), path, name)
+        return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true }) }
       }),
       serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
       serve(route.statContent, ({ params: { path, ...options }, signal }) => content.stat(path, signal, options)),

@@ -1,11 +1,13 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
+import { freeBuffer } from '../../base/host/block-buffers.ts'
 import type { AddTarget } from './add.ts'
 import { matches } from './blocks/hashes.ts'
 import { pipelined } from './blocks/pipelined.ts'
 import { carReader } from './car-reader.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
+import { isLeaf } from './pins/links.ts'
 import type { AddRow } from './schemas.ts'
 import type { AddEntry, AddOptions } from './types.ts'
 import { checkWhole, type HeldBlocks } from './whole-dag.ts'
@@ -43,7 +45,10 @@ export async function* importCar(
         await watch?.beforeStore(cid, bytes)
         await store.put(cid, bytes)
         if (isSelfContained === true) own.add(keyOf(cid.multihash.bytes))
-        return bytes.length
+        const { length } = bytes
+        // The watch may keep the links of other blocks.
+        if (isLeaf(cid)) freeBuffer(bytes)
+        return length
       })
       try {
         for await (const bytes of stored) size += bytes

@@ -38,4 +38,3 @@ export type {
   RepoOperations,
 } from './types.ts'
 export { decodeNode, type UnixFsNode } from './unixfs-node.ts'
-export { hasOwnBuffer } from './fetch/fetcher.ts'

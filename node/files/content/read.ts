@@ -27,10 +27,10 @@ export async function* readFile(root: CID, options: ReadOptions): AsyncGenerator
   const from = options.offset ?? 0
   const to = from + (options.length ?? Number.POSITIVE_INFINITY)
   const start = { cid: root, context: { start: 0, size: undefined } }
-  yield* traverse(start, { get: options.get, signal: options.signal, visit: fileVisitor(from, to) })
+  yield* traverse(start, { get: options.get, signal: options.signal, visit: fileVisitor(from, to, options.get) })
 }
 
-function fileVisitor(from: number, to: number): Visitor<Span, Uint8Array> {
+function fileVisitor(from: number, to: number, get: GetBlock): Visitor<Span, Uint8Array> {
   return (bytes, { cid, context }): Visited<Span, Uint8Array> => {
     const node = decodeNode(cid, bytes)
     if (node.type === 'directory' || node.type === 'shard') throw isDirectory(cid, context)
@@ -39,6 +39,7 @@ function fileVisitor(from: number, to: number): Visitor<Span, Uint8Array> {
     const visited: Visited<Span, Uint8Array> = { output: [], children: [] }
     const data = node.data.subarray(clamp(from - context.start, node.data), clamp(to - context.start, node.data))
     if (data.byteLength > 0) visited.output.push(data)
+    if (node.type === 'raw' || node.links.length === 0) get.releaseWhenSent?.(data)
     if (node.type === 'raw') return visited
     let start = context.start + node.data.byteLength
     for (const link of node.links) {

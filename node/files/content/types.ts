@@ -68,7 +68,7 @@ export interface OriginOptions extends Pick<
 export interface AddHooks {
   /** Keeps them from gc for longer than the add takes. */
   lease?: Lease
-  /** Called for each new block once it is durable here. The add waits for it. */
+  /** Called for each new block once it is durable here. The add waits for it, and may then free the bytes. */
   onBlock?: (cid: CID, bytes: Uint8Array) => Promise<void>
 }
 
@@ -124,7 +124,7 @@ export interface Content extends Service, ContentOperations {
   /**
    * Reads only from the store, and fetches nothing. A `checksum` finds damage at a fraction of the cost of the hash.
    */
-  stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined>
+  stored(cid: CID, check?: 'checksum', options?: Sending): Promise<Uint8Array | undefined>
   /** The space for pinned blocks, limited by both the quota and the disk. `withYielding` adds what makes way for a write. */
   space(options?: { withYielding: boolean }): Promise<{ freeBytes: number; totalBytes: number }>
   /** A way to get blocks for one operation: from the store, else from the mesh, and then they are stored. */
@@ -140,14 +140,16 @@ export interface Content extends Service, ContentOperations {
   usage(): Promise<{ usedBytes: number; quotaBytes: number }>
 }
 
+export type Sending = Pick<FetchOptions, 'isForSending'>
+
 export interface ContentOperations {
   add(entries: AsyncIterable<AddEntry>, options: AddOptions, signal: AbortSignal): AsyncIterable<AddRow>
   /** Bytes of the file at `CID[/path]`. */
-  cat(path: string, options: { offset?: number; length?: number }, signal: AbortSignal): AsyncIterable<Uint8Array>
+  cat(path: string, options: { offset?: number; length?: number } & Sending, signal: AbortSignal): AsyncIterable<Uint8Array>
   /** Every file and directory under `CID[/path]`, parents before children, for `get`. */
-  walk(path: string, signal: AbortSignal): AsyncIterable<WalkEntry>
+  walk(path: string, signal: AbortSignal, options?: Sending): AsyncIterable<WalkEntry>
   /** A CARv1 of the whole DAG. */
-  car(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
+  car(path: string, signal: AbortSignal, options?: Sending): AsyncIterable<Uint8Array>
   ls(path: string, signal: AbortSignal): AsyncIterable<LsRow>
   /** With `shallow` only the root block is read, and its links count with the sizes that it states. */
   stat(path: string, signal: AbortSignal, options?: { shallow?: boolean }): Promise<StatDocument>

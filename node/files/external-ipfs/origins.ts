@@ -1,7 +1,8 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
-import { hasOwnBuffer, type Content, type Lease } from '../content/index.ts'
+import { fillsPooled, freeBuffer } from '../../base/host/block-buffers.ts'
+import type { Content, Lease } from '../content/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { OutsideBlocks } from './dag-fetch.ts'
 
@@ -59,7 +60,7 @@ export class Origins {
         // If a power cut loses this entry, the block is only fetched again.
         await this.#store.put(cid.multihash.bytes, Uint8Array.of(1), { sync: false })
         await this.#content.put(cid, bytes, lease)
-        if (hasOwnBuffer(bytes) && bytes.length === bytes.buffer.byteLength) (bytes.buffer as ArrayBuffer).transfer(0)
+        if (fillsPooled(bytes) || bytes.length === bytes.buffer.byteLength) freeBuffer(bytes)
       },
     }
   }

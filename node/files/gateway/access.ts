@@ -1,7 +1,8 @@
 import type { CID } from 'multiformats/cid'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { hasOwnBuffer, isInline, isLeaf, type Content, type GetBlock } from '../content/index.ts'
+import { freeWhenSent } from '../../base/host/block-buffers.ts'
+import { isInline, type Content, type GetBlock } from '../content/index.ts'
 import type { IpnsNames } from '../names/index.ts'
 import { headerOf, HttpError, notPublic, type Blocks, type Request } from './answer.ts'
 import type { PublicIndex } from './public-index.ts'
@@ -10,6 +11,7 @@ import { RecentNodes } from './recent-nodes.ts'
 /** Kubo's limit. Anybody can write content into such a CID, so the gateway must not serve much of it. */
 const MAX_INLINE_BYTES = 128
 const DEFAULT_TTL_S = 60
+const SENDING = { isForSending: true }
 
 export interface AccessInit {
   content: Pick<Content, 'stored' | 'fetching' | 'local'>
@@ -53,20 +55,17 @@ export class Access {
     const isOnlyIfCached = headerOf(request, 'cache-control')?.includes('only-if-cached') === true
     if (!isPublic && (!servesAll || isFromOtherSite(request))) throw isOnlyIfCached ? notCached() : notPublic()
     let fetch: GetBlock | undefined
-    const unshared = new WeakSet<ArrayBufferLike>()
     const get: GetBlock = async (cid, signal) => {
       if (isInline(cid)) return cid.multihash.digest
       if (isPublic && !index().has(cid) && !(await index().find(cid))) throw notPublic()
-      let bytes = this.#recent.get(cid) ?? (await content.stored(cid, 'checksum'))
+      let bytes = this.#recent.get(cid) ?? (await content.stored(cid, 'checksum', SENDING))
       if (bytes === undefined && isOnlyIfCached) throw notCached()
-      if (bytes !== undefined && isLeaf(cid) && hasOwnBuffer(bytes)) unshared.add(bytes.buffer)
-      bytes ??= await (fetch ??= content.fetching({ isReadOnly: true }))(cid, signal)
+      bytes ??= await (fetch ??= content.fetching({ isReadOnly: true, ...SENDING }))(cid, signal)
       index().noteRead(cid, bytes)
       if (isPublic) this.#recent.keep(cid, bytes)
       return bytes
     }
-    // Left to V8, the blocks of a large file would cost as much CPU time in garbage collection as in sending.
-    get.release = ({ buffer }) => void (unshared.delete(buffer) && (buffer as ArrayBuffer).transfer(0))
+    get.releaseWhenSent = freeWhenSent
     return { get, signal: request.signal, isPublic }
   }
 

@@ -26,8 +26,6 @@ export interface Answer {
   isGenerated?: true
   /** A function is not called for a HEAD request. */
   body?: string | Uint8Array | (() => AsyncIterable<Uint8Array>)
-  /** Called with each chunk of a streamed body when the connection no longer needs its memory. */
-  onSent?: GetBlock['release']
 }
 
 /** The blocks that one request may read. */

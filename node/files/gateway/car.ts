@@ -72,7 +72,7 @@ export async function answerCar(request: Request, selection: Selection, target: 
         yield bytes
       }
   }
-  return { status: 200, headers, body, onSent: from.get.release }
+  return { status: 200, headers, body }
 }
 
 /** Yields the selected blocks depth first. The context of a block of a file is the offset at which it begins. */

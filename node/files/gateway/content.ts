@@ -118,7 +118,7 @@ async function answerFile(
   if (isInBlock) return rangedBytes(request, node.data, headers)
   const read = (offset: number, length: number) => () => readFile(cid, { ...blocks, offset, length })
   // A leaf is read for one chunk only, even if the file contains it several times.
-  return { ...ranged(request, { size: node.size, headers, read }), onSent: blocks.get.release }
+  return ranged(request, { size: node.size, headers, read })
 }
 
 async function answerDirectory(lookup: Lookup, cid: CID): Promise<Answer> {

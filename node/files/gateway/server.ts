@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createSecureServer, Http2ServerResponse } from 'node:http2'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { afterSending } from '../../base/host/block-buffers.ts'
 import { CertificateFiles } from '../../base/http/certificate-files.ts'
 import { Shares } from '../../mesh/network/index.ts'
 import type { Scheduled } from '../../base/host/task.ts'
@@ -159,7 +160,7 @@ class Exchange {
     this.#stall = setTimeout(() => this.#ended.abort(new HttpError(504, 'the content did not arrive in time')), stallMs)
   }
 
-  async send({ status, headers, body, onSent }: Answer): Promise<void> {
+  async send({ status, headers, body }: Answer): Promise<void> {
     const outgoing = this.#outgoing
     const isHead = this.request.method === 'HEAD'
     if (typeof body !== 'function') {
@@ -171,7 +172,7 @@ class Exchange {
       // The headers wait for the first chunk, so that a failure before it still gets its own status.
       for await (const chunk of body()) {
         if (!outgoing.headersSent) outgoing.writeHead(status, headers)
-        await this.#write(chunk, () => onSent?.(chunk))
+        await this.#write(chunk)
       }
       if (!outgoing.headersSent) outgoing.writeHead(status, headers)
     }
@@ -192,9 +193,9 @@ class Exchange {
     this.#outgoing.off('close', this.#onClose)
   }
 
-  async #write(chunk: string | Uint8Array, onSent?: () => void): Promise<void> {
+  async #write(chunk: string | Uint8Array): Promise<void> {
     this.sentBytes += chunk.length
-    const hasRoom = this.#outgoing.write(chunk, (error) => error ?? onSent?.())
+    const hasRoom = this.#outgoing.write(chunk, afterSending(chunk))
     if (!hasRoom) await once(this.#outgoing, 'drain', { signal: this.request.signal })
     this.#stall.refresh()
   }

@@ -17,11 +17,11 @@ const MAX_UNSTREAMED_LINKS = 200_000
 
 export function fileHandlers(node: NodeContext): Handler[] {
   const archive = async (call: Call<{ arg: string[] }>, car: boolean): Promise<Reply> => {
-    const { caller, signal, params } = call
+    const { caller, signal, params, isForSending } = call
     const { type, chunks } = await node.api.call(
       getContent,
       { path: plainPath(params.arg[0]!), car },
-      { caller, signal },
+      { caller, signal, isForSending },
     )
     return cutOnError(
       call,
@@ -58,7 +58,7 @@ export function fileHandlers(node: NodeContext): Handler[] {
 
 /** The offset and the length apply to all files as one sequence. Without the total, `ipfs cat` draws a progress bar. */
 async function cat(node: NodeContext, call: Call<ParamsOf<typeof route.cat>>): Promise<Reply> {
-  const { params, caller, signal } = call
+  const { params, caller, signal, isForSending } = call
   let { offset: skipped = 0, length: left = Infinity } = params
   const ranges: { path: string; offset: number; length: number }[] = []
   for (const arg of params.arg) {
@@ -72,7 +72,7 @@ async function cat(node: NodeContext, call: Call<ParamsOf<typeof route.cat>>): P
     left -= length
   }
   async function* chunks(): AsyncIterable<Uint8Array> {
-    for (const range of ranges) yield* (await node.api.call(readContent, range, { caller, signal })).chunks
+    for (const range of ranges) yield* (await node.api.call(readContent, range, { caller, signal, isForSending })).chunks
   }
   const total = ranges.reduce((sum, { length }) => sum + length, 0)
   return cutOnError(call, chunks(), 'text/plain', { ...STREAM, 'x-content-length': String(total) })

@@ -1,24 +1,24 @@
 import { hash } from 'node:crypto'
 import { readdirSync, statSync } from 'node:fs'
-import { mkdir, open, opendir, readdir, readFile, rm, stat, statfs, unlink, type FileHandle } from 'node:fs/promises'
+import { mkdir, opendir, readdir, readFile, rm, stat, statfs, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
-import { phrase, RESTART } from '../../../../protocols/shared/advice.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ensureDataDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
 import { INDEX_DIRECTORY } from './block-index.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
+import { readWhole, syncFailed, writeSynced } from './file-io.ts'
+import { PageCache } from './page-cache.ts'
 import { markIfEmpty } from './records-mark.ts'
 import { rename } from '../../../base/system/files.ts'
 
 const EXTENSION = '.data'
 const CONFIG_KEY = 'content.path'
 const DIRECTORY_MODE = 0o700
-const FILE_MODE = 0o600
 /** More at once do not make the disk faster, only its queue longer. */
 const MAX_WRITES = 16
 /** Where an unfinished file lies; emptied when the store opens. */
@@ -37,6 +37,7 @@ const OLD_UNFINISHED = /^\..*\.tmp$/
 export class BlockFiles {
   readonly #path: string
   readonly #syncs = new DirectorySyncs()
+  readonly #cache = new PageCache()
   readonly #writes = new Semaphore(MAX_WRITES)
   readonly #directories = new Map<string, Promise<void>>()
   readonly #settled = new Map<string, Promise<void>>()
@@ -52,6 +53,7 @@ export class BlockFiles {
     await ensureDataDirectory(this.#path, CONFIG_KEY)
     try {
       this.#device = (await stat(this.#path)).dev
+      this.#cache.open((await statfs(this.#path)).type)
       await markIfEmpty(this.#path)
       await rm(join(this.#path, UNFINISHED), { recursive: true, force: true })
       await mkdir(join(this.#path, UNFINISHED), { mode: DIRECTORY_MODE })
@@ -109,16 +111,12 @@ export class BlockFiles {
     return place?.dev === this.#device
   }
 
-  /** @returns undefined when there is no such file, null when it has another size */
+  /** @returns memory that may be pooled; undefined when there is no such file, null when it has another size */
   async read(multihash: MultihashDigest, size: number): Promise<Uint8Array | undefined | null> {
     const { file } = this.#place(multihash)
     try {
-      const handle = await open(file, 'r')
-      try {
-        return await readWhole(handle, size)
-      } finally {
-        await handle.close()
-      }
+      const access = { kind: 'read', name: file, bytes: size } as const
+      return await this.#cache.access(access, (isDirect) => readWhole(file, size, isDirect))
     } catch (cause) {
       if (isMissing(cause)) return undefined
       throw storageError(cause, file)
@@ -218,21 +216,17 @@ export class BlockFiles {
     }
   }
 
-  async #writeFile(file: string, bytes: Uint8Array): Promise<void> {
-    const temporary = join(this.#path, UNFINISHED, String(this.#unfinished++))
-    try {
-      const handle = await open(temporary, 'wx', FILE_MODE)
+  #writeFile(file: string, bytes: Uint8Array): Promise<void> {
+    return this.#cache.access({ kind: 'write', name: file, bytes: bytes.length }, async (isDirect) => {
+      const temporary = join(this.#path, UNFINISHED, String(this.#unfinished++))
       try {
-        for (let at = 0; at < bytes.byteLength;) at += (await handle.write(bytes, at)).bytesWritten
-        await handle.sync().catch(syncFailed)
-      } finally {
-        await handle.close()
+        await writeSynced(temporary, bytes, isDirect)
+        await rename(temporary, file)
+      } catch (cause) {
+        await rm(temporary, { force: true }).catch(() => undefined)
+        throw cause
       }
-      await rename(temporary, file)
-    } catch (cause) {
-      await rm(temporary, { force: true }).catch(() => undefined)
-      throw cause
-    }
+    })
   }
 
   /** Makes it once, durably: without its entry on disk a power cut would take all files in it. */
@@ -261,18 +255,6 @@ function isGone(path: string): Promise<boolean> {
   return stat(path).then(() => false, isMissing)
 }
 
-async function readWhole(handle: FileHandle, size: number): Promise<Uint8Array | null> {
-  // Reading one extra byte detects a longer file without another call.
-  const buffer = Buffer.allocUnsafeSlow(size + 1)
-  let at = 0
-  while (at < size) {
-    const { bytesRead } = await handle.read(buffer, at, size + 1 - at, at)
-    if (bytesRead === 0) return null
-    at += bytesRead
-  }
-  return at === size ? buffer.subarray(0, size) : null
-}
-
 function decodeName(name: string): MultihashDigest | undefined {
   if (!name.endsWith(EXTENSION)) return undefined
   try {
@@ -280,12 +262,4 @@ function decodeName(name: string): MultihashDigest | undefined {
   } catch {
     return undefined
   }
-}
-
-/** After a failed sync the kernel drops the data that it could not write, and no later sync reports the loss. */
-export function syncFailed(cause: unknown): never {
-  throw new CodedError('E_STORAGE_SYNC', `the disk did not keep what was written: ${messageOf(cause)}`, {
-    hint: phrase('check the disk and the system log, then start the node again', RESTART),
-    cause,
-  })
 }

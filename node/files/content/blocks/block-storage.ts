@@ -3,15 +3,16 @@ import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
+import { freeBuffer } from '../../../base/host/block-buffers.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
-import type { BlockIndex, State, Totals } from './block-index.ts'
+import type { BlockIndex, Change, State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
 import { DiskRoom } from '../../../base/storage/disk-room.ts'
 import { FreshBlocks } from './fresh-blocks.ts'
 import { matches } from './hashes.ts'
 import { compareWithLastRun, nameRun } from './last-run.ts'
-import type { BlockStoreInit, StoreOptions } from './options.ts'
+import type { Block, BlockStoreInit, StoreOptions } from './options.ts'
 import { Packs } from './packs.ts'
 import { RecentRows } from './recent-rows.ts'
 import { reclaimPacks, type ReclaimOptions } from './reclaim.ts'
@@ -29,12 +30,10 @@ const RECLAIMING = ''
 
 type Check = 'hash' | 'checksum'
 
-interface WriteOptions {
-  isDeferred: boolean
+/** A block that must be written. */
+interface NewBlock extends Block {
   /** The row of a block that is damaged, or whose file is gone. */
   known: Row | undefined
-  /** Ends the claim on the quota. */
-  release: () => void
 }
 
 /**
@@ -120,7 +119,7 @@ export class BlockStorage {
       this.#packs = packs
       await this.check.reviewPacks(false).catch(ignoreDiskError)
       // After a failure, the tables wait for the next start.
-      await takeStrayTables(this.#init, (cid, bytes) => this.put(cid, bytes)).catch(() => undefined)
+      await takeStrayTables(this.#init, (cid, bytes) => this.put([{ cid, bytes }])).catch(() => undefined)
     } catch (error) {
       this.#packs = undefined
       await index.close()
@@ -212,11 +211,18 @@ export class BlockStorage {
     return this.#opened().list(after, limit)
   }
 
-  async put(cid: CID, bytes: Uint8Array, options: StoreOptions = {}): Promise<void> {
-    await this.#write([cid], () => this.#store(cid, bytes, options))
+  /** @param blocks - must be distinct. Some of them may be stored after a failure. */
+  put(blocks: readonly Block[], options: StoreOptions = {}): Promise<void> {
+    const cids = blocks.map(({ cid }) => cid)
+    return this.#write(cids, async () => {
+      const found = await allEnded(blocks.map((block) => this.#unlessStored(block, options)))
+      const lacking = found.filter((block) => block !== undefined)
+      if (lacking.length > 0) await this.#store(lacking, options.isDeferred === true)
+    })
   }
 
-  /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
+  /** @param check - with `checksum`, a file that matches its stored checksum is not hashed
+   * @returns memory that may be pooled */
   get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
     return this.#read(cid, check).catch(async (error: unknown) =>
       codeOf(error) === 'E_CONTENT_NOT_FOUND' && (await this.check.watch())
@@ -301,23 +307,29 @@ export class BlockStorage {
     this.#init.onFatal?.(error)
   }
 
-  async #store(cid: CID, bytes: Uint8Array, { isDeferred = false, isJustRead }: StoreOptions): Promise<void> {
+  async #unlessStored({ cid, bytes }: Block, { isDeferred, isJustRead }: StoreOptions): Promise<NewBlock | undefined> {
     const key = textOf(cid.multihash)
     const known = this.#recent.get(key) ?? (await this.#row(cid.multihash))
-    const wasUnreadable = this.#unreadable.has(key)
-    if (known !== undefined && !wasUnreadable && (isJustRead === true || (await this.#isStoredAs(cid, known, bytes))))
-      return this.#reuse(cid, known, isDeferred)
-    const release = this.#claim(Math.max(0, bytes.byteLength - (known?.bytes ?? 0)))
+    const isReadable = known !== undefined && !this.#unreadable.has(key)
+    if (!isReadable || !(isJustRead === true || (await this.#isStoredAs(cid, known, bytes)))) return { cid, bytes, known }
+    return void (await this.#reuse(cid, known, isDeferred === true))
+  }
+
+  async #store(blocks: readonly NewBlock[], isDeferred: boolean): Promise<void> {
+    const claims = this.#claim(blocks)
     try {
-      await this.#room.write(bytes.byteLength, () => this.#keep(cid, bytes, { known, release, isDeferred }))
+      const bytes = blocks.reduce((sum, block) => sum + block.bytes.length, 0)
+      await this.#room.write(bytes, () => this.#keep(blocks, claims, isDeferred))
+    } finally {
+      for (const release of claims) release()
+    }
+    for (const { cid, known } of blocks) {
       // A disk that takes writes but cannot read them has not repaired anything.
       if (known !== undefined) await this.#noting(cid, this.#sound(cid, 'checksum'))
-    } finally {
-      release()
+      const wasUnreadable = this.#unreadable.delete(textOf(cid.multihash))
+      if (known !== undefined && !wasUnreadable) this.#init.onReplaced?.(cid)
+      this.#init.onStored(cid)
     }
-    this.#unreadable.delete(key)
-    if (known !== undefined && !wasUnreadable) this.#init.onReplaced?.(cid)
-    this.#init.onStored(cid)
   }
 
   /** Remembers a failure to store a block, for `checkWrites`. */
@@ -335,30 +347,35 @@ export class BlockStorage {
     if (row.bytes !== bytes.byteLength) return false
     const reading = row.packed ? this.#opened().readSmall(multihash.bytes, row) : this.#files.read(multihash, row.bytes)
     const stored = await reading.catch(() => undefined)
-    return stored != null && Buffer.compare(stored, bytes) === 0
+    const isSame = stored != null && Buffer.compare(stored, bytes) === 0
+    if (stored != null && !row.packed) freeBuffer(stored)
+    return isSame
   }
 
-  async #keep(cid: CID, bytes: Uint8Array, { known, release, isDeferred }: WriteOptions): Promise<void> {
-    const { multihash, code } = cid
-    const packed = bytes.byteLength < PACKED_BELOW_BYTES
-    const row = { bytes: bytes.byteLength, packed, codecs: [code] }
-    const change = {
-      key: multihash.bytes,
-      row,
-      before: known,
-      ...(packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }),
-    }
-    if (!packed) await this.#noting(cid, this.#files.write(multihash, bytes))
-    try {
-      await this.#noting(cid, this.#opened().commit([change], release))
+  /** The rows of all files share one commit, which follows the syncs of the files. The packs group their own. */
+  async #keep(blocks: readonly NewBlock[], claims: readonly (() => void)[], isDeferred: boolean): Promise<void> {
+    const all = blocks.map(({ cid, bytes, known }, at) => {
+      const row = { bytes: bytes.length, packed: bytes.length < PACKED_BELOW_BYTES, codecs: [cid.code] }
+      const content = row.packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }
+      return { cid, bytes, row, release: claims[at]!, change: { key: cid.multihash.bytes, row, before: known, ...content } }
+    })
+    const commit = async (group: typeof all): Promise<void> => {
+      const changes: Change[] = group.map(({ change }) => change)
+      await this.#noting(group[0]!.cid, this.#opened().commit(changes, () => group.forEach(({ release }) => release())))
       if (isDeferred) this.#deferred.written += 1
-      this.#remember(multihash, row)
-      if (!packed) this.fresh.add(cid, row.bytes)
-    } catch (error) {
-      // The row may or may not exist. The next start checks, and until then the files are consulted.
+      for (const { cid, row } of group) {
+        this.#remember(cid.multihash, row)
+        if (!row.packed) this.fresh.add(cid, row.bytes)
+      }
+    }
+    const files = all.filter(({ row }) => !row.packed)
+    const isWritten = allEnded(files.map(({ cid, bytes }) => this.#noting(cid, this.#files.write(cid.multihash, bytes))))
+    const small = all.filter(({ row }) => row.packed).map((one) => commit([one]))
+    await allEnded([...small, isWritten.then(() => (files.length > 0 ? commit(files) : undefined))]).catch((error: unknown) => {
+      // A file may lack its row. The next start checks, and until then the files are consulted.
       this.#strays.mayAppear = true
       throw error
-    }
+    })
   }
 
   /** The stored copy may not be synced yet, and this caller may depend on it. */
@@ -384,15 +401,15 @@ export class BlockStorage {
   }
 
   /** Checked and counted in one step before the write, so that many at once cannot pass the quota together. */
-  #claim(bytes: number): () => void {
-    const used = this.#opened().totals.bytes + this.#claimed
-    if (bytes > 0 && used + bytes > this.#init.quotaBytes) throw overQuota(used, this.#init.quotaBytes)
-    this.#claimed += bytes
-    let claimed = bytes
-    return () => {
+  #claim(blocks: readonly NewBlock[]): (() => void)[] {
+    const growths = blocks.map(({ bytes, known }) => Math.max(0, bytes.length - (known?.bytes ?? 0)))
+    const [used, growth] = [this.#opened().totals.bytes + this.#claimed, growths.reduce((sum, one) => sum + one)]
+    if (growth > 0 && used + growth > this.#init.quotaBytes) throw overQuota(used, this.#init.quotaBytes)
+    this.#claimed += growth
+    return growths.map((claimed) => () => {
       this.#claimed -= claimed
       claimed = 0
-    }
+    })
   }
 
   /** @returns the block; undefined if it is not here, and null if it is damaged */
@@ -493,4 +510,10 @@ export class BlockStorage {
 
 function textOf({ bytes }: MultihashDigest): string {
   return keyOf(bytes)
+}
+
+/** Throws the first failure only when all tasks have ended, because they need the turns of their blocks until then. */
+async function allEnded<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
+  if (tasks.length > 1) await Promise.allSettled(tasks)
+  return Promise.all(tasks)
 }

@@ -3,6 +3,7 @@ import type { Blockstore, InputPair, Pair } from 'interface-blockstore'
 import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { moveOutOfPool, whileReading } from '../../../base/host/block-buffers.ts'
 import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
@@ -11,7 +12,7 @@ import { ignoreDiskError, isDiskError, tooLarge } from './refusals.ts'
 import { withRoom } from './with-room.ts'
 import { cidOf } from './row.ts'
 import { BlockStorage } from './block-storage.ts'
-import type { BlockStoreInit, StoreOptions } from './options.ts'
+import type { Block, BlockStoreInit, StoreOptions } from './options.ts'
 
 export interface ListedBlock {
   /** With the codec under which it was first put; `raw` when only its file was found. */
@@ -207,16 +208,28 @@ export class BlockStore implements Blockstore {
   async put(cid: CID, value: Bytes, options?: AbortOptions & PutOptions): Promise<CID> {
     options?.signal?.throwIfAborted()
     const bytes = value instanceof Uint8Array ? value : await collect(value)
+    try {
+      await this.putRun([{ cid, bytes }], options)
+    } catch (error) {
+      options?.onRefused?.(bytes)
+      throw error
+    }
+    return cid
+  }
+
+  /** As `put`, for distinct blocks that share one turn and one commit. Some of them may be stored after a failure. */
+  async putRun(given: readonly Block[], options?: AbortOptions & PutOptions): Promise<void> {
     const { maxBlockBytes } = this.#init
-    if (bytes.byteLength > maxBlockBytes) throw tooLarge(cid, bytes.byteLength, maxBlockBytes)
-    if (isIdentity(cid)) return cid
-    requireCheckable(cid)
-    this.writes += 1
+    for (const { cid, bytes } of given) if (bytes.length > maxBlockBytes) throw tooLarge(cid, bytes.length, maxBlockBytes)
+    const blocks = given.filter(({ cid }) => !isIdentity(cid))
+    if (blocks.length === 0) return
+    for (const { cid } of blocks) requireCheckable(cid)
+    this.writes += blocks.length
     let deletions = 0
     let hasReclaimed = false
     const put = (): Promise<void> => {
       deletions = this.#deletions
-      return this.#shelf.put(cid, bytes, options)
+      return this.#shelf.put(blocks, options)
     }
     const makeRoom = async (refusal: unknown): Promise<boolean> => {
       if (options?.makeRoom === false) return false
@@ -227,13 +240,9 @@ export class BlockStore implements Blockstore {
       }
       return this.#makeRoom(deletions)
     }
-    try {
-      await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)
-    } catch (error) {
-      options?.onRefused?.(bytes)
-      throw error
-    }
-    return cid
+    const contents = blocks.map(({ bytes }) => bytes)
+    const total = contents.reduce((sum, { length }) => sum + length, 0)
+    await whileReading(contents, () => withRoom(() => this.#inOrder(total, put), makeRoom, options?.signal))
   }
 
   async *putMany(source: Iterable<InputPair> | AsyncIterable<InputPair>, options?: AbortOptions): AsyncGenerator<CID> {
@@ -247,7 +256,7 @@ export class BlockStore implements Blockstore {
     this.reads += 1
     options?.signal?.throwIfAborted()
     if (isIdentity(cid)) yield cid.multihash.digest
-    else yield await this.#shelf.get(cid)
+    else yield moveOutOfPool(await this.#shelf.get(cid))
   }
 
   /**
@@ -256,6 +265,11 @@ export class BlockStore implements Blockstore {
    * @throws as `get`
    */
   async getByChecksum(cid: CID): Promise<Uint8Array> {
+    return moveOutOfPool(await this.borrow(cid))
+  }
+
+  /** As `getByChecksum`, for a caller that frees the bytes soon, and lets no other program see them. */
+  async borrow(cid: CID): Promise<Uint8Array> {
     this.reads += 1
     return isIdentity(cid) ? cid.multihash.digest : this.#shelf.get(cid, 'checksum')
   }

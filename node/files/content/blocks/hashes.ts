@@ -2,10 +2,11 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
+import { freeBuffer, isPooled } from '../../../base/host/block-buffers.ts'
 
 const SHA256 = 0x12
 /** Hashing a smaller block takes less time than handing it to the thread pool. */
-const POOLED_FROM_BYTES = 131_072
+export const POOLED_FROM_BYTES = 131_072
 /** The thread pool hashes a copy. With SHA instructions a processor exceeds this speed, and the copy costs as much as the hash. */
 const FAST_BYTES_PER_MS = 800_000
 
@@ -86,8 +87,11 @@ function hashesFast(): boolean {
 /** A slow processor hashes a large block in the thread pool, because 1 MiB would hold its event loop for 3 ms or more. */
 export async function sha256Of(bytes: Uint8Array): Promise<Uint8Array> {
   if (bytes.byteLength < POOLED_FROM_BYTES || (isFast ??= hashesFast())) return sha256(bytes)
-  // The global one is loaded at its first use; an import would load it with every node.
-  return new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>))
+  const fixed = isPooled(bytes) ? new Uint8Array(bytes) : (bytes as Uint8Array<ArrayBuffer>)
+  // The global one is loaded at its first use; an import would load it with every node. It copies the bytes at once.
+  const digest = crypto.subtle.digest('SHA-256', fixed)
+  if (fixed !== bytes) freeBuffer(fixed)
+  return new Uint8Array(await digest)
 }
 
 /** @returns bytes that a digest of this hash has, `length` where any will do, undefined for an unknown hash */

@@ -33,6 +33,11 @@ export interface BlockStoreInit {
   onIndexLost?: (packs: number) => void
 }
 
+export interface Block {
+  cid: CID
+  bytes: Uint8Array
+}
+
 export interface StoreOptions {
   /** A small block is synced only with the next ordinary small one. The caller must put it again after a crash. */
   isDeferred?: boolean

@@ -2,25 +2,26 @@ import { EventEmitter } from 'node:events'
 import type { Helia } from '@helia/interface'
 import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
 import type { BlocksClient } from '../../../../protocols/blocks/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import { freeBuffer, freeWhenSent, moveOutOfPool } from '../../../base/host/block-buffers.ts'
 import { BlockFetch } from './block-fetch.ts'
 import type { BlockStore } from '../blocks/index.ts'
 import { isDiskError } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
 import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
-import type { GetBlock } from '../dag.ts'
+import type { GetBlock, StoredRun } from '../dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
 import { Holders, type HolderFacts } from './holders.ts'
+import { fetchRun } from './run-fetch.ts'
 import { searchBlock } from './search.ts'
 import { SharedTasks } from './shared-tasks.ts'
-
-/** Smaller blocks are left to the collector, and so are those that may lie in Node's pool. */
-const RELEASED_FROM_BYTES = 131_072
 
 export interface FetcherInit {
   helia: Helia
@@ -43,6 +44,8 @@ export interface FetchOptions {
   isRemote?: boolean
   /** The caller only passes the bytes on, so it gets a fetched block even if the disk cannot store it. */
   isReadOnly?: boolean
+  /** The caller writes each leaf once to a socket of this node, which frees it, and keeps nothing of it. */
+  isForSending?: boolean | undefined
   /** While this is false, only the holders are asked. Such a fetch joins no other that asks other peers. */
   maySearch?: () => boolean
   /** Gives a block up sooner than a search would. The time in which a holder is sending does not count. */
@@ -57,6 +60,8 @@ interface Fetched {
   bytes: Uint8Array
   /** Why the block is not stored. */
   refusal: unknown
+  /** The operation that has stored it. */
+  storedBy: Operation | undefined
 }
 
 /**
@@ -72,9 +77,9 @@ export class Fetcher {
   readonly #timeoutMs: number
   readonly #cancels: Cancels
   readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
-  readonly #fetches = new SharedTasks<Fetched>()
-  /** Large blocks that were read from a file or came over our protocol, each in a buffer of its own, and that only one caller has. */
-  readonly #unshared = new WeakSet<Uint8Array>()
+  readonly #fetches = new SharedTasks<Fetched>((fetched) => ({ ...fetched, bytes: new Uint8Array(fetched.bytes) }))
+  /** The end of the run that is fetching a block, by the block's CID. */
+  readonly #runs = new Map<string, Promise<unknown>>()
   /** Emits the multihash of each block that this node has stored by itself. */
   readonly #stored = new EventEmitter().setMaxListeners(0)
   /** Emits the CID of each block that takes long although its holder is sending. */
@@ -106,24 +111,48 @@ export class Fetcher {
     const get: GetBlock = async (cid, signal) => {
       signal.throwIfAborted()
       operation.root ??= cid
-      const local = options.isRemote === true ? undefined : await this.#local(cid)
-      if (local !== undefined) return local
-      let isJoining = true
+      const key = keyOf(cid.bytes)
+      do {
+        if (this.#runs.has(key)) await unlessAborted(this.#runs.get(key)!, signal)
+        const local = options.isRemote === true ? undefined : await this.#local(cid)
+        if (local !== undefined) return handOver(cid, local, options)
+      } while (this.#runs.has(key))
       const fetch = (until: AbortSignal): Promise<Fetched> =>
-        this.#fetches.run(keyOf(cid.bytes) + suffix, until, (shared) => {
-          isJoining = false
-          return this.#remote(cid, operation, shared)
-        })
-      const { bytes, refusal } = await (options.silenceMs === undefined
+        this.#fetches.run(key + suffix, until, (shared) => this.#remote(cid, operation, shared))
+      const fetched = await (options.silenceMs === undefined
         ? fetch(signal)
         : this.#unlessSilent(cid, operation, options.silenceMs, signal, fetch))
-      if (refusal !== undefined && options.isReadOnly !== true) throw refusal
-      if (isJoining) this.#unshared.delete(bytes)
+      if (fetched.refusal !== undefined && options.isReadOnly !== true) throw fetched.refusal
+      const bytes = handOver(cid, fetched.bytes, options)
+      if (fetched.storedBy === operation) operation.stored.add(bytes)
       return bytes
     }
-    get.release = this.#release
+    get.release = freeBuffer
+    if (options.isForSending === true) get.releaseWhenSent = freeWhenSent
     get.hasStored = (bytes) => operation.stored.delete(bytes)
+    get.storeRun = (cids, signal) => this.#storeRun(cids, operation, signal)
     return get
+  }
+
+  /** Asks the least busy holder for all blocks that are neither here nor on their way. */
+  async #storeRun(cids: readonly CID[], operation: Operation, signal: AbortSignal): Promise<StoredRun> {
+    const { client, store, onFetched } = this.#init
+    const sizes = await Promise.all(cids.map((cid) => store.sizeOf(cid)))
+    const isFree = (key: string): boolean => !this.#runs.has(key) && !this.#fetches.has(key)
+    const wanted = cids.filter((cid, at) => sizes[at] === undefined && isFree(keyOf(cid.bytes)))
+    const holder = operation.holders.next(new Set())
+    if (holder === undefined || wanted.length === 0 || operation.hasSlowLine) return new Map()
+    const keys = wanted.map((cid) => keyOf(cid.bytes))
+    const run = fetchRun(wanted, { client, store, signal, peer: holder.peer }).finally(() => {
+      for (const key of keys) this.#runs.delete(key)
+    })
+    for (const key of keys) this.#runs.set(key, run)
+    const { stored, failure } = await run
+    if (failure === 'late') operation.hasSlowLine = true
+    if (failure === 'wrong') operation.holders.remove(holder.peer)
+    if (stored.size > 0) operation.fetched()
+    for (const bytes of stored.values()) onFetched?.(bytes)
+    return stored
   }
 
   async #unlessSilent(
@@ -145,25 +174,12 @@ export class Fetcher {
     }
   }
 
-  /** Frees the memory now. Left to V8, every 32 MiB of blocks would cost a full garbage collection. */
-  readonly #release = (bytes: Uint8Array): void => {
-    // Wait one turn, so that all callers that shared this fetch have received the block.
-    if (this.#unshared.has(bytes))
-      setImmediate(() => this.#unshared.delete(bytes) && (bytes.buffer as ArrayBuffer).transfer(0))
-  }
-
-  #markUnshared(bytes: Uint8Array): void {
-    if (hasOwnBuffer(bytes)) this.#unshared.add(bytes)
-  }
-
   async #local(cid: CID): Promise<Uint8Array | undefined> {
     if (cid.multihash.code === 0) return cid.multihash.digest
     // One index lookup detects a missing block. `get` checks again during the block's turn.
     if ((await this.#init.store.sizeOf(cid)) === undefined) return undefined
     try {
-      const bytes = await this.#init.store.getByChecksum(cid)
-      this.#markUnshared(bytes)
-      return bytes
+      return await this.#init.store.borrow(cid)
     } catch (error) {
       if (error instanceof Error && error.name === 'NotFoundError') return undefined
       throw error
@@ -173,6 +189,7 @@ export class Fetcher {
   async #remote(cid: CID, operation: Operation, signal: AbortSignal): Promise<Fetched> {
     const { client, store } = this.#init
     let refusal: unknown
+    const stored = new Set<Uint8Array>()
     const onRefused = (error: unknown): void => {
       if (!isDiskError(error)) throw error
       refusal = error
@@ -182,10 +199,7 @@ export class Fetcher {
       client,
       signal,
       holders: operation.holders,
-      put: async (bytes) => {
-        await store.put(cid, bytes).then(() => operation.stored.add(bytes), onRefused)
-        this.#markUnshared(bytes)
-      },
+      put: (bytes) => store.put(cid, bytes).then(() => void stored.add(bytes), onRefused),
       search: (either) => this.#search(cid, operation, either, onRefused),
       onProblem: (code, message) => operation.problem(cid, code, message),
       listPeers: () => this.#init.cellFirst.inOrder(this.#init.libp2p.getPeers()),
@@ -197,7 +211,7 @@ export class Fetcher {
     const bytes = await fetch.run()
     operation.fetched()
     if (refusal === undefined) this.#init.onFetched?.(bytes.byteLength)
-    return { bytes, refusal }
+    return { bytes, refusal, storedBy: stored.has(bytes) ? operation : undefined }
   }
 
   async #search(
@@ -222,7 +236,8 @@ export class Fetcher {
       )
       if (sender !== undefined) operation.holders.add(sender)
       if (refusal !== undefined) onRefused(refusal)
-      return bytes
+      // Bitswap may still be sending its own bytes to others.
+      return new Uint8Array(bytes)
     } catch (error) {
       signal.throwIfAborted()
       const local = arrived.signal.aborted ? await this.#local(cid) : undefined
@@ -252,6 +267,8 @@ export class Fetcher {
 class Operation {
   /** The first block that was asked for. */
   root: CID | undefined
+  /** A run has not arrived in time, so each block is fetched by itself. */
+  hasSlowLine = false
   readonly holders: Holders
   readonly stored = new WeakSet<Uint8Array>()
   readonly onBusy: FetchOptions['onBusy']
@@ -289,7 +306,8 @@ class Operation {
   }
 }
 
-/** Whether a block that was just read or received is large enough to be freed early. A smaller one may lie in Node's pool. */
-export function hasOwnBuffer(bytes: Uint8Array): boolean {
-  return bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)
+/** A block stays in pooled memory only on its way to a socket. The links of a block are views of it, and may outlast that. */
+export function handOver(cid: CID, bytes: Uint8Array, { isForSending }: FetchOptions): Uint8Array {
+  if (isForSending !== true) return moveOutOfPool(bytes)
+  return cid.code === raw.code ? freeWhenSent(bytes) : bytes
 }

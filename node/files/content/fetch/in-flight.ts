@@ -36,7 +36,8 @@ export class InFlight {
   /** Resolves when there is room for the next one. @throws what an earlier one failed with */
   async put(cid: CID, bytes: Uint8Array): Promise<CID> {
     if (this.#failure !== undefined) throw this.#failure.error
-    this.#bytes += bytes.byteLength
+    const { byteLength } = bytes
+    this.#bytes += byteLength
     this.#writes += 1
     const write = this.#store
       .put(cid, bytes)
@@ -46,7 +47,7 @@ export class InFlight {
         throw error
       })
       .finally(() => {
-        this.#bytes -= bytes.byteLength
+        this.#bytes -= byteLength
         this.#writes -= 1
         this.#ended.resolve()
         this.#ended = Promise.withResolvers()
@@ -55,7 +56,7 @@ export class InFlight {
     // The error is thrown by the next `put`, and by the rows.
     this.#stored.catch(() => undefined)
     while (this.#bytes > MAX_BYTES || this.#writes > MAX_WRITES) await this.#ended.promise
-    if (bytes.byteLength >= YIELD_FROM_BYTES) await nextTurn()
+    if (byteLength >= YIELD_FROM_BYTES) await nextTurn()
     return cid
   }
 

@@ -5,6 +5,7 @@ interface Shared<T> {
   result: Promise<T>
   controller: AbortController
   waiting: number
+  callers: number
 }
 
 /** This is created once, because `abort` without a reason would create an error with a stack for every block. */
@@ -16,7 +17,17 @@ const LEFT = new CodedError('E_ABORTED', 'the request was cancelled because no c
  */
 export class SharedTasks<T> {
   readonly #tasks = new Map<string, Shared<T>>()
+  readonly #copy: (result: T) => T
   #ended: Error | undefined
+
+  /** @param copy - makes each caller's own result, if there are several callers */
+  constructor(copy: (result: T) => T = (result) => result) {
+    this.#copy = copy
+  }
+
+  has(key: string): boolean {
+    return this.#tasks.has(key)
+  }
 
   async run(key: string, signal: AbortSignal, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
     for (let old = this.#tasks.get(key); old?.controller.signal.aborted === true; old = this.#tasks.get(key)) {
@@ -26,8 +37,10 @@ export class SharedTasks<T> {
     if (this.#ended !== undefined) throw this.#ended
     const shared = this.#tasks.get(key) ?? this.#start(key, task)
     shared.waiting++
+    shared.callers++
     try {
-      return await unlessAborted(shared.result, signal)
+      const result = await unlessAborted(shared.result, signal)
+      return shared.callers > 1 ? this.#copy(result) : result
     } finally {
       if (--shared.waiting === 0 && this.#tasks.get(key) === shared) shared.controller.abort(signal.reason ?? LEFT)
     }
@@ -43,7 +56,7 @@ export class SharedTasks<T> {
     const controller = new AbortController()
     const result = task(controller.signal).finally(() => this.#tasks.delete(key))
     result.catch(() => {})
-    const shared: Shared<T> = { controller, waiting: 0, result }
+    const shared: Shared<T> = { controller, waiting: 0, callers: 0, result }
     this.#tasks.set(key, shared)
     return shared
   }

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
-import { hasOwnBuffer } from '../fetch/fetcher.ts'
+import { freeBuffer } from '../../../base/host/block-buffers.ts'
 import type { ScrubProgress } from '../schemas.ts'
 import type { StoreHealthInit } from './store-health.ts'
 
@@ -115,8 +115,7 @@ export class Scrub {
 
   async #check(cid: CID): Promise<void> {
     try {
-      const bytes = await this.#parts.store.getByChecksum(cid)
-      if (hasOwnBuffer(bytes)) (bytes.buffer as ArrayBuffer).transfer(0)
+      freeBuffer(await this.#parts.store.borrow(cid))
     } catch (error) {
       // No single block may keep the scrub from all that follow it.
       if (codeOf(error) === 'E_STORAGE_CLOSED') throw error

@@ -7,6 +7,8 @@ export const PIN_ROOM_STALL_MS = 1_000
 /** The bounds in blocks, whatever their size. Many blocks share one sync of the disk. */
 export const MIN_PIN_CONCURRENCY = 32
 export const MAX_PIN_CONCURRENCY = 128
+/** The blocks in flight form so many runs, so that one arrives while others are being stored and counted. */
+export const RUNS_AT_ONCE = 4
 /** A pin in the background takes so many blocks at a time, and rests after each: at most 200 a second. */
 export const BACKGROUND_PIN_CONCURRENCY = 8
 export const BACKGROUND_PIN_REST_MS = 40

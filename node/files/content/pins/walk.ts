@@ -4,7 +4,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import type { GetBlock } from '../dag.ts'
+import type { GetBlock, StoredRun } from '../dag.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import {
   BACKGROUND_PIN_CONCURRENCY,
@@ -12,10 +12,12 @@ import {
   MAX_PIN_CONCURRENCY,
   MIN_PIN_CONCURRENCY,
   PIN_AHEAD_BYTES,
+  RUNS_AT_ONCE,
   WIDE_BLOCK_BYTES,
 } from './constants.ts'
 import { Frontier, type Wanted } from './frontier.ts'
 import { LeafBatches } from './leaf-batches.ts'
+import { LeafRuns } from './leaf-runs.ts'
 import type { Leases } from './leases.ts'
 import type { Ledger, Transaction } from './ledger.ts'
 import { checkWalkable, isLeaf, linksOf, statedBytes } from './links.ts'
@@ -73,18 +75,36 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
  * A leaf has no links, so it is not read if it is known to be durable: another pin counts it, or its writer has just stored
  * it and still holds it. Audits find later damage.
  */
-async function holdLeaf({ cid, depth }: Wanted, init: WalkInit, leaves: LeafBatches): Promise<HeldLinks> {
+async function holdLeaf({ cid, depth }: Wanted, init: WalkInit, leaves: Leaves): Promise<HeldLinks> {
   const freshBytes = init.leases.isHeld(cid) ? init.store.freshSizeOf?.(cid) : undefined
   const lease = init.leases.hold()
   try {
     await lease.add(cid)
     const count = await init.sublevel.get(countKey(cid.multihash.bytes))
     const known = count === undefined ? freshBytes : decodeCount(count).bytes
-    const bytes = known !== undefined && (await init.store.has(cid)) ? known : await storeLeaf(cid, init)
-    return { record: await leaves.hold({ cid, bytes, links: { cids: [], depth: depth + 1 } }), cids: [], bytes }
+    const isHere = known !== undefined && (await init.store.has(cid))
+    const bytes = isHere ? known : ((await leaves.runs?.store(cid)) ?? (await storeLeaf(cid, init)))
+    return { record: await leaves.counts.hold({ cid, bytes, links: { cids: [], depth: depth + 1 } }), cids: [], bytes }
   } finally {
     lease.release()
   }
+}
+
+/** A walk fetches its leaves in runs, and counts them in batches. */
+interface Leaves {
+  runs: LeafRuns | undefined
+  counts: LeafBatches
+}
+
+function leavesOf(root: CID, init: WalkInit, ahead: ReadAhead): Leaves {
+  const { storeRun } = init.get
+  const store = async (cids: readonly CID[]): Promise<StoredRun> => {
+    const place = await init.room.take(cids.length * ahead.averageBytes, init.signal)
+    return storeRun!(cids, init.signal).finally(place.release)
+  }
+  const hasRuns = storeRun !== undefined && init.isBackground !== true
+  const runs = hasRuns ? new LeafRuns(store, () => ahead.blocks / RUNS_AT_ONCE) : undefined
+  return { runs, counts: new LeafBatches(init.ledger, root.bytes) }
 }
 
 /** Frees the leaf's memory as soon as it is durable. @returns its size */
@@ -149,7 +169,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
   const init: WalkInit = { ...outer, signal: failed.signal, blockBytes: () => ahead.averageBytes }
   const frontier = new Frontier(init.sublevel, root.bytes, begun === undefined)
   if (begun === undefined) frontier.add([asV1(root)], 0)
-  const leaves = new LeafBatches(init.ledger, root.bytes)
+  const leaves = leavesOf(root, init, ahead)
   const running = new Set<Wanted>()
   let latest = begun
   // The record of a pin that was whole still counts its lost blocks, so its progress is what has come since.
@@ -213,7 +233,7 @@ class ReadAhead {
 }
 
 /** @returns undefined when the block was held already */
-async function visit(root: CID, wanted: Wanted, init: WalkInit, leaves: LeafBatches): Promise<HeldLinks | undefined> {
+async function visit(root: CID, wanted: Wanted, init: WalkInit, leaves: Leaves): Promise<HeldLinks | undefined> {
   const { cid, depth } = wanted
   if (depth > init.limits.depth) throw tooDeep(init.limits.depth)
   checkWalkable(cid)

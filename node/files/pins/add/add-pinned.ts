@@ -5,6 +5,7 @@ import type { Push } from '../../../../protocols/blocks/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Content, AddEntry, AddOptions, AddRow } from '../../content/index.ts'
 import type { AddPinRow, PinDocument, PinOptions, PinWait } from '../schemas.ts'
+import { whileReading } from '../../../base/host/block-buffers.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { PinService } from '../open.ts'
@@ -37,8 +38,8 @@ export function pinningContent(
       return addPinned({ ...parts, pins }, entries, { ...options, pin }, signal)
     },
     cat: (path, range, signal) => content.cat(path, range, signal),
-    walk: (path, signal) => content.walk(path, signal),
-    car: (path, signal) => content.car(path, signal),
+    walk: (path, signal, options) => content.walk(path, signal, options),
+    car: (path, signal, options) => content.car(path, signal, options),
     ls: (path, signal) => content.ls(path, signal),
     stat: (path, signal, options) => content.stat(path, signal, options),
   }
@@ -167,7 +168,7 @@ class Pushes {
     await Promise.all(
       [...this.#open].map(async ([peerId, push]) => {
         const failed = (error: unknown): void => this.#gaveUp(peerId, error)
-        push.push(cid, bytes).catch(failed)
+        whileReading([bytes], () => push.push(cid, bytes)).catch(failed)
         await push.room().catch(failed)
       }),
     )

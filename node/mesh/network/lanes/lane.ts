@@ -5,6 +5,7 @@ import { MAX_FRAME_BYTES } from '../../../../protocols/blocks/constants.ts'
 import * as limits from '../../../../protocols/lane/constants.ts'
 import { MAX_RECORD_BYTES, recordHead, RecordReader } from '../../../../protocols/lane/index.ts'
 import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
+import { afterSending, takeBuffer } from '../../../base/host/block-buffers.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
 import { Pacer } from '../transport/pacer.ts'
 import type { Direction } from '../transport/line-limits.ts'
@@ -25,20 +26,6 @@ export interface LaneInit {
   onEnd(): void
   /** It is called once, when the socket is gone. @param isBroken - whether the peer or the path has failed */
   onClose(error: Error, isBroken: boolean): void
-}
-
-/** The buffers that nobody needs once they are sent, with the offset at which their bytes end. */
-const disposable = new WeakMap<ArrayBufferLike, number>()
-
-/** Lets a lane free the buffer as soon as it has sent these bytes. Nobody else may have the buffer, and it is sent only once. */
-export function freeWhenSent(bytes: Uint8Array): void {
-  disposable.set(bytes.buffer, bytes.byteOffset + bytes.byteLength)
-}
-
-/** @returns the callback of the write that ends a disposable buffer */
-function freeingAfter({ buffer, byteOffset, byteLength }: Uint8Array): ((error?: Error | null) => void) | undefined {
-  if (disposable.get(buffer) !== byteOffset + byteLength) return undefined
-  return (error) => void (error == null && (buffer as ArrayBuffer).transfer(0))
 }
 
 const costOf = (frame: Uint8Array): number => Math.max(frame.length, limits.MIN_FRAME_COST_BYTES)
@@ -74,6 +61,8 @@ export class Lane {
     })
     this.#reader = new RecordReader(MAX_FRAME_BYTES, {
       frame: (frame) => this.#onFrame(frame),
+      // A block ends its frame, so one of whole pages then begins at a page.
+      allocate: (length) => takeBuffer(length, 'end'),
       marker: () => this.#answer(),
       answer: () => {
         if (!this.#pacer.answered(this.#markers.shift() ?? -1)) throw malformed('an answer without a marker')
@@ -114,7 +103,7 @@ export class Lane {
     const sentBytes = Math.min(room, data.byteLength, MAX_RECORD_BYTES)
     this.#socket.cork()
     this.#socket.write(recordHead('data', sentBytes))
-    for (const part of data.sublist(0, sentBytes)) this.#socket.write(part, freeingAfter(part))
+    for (const part of data.sublist(0, sentBytes)) this.#socket.write(part, afterSending(part))
     this.#pacer.sent(sentBytes, onDrain)
     this.#socket.uncork()
     uploadLimit?.sent(sentBytes, onDrain)

@@ -11,7 +11,7 @@ import { slackMsOf } from '../patches/yamux.ts'
 import { URGENT_PROTOCOLS } from '../transport/muxer.ts'
 import { dialLane, LaneListener } from './handshakes.ts'
 import { LaneStream, type LaneEvents, type LaneSource } from './lane-stream.ts'
-import { freeWhenSent, Lane } from './lane.ts'
+import { Lane } from './lane.ts'
 import { lanePortOf, type LanePort } from './port.ts'
 
 type Open = ConstructorParameters<typeof Lane>[0]
@@ -61,8 +61,6 @@ export class Lanes {
     this.#barredUntil.set(connection, Infinity)
     return stream
   }
-
-  readonly freeWhenSent = freeWhenSent
 
   /** @param stream - must have the protocol of lanes */
   wrap(stream: Stream, connection: Connection): Stream {
