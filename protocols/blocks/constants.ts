@@ -17,9 +17,9 @@ export const BATCH_BYTES = 262_144
 export const MAX_LOADED_BYTES_PER_PEER = 8_388_608
 export const MAX_LOADED_BYTES = 67_108_864
 /** The rate limit on answers to one peer. It is far above honest use, and slows a peer that requests without end. */
-export const BYTES_PER_SECOND_PER_PEER = 536_870_912
+export const BYTES_PER_SECOND_PER_PEER = 2_147_483_648
 /** The minimum cost of an answer, because even a missing block takes a lookup in the store. */
-export const MIN_ANSWER_COST_BYTES = 4_096
+export const MIN_ANSWER_COST_BYTES = 16_384
 /** Streams on which a peer may want at once: one, the one that it replaces, and room for a second connection. */
 export const MAX_WANT_STREAMS_PER_PEER = 4
 export const MAX_WANT_STREAMS = 256

@@ -13,6 +13,8 @@ import { WantQueue } from './want-queue.ts'
 
 /** The sizes of so many wanted blocks are looked up together, which takes one trip to the disk. */
 const SIZES_AT_ONCE = 64
+/** A stream of blocks comes from the disk and not from its cache, so several reads must be under way. */
+const FRAMES_AHEAD = 4
 
 export interface BlockSource {
   /** Bytes of the block, undefined when it is not here. */
@@ -38,14 +40,13 @@ export interface Served {
 }
 
 interface Batch {
-  blocks: Block[]
-  absent: Uint8Array[]
+  loaded: Promise<{ blocks: Block[]; absent: Uint8Array[] }>
   release(): void
 }
 
 /**
- * Answers wants in their order. One frame is loaded while the one before it leaves, and both count against the budget:
- * a client that reads nothing costs two frames, however much it wants.
+ * Answers wants in their order. The next frames are loaded while one leaves, and all count against the budget: a client
+ * that reads nothing costs five frames, however much it wants.
  *
  * @throws {CodedError} E_BLOCKS_PROTOCOL, E_BLOCKS_LIMIT, E_FRAME_* for the client's fault, E_BLOCKS_STALLED
  */
@@ -97,21 +98,27 @@ class Answering {
   }
 
   async run(): Promise<void> {
-    let next = this.#load()
+    const ahead: Promise<Batch | undefined>[] = []
+    const loadNext = (): void => {
+      const next = ahead.at(-1)?.then((before) => before && this.#load()) ?? this.#load()
+      next.catch(() => {})
+      ahead.push(next)
+    }
+    while (ahead.length < FRAMES_AHEAD) loadNext()
     try {
-      for (let batch = await next; batch !== undefined; batch = await next) {
-        next = this.#load()
-        next.catch(() => {})
+      for (let batch; (batch = await ahead.shift()) !== undefined;) {
+        loadNext()
         await this.#send(batch)
       }
     } finally {
-      next.then((batch) => batch?.release()).catch(() => {})
+      for (const next of ahead) next.then((batch) => batch?.release()).catch(() => {})
     }
   }
 
-  async #send({ blocks, absent, release }: Batch): Promise<void> {
+  async #send({ loaded, release }: Batch): Promise<void> {
     const { stream, peer, signal } = this.#served
     try {
+      const { blocks, absent } = await loaded
       const sizes = blocks.map(({ bytes }) => bytes.byteLength)
       const waitMs = this.#service.pace(peer, costOf(sizes, absent.length), performance.now())
       if (waitMs > 0) await delay(waitMs, undefined, { signal })
@@ -130,19 +137,12 @@ class Answering {
     const { found, bytes } = await this.#choose(absent)
     const { peer, signal } = this.#served
     const release = await this.#service.budget.reserve(peer, bytes, signal)
-    try {
-      const blocks: Block[] = []
-      const loaded = await Promise.all(found.map(([, cid]) => this.#service.source.get(cid)))
-      found.forEach(([cid], i) => {
-        const block = loaded[i]
-        if (block === undefined) absent.push(cid)
-        else blocks.push({ cid, bytes: block })
-      })
-      return { blocks, absent, release }
-    } catch (error) {
-      release()
-      throw error
-    }
+    const loaded = Promise.all(found.map(([, cid]) => this.#service.source.get(cid))).then((read) => ({
+      blocks: found.flatMap(([cid], at) => (read[at] === undefined ? [] : [{ cid, bytes: read[at] }])),
+      absent: [...absent, ...found.flatMap(([cid], at) => (read[at] === undefined ? [cid] : []))],
+    }))
+    loaded.catch(() => {})
+    return { loaded, release }
   }
 
   /** Takes the wants for one frame. Local blocks go into `found`, up to BATCH_BYTES or one larger block. */

@@ -29,7 +29,6 @@ const listTreeRows = (files: number): Row[] =>
 const NONE = /^$/
 const ONE = 'one client: writes of 256 B'
 const MANY = '64 clients: writes of 256 B'
-const FETCH = '64 MiB fetched and pinned'
 const PINS = '100 of 1 KiB by 16 clients'
 const FOUR = 'four validators: '
 
@@ -131,18 +130,22 @@ export const SECTIONS: Record<string, Section> = {
     ],
   },
   content: {
-    rows: [
-      beside('add a file of 256 MiB', 'Kubo', 'add a file of 256 MiB, the whole command', 'content: '),
-      ...['Kubo', 'syncing Kubo', 'iroh'].map((peer): Row => [
-        'fetch and pin 64 MiB on loopback',
-        `two running nodes, Kairos: ${FETCH}`,
+    rows: Object.entries({
+      add: ['Kubo', 'syncing Kubo'],
+      pin: ['Kubo', 'syncing Kubo', 'iroh'],
+      cat: ['Kubo'],
+      get: ['Kubo'],
+    }).flatMap(([step, peers]) =>
+      peers.map((peer): Row => [
+        `${step} a file of 256 MiB`,
+        `Kairos: ${step} 256 MiB`,
         peer,
-        `two running nodes, ${peer}: ${FETCH}`,
+        `${peer}: ${step} 256 MiB`,
       ]),
-    ],
+    ),
     method:
-      'Adding includes the start of the command. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
-    remarks: /^(Kubo|iroh|Two running)/,
+      'One node adds the file, and a second on loopback pins and reads it. All steps but the pin include the start of the command. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
+    remarks: /^(Kubo|iroh|The figures)/,
   },
   tree: {
     rows: listTreeRows(5000),

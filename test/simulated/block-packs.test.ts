@@ -15,6 +15,7 @@ for (const name of Object.getOwnPropertyNames(binding)) binding[name] = levelBin
 const { findOnDisk, openBlockStore, randomBlocks, startPacks } = await import('../helpers/content/blocks.ts')
 
 const LIVES = 80 * Number(process.env['TEST_ROUNDS'] ?? 1)
+const SCRIPT = '(async function () { globalThis.runMain = async () => void globalThis.shared.run() })'
 const { signal } = new AbortController()
 
 describe('a store with packs that puts, reads, deletes and collects at once', () => {
@@ -23,10 +24,7 @@ describe('a store with packs that puts, reads, deletes and collects at once', ()
     const { dice } = state
     const shared: { run?: () => Promise<unknown> } = {}
     Object.assign(globalThis, { shared })
-    fs.writeFileSync(
-      '/simulated/script.js',
-      '(async function () { globalThis.runMain = async () => void globalThis.shared.run() })',
-    )
+    fs.writeFileSync('/simulated/script.js', SCRIPT)
     const machine = new Machine('ash', '10.9.1.1', new Program('/simulated/script.js', false))
     const path = `${machine.home}/blocks`
     const [held, deleted, faults] = [[] as Block[], [] as Block[], [] as string[]]
@@ -98,5 +96,54 @@ describe('a store with packs that puts, reads, deletes and collects at once', ()
       expect(sizes.reduce((sum, size) => sum + size, 0)).to.be.at.most((needed * 16) / 15)
     }
     expect(erased).to.be.above(LIVES)
+  })
+})
+
+describe('a store that writes runs of large blocks past the page cache', () => {
+  it('keeps what it acknowledged through power cuts, and lists no torn block', async function () {
+    this.timeout(0)
+    const { dice } = state
+    const shared: { run?: () => Promise<unknown> } = {}
+    Object.assign(globalThis, { shared })
+    fs.writeFileSync('/simulated/script.js', SCRIPT)
+    const machine = new Machine('elm', '10.9.1.2', new Program('/simulated/script.js', false))
+    const path = `${machine.home}/blocks`
+    const sizes = [2 ** 20, 2 ** 20, 2 ** 20, 2 ** 20 - 7, 262_158, 500]
+    const runs = await Promise.all(
+      [1, 2, 3, 4, 5].map(async () => (await Promise.all(sizes.map((size) => randomBlocks(1, size)))).flat()),
+    )
+    const acknowledged = new Set<Block>()
+    async function work(): Promise<void> {
+      const store = await openBlockStore(path)
+      for (const [at, run] of runs.entries()) {
+        await store.putRun(run)
+        for (const block of run) acknowledged.add(block)
+        // The first runs begin a stream, and the later ones are written directly.
+        if (at === 2) process.killAtCall(dice.whole(1, 120))
+      }
+    }
+    async function check(): Promise<void> {
+      const store = await openBlockStore(path)
+      for (const { cid, bytes } of acknowledged)
+        expect(Buffer.compare(await store.getByChecksum(cid), bytes)).to.equal(0)
+      const listed = (await store.list({ limit: 100 })).map(({ cid }) => cid)
+      for (const cid of listed) await store.getByChecksum(cid)
+      await store.deleteAll(runs.flat().map(({ cid }) => cid))
+      await store.close()
+    }
+    let process: ReturnType<Machine['spawn']>
+    for (let life = 0; life < LIVES / 10; life++) {
+      shared.run = () => work().catch(() => undefined)
+      process = machine.spawn([])
+      await Promise.race([process.end, delay(10_000).then(() => process.kill('SIGKILL'))])
+      await machine.cutPower()
+      expect(acknowledged.size).to.be.at.least(3 * sizes.length)
+      await new Promise((resolve, reject) => {
+        shared.run = () => check().then(resolve, reject)
+        machine.spawn([])
+      })
+      await machine.cutPower()
+      acknowledged.clear()
+    }
   })
 })

@@ -1,11 +1,19 @@
 import { stat } from 'node:fs/promises'
-import { request as httpRequest, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
+import {
+  request as httpRequest,
+  type ClientRequest,
+  type ClientRequestArgs,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+} from 'node:http'
 import { request as httpsRequest } from 'node:https'
+import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { refuseDeepNesting } from '../../../protocols/shared/nesting.ts'
 import { resolvePaths } from '../config/paths.ts'
+import { countBuffers } from '../host/heap.ts'
 import { FRAMES_HEADER } from '../http/frames.ts'
 import { fillPath } from '../http/path-template.ts'
 import { queryOf } from '../http/query-of.ts'
@@ -14,6 +22,8 @@ import { SOCKET_NAME, socketAddress } from '../http/socket-path.ts'
 import { readApiFiles } from '../storage/api-file.ts'
 import { bytesOf, documentOf, refusalOf, rowsOf } from './answers.ts'
 import { showsProgress, type Io } from './io.ts'
+
+const BULK_READ_BYTES = 1_048_576
 
 /** The running node, as verbs see it: through its HTTP API only. */
 export interface Client {
@@ -76,7 +86,7 @@ async function openSocket(io: Io): Promise<{ client: Client; release: () => void
 }
 
 function clientOf(io: Io, known: Promise<Access> | undefined): Client {
-  const open = async (route: Endpoint, given: object = {}): Promise<IncomingMessage> => {
+  const open = async (route: Endpoint, given: object = {}, isBulk = false): Promise<IncomingMessage> => {
     refuseDeepNesting(given)
     const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
     const takesJson = route.accepts.includes(JSON_TYPE)
@@ -85,7 +95,7 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
     const target = `${onNode}${path}${takesJson ? '' : queryOf(remaining, route.repeatsLists)}`
     known ??= findNode(io)
     const type = takesJson ? JSON_TYPE : undefined
-    const sent = openRequest(await known, io.signal, { method: route.method, target, type })
+    const sent = openRequest(await known, io.signal, { method: route.method, target, type, isBulk })
     return answerOf(sent, takesJson ? JSON.stringify(remaining) : undefined)
   }
   // A client that works in the background of a verb is given no terminal.
@@ -101,7 +111,7 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
       yield* isLive(route, params) ? rows : watched(route, rows)
     },
     async *bytes(route, params) {
-      const chunks = bytesOf(await awaited(route, open(route, params)))
+      const chunks = collected(bytesOf(await awaited(route, open(route, params, true))))
       // On a terminal, a notice would land in the middle of the data.
       yield* isLive(route, params) || io.stdout?.isTTY === true ? chunks : watched(route, chunks)
     },
@@ -137,6 +147,13 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
         sent.destroy()
       }
     },
+  }
+}
+
+async function* collected(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  for await (const chunk of chunks) {
+    countBuffers(chunk.length)
+    yield chunk
   }
 }
 
@@ -196,6 +213,8 @@ function checkedUrl(url: string): string {
 }
 
 interface Target {
+  /** The answer may be large. */
+  isBulk?: boolean
   method: string
   target: string
   type: string | undefined
@@ -204,12 +223,27 @@ interface Target {
 function openRequest(
   { url, token, isOwn, socketPath }: Access,
   signal: AbortSignal,
-  { method, target, type }: Target,
+  { method, target, type, isBulk }: Target,
 ): ClientRequest {
   const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, [FRAMES_HEADER]: '1' }
   if (type !== undefined) headers['content-type'] = type
   const open = url.startsWith('https:') ? httpsRequest : httpRequest
-  return open(`${url}${target}`, { method, headers, signal, agent: false, socketPath, rejectUnauthorized: !isOwn })
+  const way = isBulk === true && open === httpRequest ? { createConnection: connectForBulk } : { agent: false }
+  return open(`${url}${target}`, { method, headers, signal, socketPath, rejectUnauthorized: !isOwn, ...way })
+}
+
+/** Node would read 64 KiB at a time, each into new memory. The parser of HTTP copies the body, so one buffer serves. */
+function connectForBulk({ socketPath, host, port }: ClientRequestArgs): Socket {
+  const buffer = Buffer.allocUnsafeSlow(BULK_READ_BYTES)
+  const onread = {
+    buffer,
+    callback: (length: number): boolean => socket.emit('data', buffer.subarray(0, length)) || true,
+  }
+  const socket: Socket = connect({
+    ...(socketPath ? { path: socketPath } : { host: host!, port: Number(port) }),
+    onread,
+  })
+  return socket
 }
 
 async function answerOf(sent: ClientRequest, body?: string): Promise<IncomingMessage> {

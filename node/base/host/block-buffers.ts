@@ -89,7 +89,8 @@ export function moveOutOfPool(bytes: Uint8Array): Uint8Array {
 export async function whileReading<T>(blocks: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
   blocks.forEach(requireOwned)
   const large = blocks.filter((bytes) => bytes.length >= OWN_FROM_BYTES || isPooled(bytes))
-  for (const { buffer } of large) uses.set(buffer, { isFreed: false, ...uses.get(buffer), count: (uses.get(buffer)?.count ?? 0) + 1 })
+  for (const { buffer } of large)
+    uses.set(buffer, { isFreed: false, ...uses.get(buffer), count: (uses.get(buffer)?.count ?? 0) + 1 })
   const result = await read()
   for (const bytes of large) {
     const use = uses.get(bytes.buffer)!

@@ -370,7 +370,11 @@ class ContentService implements Content {
     yield* read(cid, tree)
   }
 
-  async #resolve(path: string, signal: AbortSignal, { isForSending }: Sending = {}): Promise<{ cid: CID; tree: TreeOptions }> {
+  async #resolve(
+    path: string,
+    signal: AbortSignal,
+    { isForSending }: Sending = {},
+  ): Promise<{ cid: CID; tree: TreeOptions }> {
     const { resolveName } = this.#init
     const parsed = parsePath(isNamed(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
     const tree = { get: this.#running().operation({ isReadOnly: true, isForSending }), signal }

@@ -145,7 +145,11 @@ export type Sending = Pick<FetchOptions, 'isForSending'>
 export interface ContentOperations {
   add(entries: AsyncIterable<AddEntry>, options: AddOptions, signal: AbortSignal): AsyncIterable<AddRow>
   /** Bytes of the file at `CID[/path]`. */
-  cat(path: string, options: { offset?: number; length?: number } & Sending, signal: AbortSignal): AsyncIterable<Uint8Array>
+  cat(
+    path: string,
+    options: { offset?: number; length?: number } & Sending,
+    signal: AbortSignal,
+  ): AsyncIterable<Uint8Array>
   /** Every file and directory under `CID[/path]`, parents before children, for `get`. */
   walk(path: string, signal: AbortSignal, options?: Sending): AsyncIterable<WalkEntry>
   /** A CARv1 of the whole DAG. */

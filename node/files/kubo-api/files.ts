@@ -72,7 +72,8 @@ async function cat(node: NodeContext, call: Call<ParamsOf<typeof route.cat>>): P
     left -= length
   }
   async function* chunks(): AsyncIterable<Uint8Array> {
-    for (const range of ranges) yield* (await node.api.call(readContent, range, { caller, signal, isForSending })).chunks
+    for (const range of ranges)
+      yield* (await node.api.call(readContent, range, { caller, signal, isForSending })).chunks
   }
   const total = ranges.reduce((sum, { length }) => sum + length, 0)
   return cutOnError(call, chunks(), 'text/plain', { ...STREAM, 'x-content-length': String(total) })

@@ -7,12 +7,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { addFiles, collectAll, type ContentNode } from '../../helpers/content/content-node.ts'
 import type { TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
-import { addCommandSpeed, addCpuSeconds } from './content-command.ts'
+import { addCpuSeconds } from './content-command.ts'
 import { syncedWriteSpeed } from './content-disk.ts'
 import { daemonFigures } from './content-daemons.ts'
 import { startPlainHelia } from './content-helia.ts'
 import { startDurableNode } from './content-node.ts'
-import { heldAgainst, median, quantile, type Bench, type Figure, type Report } from '../figure.ts'
+import { heldAgainst, quantile, type Bench, type Figure, type Report } from '../figure.ts'
 import type { KuboTimes } from './kubo-inside.ts'
 import { measureInside } from './kubo-peers.ts'
 import { kuboVersion } from './kubo.ts'
@@ -39,14 +39,7 @@ interface Added {
   disk: number
 }
 
-/** Adds and fetches a large file with running nodes, as people do. */
-export const benchContent: Bench = async (peers) => {
-  const typed = await addCommandSpeed(ADDED_BYTES, ROUNDS)
-  const kubo = peers.has('kubo') ? await addByKubo() : { figures: [], remarks: [] }
-  const daemons = await daemonFigures(peers)
-  const ours = { name: `content: ${COMMAND}`, value: Math.round(typed / MIB), unit: 'MiB/s' }
-  return { figures: [ours, ...kubo.figures, ...daemons.figures], remarks: [...kubo.remarks, ...daemons.remarks] }
-}
+export const benchContent: Bench = daemonFigures
 
 /**
  * Ours and Kubo in as many rounds, best of each; plain Helia, which needs half a minute for its small blocks, once. The disk takes
@@ -82,7 +75,6 @@ export const benchBlocks: Bench = async (peers) => {
 
 const DISK = 'disk: 256 MiB written in order and synced'
 
-const COMMAND = 'add a file of 256 MiB, the whole command'
 const FILE = '64 MiB fetched and pinned'
 const SMALL = '2 000 blocks of 4 KiB fetched and pinned'
 
@@ -126,18 +118,8 @@ function fetchFigures(who: string, { file, small }: Fetched, beside?: string): F
   return figures.map((figure, at) => ({ ...figure, target: targets[at]!, baseline: `${beside}: ${names[at]}` }))
 }
 
-function addByKubo(): Promise<Report> {
-  return measureKubo([ADDED_BYTES], (rounds) => [
-    {
-      name: `Kubo: ${COMMAND}`,
-      value: Math.round(median(rounds, ({ add }) => ADDED_BYTES / MIB / add)),
-      unit: 'MiB/s',
-    },
-  ])
-}
-
 function fetchByKubo(): Promise<Report> {
-  return measureKubo([0, FILE_BYTES, SMALL_FILES, SMALL_BYTES], (rounds) =>
+  return measureKubo([FILE_BYTES, SMALL_FILES, SMALL_BYTES], (rounds) =>
     fetchFigures('Kubo', {
       file: Math.max(...rounds.map(({ file }) => FILE_BYTES / file)),
       small: Math.max(...rounds.map(({ small }) => SMALL_FILES / small)),

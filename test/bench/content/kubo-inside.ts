@@ -12,31 +12,24 @@ const MEASURES = { content: twoKubos, pins: threeClusters }
 const [root = '', what = 'content', ...sizes] = process.argv.slice(2)
 await answer<KuboTimes[] | PinRates[]>(() => MEASURES[what as keyof typeof MEASURES](sizes.map(Number)))
 
-/** Seconds: to add a file; those that the second node needs to pin a file and a directory that the first has. */
+/** The seconds that the second node needs to pin a file and a directory that the first has. */
 export interface KuboTimes {
-  add: number
   file: number
   small: number
 }
 
-/** Without `fileBytes` nothing is fetched. @returns those of each round, of new content */
-async function twoKubos([rounds = 0, addedBytes = 0, fileBytes = 0, smallFiles = 0, smallBytes = 0]: number[]) {
+/** @returns those of each round, of new content */
+async function twoKubos([rounds = 0, fileBytes = 0, smallFiles = 0, smallBytes = 0]: number[]) {
   const [one, two] = [await Kubo.start(join(root, 'one')), await Kubo.start(join(root, 'two'))]
   await two.connect(one)
   const times: KuboTimes[] = []
   for (let round = 0; round < rounds; round++) {
     const directory = join(root, `round${round}`)
     await writeSmall(directory, smallFiles, smallBytes)
-    await writeFile(join(root, 'added'), randomBytes(addedBytes), { flush: true })
     await writeFile(join(root, 'file'), randomBytes(fileBytes))
-    const add = await seconds(() => one.add(join(root, 'added')))
-    if (fileBytes === 0) {
-      times.push({ add, file: 0, small: 0 })
-      continue
-    }
     const roots = [await one.add(join(root, 'file')), await one.add(directory)]
     const [file, small] = [await seconds(() => two.pin(roots[0]!)), await seconds(() => two.pin(roots[1]!))]
-    times.push({ add, file, small })
+    times.push({ file, small })
   }
   return times
 }

@@ -76,6 +76,10 @@ export class Kubo {
     await this.#ipfs('get', '--progress=false', cid, '-o', target)
   }
 
+  cat(cid: string): Promise<void> {
+    return runDiscarding('ipfs', ['cat', '--progress=false', cid], this.#env)
+  }
+
   async address(): Promise<string> {
     const { Addresses } = JSON.parse(await this.#call('id')) as { Addresses: string[] | null }
     const address = Addresses?.find((one) => one.startsWith('/ip4/127.0.0.1/tcp/'))
@@ -97,6 +101,11 @@ export class Kubo {
     const { stdout } = await run('ipfs', args, { env: this.#env, maxBuffer: 2 ** 26 })
     return stdout.trim()
   }
+}
+
+export async function runDiscarding(program: string, args: string[], env = process.env): Promise<void> {
+  const [code] = await once(spawn(program, args, { env, stdio: ['ignore', 'ignore', 'inherit'] }), 'exit')
+  if (code !== 0) throw new Error(`${args.join(' ')} ended with ${code}`)
 }
 
 /** Makes a new repository sync each block, as ours does. By default Kubo syncs none. */

@@ -3,13 +3,15 @@ import { join } from 'node:path'
 import type { PinStatusDocument } from '../../../node/files/pins/schemas.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { BIN } from '../../helpers/kairos.ts'
-import { Kubo } from './kubo.ts'
+import { Kubo, runDiscarding } from './kubo.ts'
 
 /** Two nodes: the first adds content, and the second pins it and writes it to files. */
 export interface Pair {
   add(path: string): Promise<string>
   pin(cid: string): Promise<unknown>
   get(cid: string, target: string): Promise<unknown>
+  /** Reads a file with the command, and discards its bytes. */
+  cat(cid: string): Promise<unknown>
 }
 
 /** Each pair ends with the namespace that it is started in. */
@@ -34,11 +36,17 @@ async function startNodes(): Promise<Pair> {
       if (copy?.name !== 'b' || copy.status !== 'pinned') throw new Error(`not pinned: ${text.slice(-300)}`)
     },
     get: (cid, target) => cell.stage.did('b', ['get', cid, '-o', target], command),
+    cat: (cid) => runDiscarding(process.execPath, [BIN, '--path', cell.stage.path('b'), 'cat', cid]),
   }
 }
 
 async function startKubos(path: string, syncs: boolean): Promise<Pair> {
   const [one, two] = [await Kubo.start(`${path}-one`, { syncs }), await Kubo.start(`${path}-two`, { syncs })]
   await two.connect(one)
-  return { add: (file) => one.add(file), pin: (cid) => two.pin(cid), get: (cid, target) => two.get(cid, target) }
+  return {
+    add: (file) => one.add(file),
+    pin: (cid) => two.pin(cid),
+    get: (cid, target) => two.get(cid, target),
+    cat: (cid) => two.cat(cid),
+  }
 }

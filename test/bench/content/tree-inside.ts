@@ -10,7 +10,7 @@ import { PAIRS, type Pair } from './pairs.ts'
 export interface TreeTimes {
   bytes: number
   /** The rounds of each side. */
-  seconds: Record<string, Record<keyof Pair, number>[]>
+  seconds: Record<string, Record<'add' | 'pin' | 'get', number>[]>
 }
 
 const LIBRARIES = join(ROOT, 'node_modules')

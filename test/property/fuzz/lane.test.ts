@@ -26,6 +26,7 @@ function read(bytes: Uint8Array, sizes: number[]) {
   const seen = { frames: [] as Uint8Array[], markers: 0, ends: 0, code: '' }
   const reader = new RecordReader(MAX_FRAME_BYTES, {
     frame: (frame) => seen.frames.push(frame),
+    allocate: (length) => new Uint8Array(length),
     marker: () => seen.markers++,
     answer: () => undefined,
     end: () => seen.ends++,

@@ -311,7 +311,8 @@ export class BlockStorage {
     const key = textOf(cid.multihash)
     const known = this.#recent.get(key) ?? (await this.#row(cid.multihash))
     const isReadable = known !== undefined && !this.#unreadable.has(key)
-    if (!isReadable || !(isJustRead === true || (await this.#isStoredAs(cid, known, bytes)))) return { cid, bytes, known }
+    if (!isReadable || !(isJustRead === true || (await this.#isStoredAs(cid, known, bytes))))
+      return { cid, bytes, known }
     return void (await this.#reuse(cid, known, isDeferred === true))
   }
 
@@ -357,11 +358,20 @@ export class BlockStorage {
     const all = blocks.map(({ cid, bytes, known }, at) => {
       const row = { bytes: bytes.length, packed: bytes.length < PACKED_BELOW_BYTES, codecs: [cid.code] }
       const content = row.packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }
-      return { cid, bytes, row, release: claims[at]!, change: { key: cid.multihash.bytes, row, before: known, ...content } }
+      return {
+        cid,
+        bytes,
+        row,
+        release: claims[at]!,
+        change: { key: cid.multihash.bytes, row, before: known, ...content },
+      }
     })
     const commit = async (group: typeof all): Promise<void> => {
       const changes: Change[] = group.map(({ change }) => change)
-      await this.#noting(group[0]!.cid, this.#opened().commit(changes, () => group.forEach(({ release }) => release())))
+      await this.#noting(
+        group[0]!.cid,
+        this.#opened().commit(changes, () => group.forEach(({ release }) => release())),
+      )
       if (isDeferred) this.#deferred.written += 1
       for (const { cid, row } of group) {
         this.#remember(cid.multihash, row)
@@ -369,13 +379,17 @@ export class BlockStorage {
       }
     }
     const files = all.filter(({ row }) => !row.packed)
-    const isWritten = allEnded(files.map(({ cid, bytes }) => this.#noting(cid, this.#files.write(cid.multihash, bytes))))
+    const isWritten = allEnded(
+      files.map(({ cid, bytes }) => this.#noting(cid, this.#files.write(cid.multihash, bytes))),
+    )
     const small = all.filter(({ row }) => row.packed).map((one) => commit([one]))
-    await allEnded([...small, isWritten.then(() => (files.length > 0 ? commit(files) : undefined))]).catch((error: unknown) => {
-      // A file may lack its row. The next start checks, and until then the files are consulted.
-      this.#strays.mayAppear = true
-      throw error
-    })
+    await allEnded([...small, isWritten.then(() => (files.length > 0 ? commit(files) : undefined))]).catch(
+      (error: unknown) => {
+        // A file may lack its row. The next start checks, and until then the files are consulted.
+        this.#strays.mayAppear = true
+        throw error
+      },
+    )
   }
 
   /** The stored copy may not be synced yet, and this caller may depend on it. */

@@ -220,7 +220,8 @@ export class BlockStore implements Blockstore {
   /** As `put`, for distinct blocks that share one turn and one commit. Some of them may be stored after a failure. */
   async putRun(given: readonly Block[], options?: AbortOptions & PutOptions): Promise<void> {
     const { maxBlockBytes } = this.#init
-    for (const { cid, bytes } of given) if (bytes.length > maxBlockBytes) throw tooLarge(cid, bytes.length, maxBlockBytes)
+    for (const { cid, bytes } of given)
+      if (bytes.length > maxBlockBytes) throw tooLarge(cid, bytes.length, maxBlockBytes)
     const blocks = given.filter(({ cid }) => !isIdentity(cid))
     if (blocks.length === 0) return
     for (const { cid } of blocks) requireCheckable(cid)

@@ -4,7 +4,7 @@ import { codeOf } from '../../../../protocols/shared/errors.ts'
 /** The types of ext4, XFS and F2FS on Linux. Other file systems lack direct I/O, emulate it, or have a cache of their own. */
 const DIRECT_FILE_SYSTEMS = new Set([0xef53, 0x58465342, 0xf2f52010])
 /** A smaller file would wait longer for the disk than the cache costs it. */
-const DIRECT_FROM_BYTES = Number(process.env['X_FROM'] ?? 262_144)
+const DIRECT_FROM_BYTES = 262_144
 /** Blocks form a stream once this many bytes have passed without such a pause. */
 const STREAM = { bytes: 8 * 1_048_576, pauseMs: 1000 }
 /** A disk is slow unless a quarter of so many direct calls reach this speed. It is tried again after a while. */

@@ -1,5 +1,4 @@
 import { createClient } from '../../../base/cli/client.ts'
-import { countBuffers } from '../../../base/host/heap.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
 import { contentToRead } from '../../pins/index.ts'
 import { readContent } from '../routes.ts'
@@ -13,10 +12,7 @@ export const register: Register = (program, io) => {
     .action(async (path: string, range: { offset?: number; length?: number }) => {
       const client = createClient(io)
       const wanted = { path: await contentToRead(client, io, path), ...range }
-      for await (const chunk of client.bytes(readContent, wanted)) {
-        countBuffers(chunk.byteLength)
-        await io.write(chunk)
-      }
+      for await (const chunk of client.bytes(readContent, wanted)) await io.write(chunk)
     })
   examples(command, 'kairos cat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
 }

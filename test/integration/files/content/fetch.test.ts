@@ -88,6 +88,38 @@ describe('fetching blocks from members', () => {
     expect(areSame([second!, again], [shared, own])).to.equal(true)
   })
 
+  it('stores a run of blocks, and leaves out what its holder lacks', async () => {
+    const blocks = [...(await randomBlocks(10, MIB)), ...(await randomBlocks(5, 1000))]
+    const get = reader.content.fetching({ holders: [(await serve(blocks.slice(1))).peer] })
+    const cids = blocks.map(({ cid }) => cid)
+    const stored = await get.storeRun!(cids, signal)
+    expect(cids.map((cid) => stored.get(cid))).to.deep.equal(
+      blocks.map(({ bytes }, at) => (at ? bytes.length : undefined)),
+    )
+    const read = await Promise.all(cids.slice(1).map((cid) => reader.content.stored(cid)))
+    expect([areSame(read, blocks.slice(1)), fetched.blocks]).to.deep.equal([true, 14])
+  })
+
+  it('stores no wrong block of a run, and asks that holder no more', async () => {
+    const [right, wrong] = await randomBlocks(2, 200_000)
+    const get = reader.content.fetching({ holders: [(await serve([{ cid: wrong.cid, bytes: right.bytes }])).peer] })
+    for (const _ of ['first', 'second']) expect((await get.storeRun!([wrong.cid], signal)).size).to.equal(0)
+    expect([await reader.content.has(wrong.cid), verdicts]).to.deep.equal([false, ['E_BLOCKS_WRONG']])
+  })
+
+  it('fetches a block once that a run and a reader want together', async () => {
+    const blocks = await randomBlocks(4, 200_000)
+    const holder = await serve(blocks)
+    const get = reader.content.fetching({ holders: [holder.peer] })
+    const running = get.storeRun!(
+      blocks.map(({ cid }) => cid),
+      signal,
+    )
+    expect(areSame(await fetchAll(blocks, { holders: [holder.peer] }), blocks)).to.equal(true)
+    await running
+    expect([holder.loaded(), verdicts]).to.deep.equal([800_000, []])
+  })
+
   it('pins the leaves that a writer has just stored and still holds without reading them, and checks the others', async () => {
     const [lease, read] = [reader.content.local.hold(), [] as string[]]
     const pinned = async (options: Parameters<ContentNode['content']['add']>[3]): Promise<number> => {

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
+import { whileReading } from '../../../../node/base/host/block-buffers.ts'
 import { Chunker } from '../../../../node/files/content/chunker.ts'
 import { USUAL_LAYOUT } from '../../../../node/files/content/layout.ts'
 import { collectAll, startContentNode } from '../../../helpers/content/content-node.ts'
@@ -24,14 +25,13 @@ describe('the chunker', () => {
     })
   }
 
-  it('uses its own buffer again, and never writes into that of its caller', async () => {
+  it('frees the leaves that it has joined, and never the buffer of its caller', async () => {
     const file = randomBytes(6 * LEAF_BYTES)
-    const [before, chunker, buffers] = [Buffer.from(file), new Chunker(), new Set<unknown>()]
-    for await (const leaf of chunker.cut(inPieces(file, 1.5 * LEAF_BYTES))) {
-      buffers.add(leaf.buffer)
-      chunker.recycle(leaf)
-    }
-    expect([buffers.size, file.equals(before)]).to.deep.equal([2, true])
+    const [before, chunker] = [Buffer.from(file), new Chunker()]
+    const leaves = await collectAll(chunker.cut(inPieces(file, 1.5 * LEAF_BYTES)))
+    for (const leaf of leaves) chunker.free(leaf)
+    expect(leaves.map(({ length }) => length / LEAF_BYTES)).to.deep.equal([1, 0, 1, 1, 0, 1])
+    expect(file.equals(before)).to.equal(true)
   })
 
   for (const isPushed of [false, true]) {
@@ -41,7 +41,12 @@ describe('the chunker', () => {
         const [node, file, pushed] = [await startContentNode(), randomBytes(40 * LEAF_BYTES), [] as Uint8Array[]]
         const { signal } = new AbortController()
         const entries = ReadableStream.from([{ path: 'file', content: inPieces(file, 65_000) }])
-        const hooks = isPushed ? { onBlock: async (_: unknown, bytes: Uint8Array) => void pushed.push(bytes) } : {}
+        const sent = Promise.withResolvers<void>()
+        const onBlock = async (_: unknown, bytes: Uint8Array) => {
+          pushed.push(bytes)
+          void whileReading([bytes], () => sent.promise)
+        }
+        const hooks = isPushed ? { onBlock } : {}
         try {
           const [added] = await collectAll(node.content.add(entries, { wrapWithDirectory: false }, signal, hooks))
           const leaves = isPushed ? pushed.slice(0, -1) : await collectAll(node.content.cat(added!.cid, {}, signal))

@@ -16,7 +16,7 @@ describe('a search for a block', () => {
     const fetcher = new Fetcher({
       helia: { blockstore: { get: findNothing } },
       cellFirst: { begin: () => () => [], inOrder: (peers) => peers },
-      store: { sizeOf: async () => held?.length, getByChecksum: async () => held },
+      store: { sizeOf: async () => held?.length, borrow: async () => held },
       libp2p: { getPeers: () => [] },
       log: { forComponent: () => () => {} },
     })

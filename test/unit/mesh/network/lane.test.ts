@@ -3,7 +3,8 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { mock } from 'node:test'
 import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { freeWhenSent, Lane } from '../../../../node/mesh/network/lanes/lane.ts'
+import { freeWhenSent, takeBuffer } from '../../../../node/base/host/block-buffers.ts'
+import { Lane } from '../../../../node/mesh/network/lanes/lane.ts'
 import * as limits from '../../../../protocols/lane/constants.ts'
 import { recordHead } from '../../../../protocols/lane/index.ts'
 
@@ -63,7 +64,12 @@ describe('a lane', () => {
   })
 
   it('frees a disposable buffer when its last bytes are sent, and no other', async () => {
-    const [block, kept] = [new Uint8Array(9).fill(7).subarray(0, 8), new Uint8Array(8).fill(8)]
+    const [block, kept] = [
+      takeBuffer(2 ** 18)
+        .fill(7)
+        .subarray(0, 8),
+      new Uint8Array(8).fill(8),
+    ]
     const received = peer.toArray()
     const send = async (...parts: Uint8Array[]): Promise<number[]> => {
       lane.send(new Uint8ArrayList(...parts))

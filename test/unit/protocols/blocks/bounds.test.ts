@@ -146,8 +146,8 @@ describe('the leases of pushes', () => {
 
 describe('what an answer costs the asker', () => {
   it('is its bytes, and a look into the store also for what is small or absent', () => {
-    expect(costOf([2_000_000, 10], 0)).to.equal(2_004_096)
-    expect(costOf([], 500)).to.equal(500 * 4_096)
+    expect(costOf([2_000_000, 10], 0)).to.equal(2_016_384)
+    expect(costOf([], 500)).to.equal(500 * 16_384)
     const pace = createPace(costOf([], 500))
     expect([pace('a', costOf([], 500), 5000), pace('a', costOf([], 500), 5000)]).to.deep.equal([0, 0])
     expect(pace('a', costOf([], 1), 5000)).to.equal(1000)
