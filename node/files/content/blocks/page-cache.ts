@@ -1,8 +1,6 @@
-import { constants } from 'node:fs'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { hasDirectIo } from '../../../base/system/direct-io.ts'
 
-/** The types of ext4, XFS and F2FS on Linux. Other file systems lack direct I/O, emulate it, or have a cache of their own. */
-const DIRECT_FILE_SYSTEMS = new Set([0xef53, 0x58465342, 0xf2f52010])
 /** A smaller file would wait longer for the disk than the cache costs it. */
 const DIRECT_FROM_BYTES = 262_144
 /** Blocks form a stream once this many bytes have passed without such a pause. */
@@ -37,7 +35,7 @@ export class PageCache {
 
   /** @param type - of the file system, from `statfs` */
   open(type: number): void {
-    this.#directFromMs = constants.O_DIRECT !== undefined && DIRECT_FILE_SYSTEMS.has(type) ? -Infinity : Infinity
+    this.#directFromMs = hasDirectIo(type) ? -Infinity : Infinity
   }
 
   /** Runs a call on a file in the chosen way, and again with the cache if the file system refuses direct I/O. */

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
 import { UnixFS } from 'ipfs-unixfs'
+import { takeBuffer } from '../../../../node/base/host/block-buffers.ts'
 import { Access } from '../../../../node/files/gateway/access.ts'
 import { GatewayApp } from '../../../../node/files/gateway/app.ts'
 import { section } from '../../../../node/files/gateway/config.ts'
@@ -35,7 +36,8 @@ describe('the server of the gateway', () => {
     const stored = async (cid) => {
       const found = held.find((one) => one.cid.equals(cid))
       if (found === undefined) return undefined
-      reads.push({ cid, bytes: new Uint8Array(found.bytes) })
+      reads.push({ cid, bytes: takeBuffer(found.bytes.length) })
+      reads.at(-1).bytes.set(found.bytes)
       return reads.at(-1).bytes
     }
     const awaited = Promise.withResolvers()
