@@ -58,7 +58,7 @@ export interface ContentLimits {
 
 export interface OriginOptions extends Pick<
   FetchOptions,
-  'isRemote' | 'isReadOnly' | 'maySearch' | 'silenceMs' | 'onProblem' | 'onBusy'
+  'isRemote' | 'isReadOnly' | 'isForSending' | 'maySearch' | 'silenceMs' | 'onProblem' | 'onBusy'
 > {
   /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
   members?: readonly string[]

@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
+import { freeBuffer } from '../../base/host/block-buffers.ts'
 import { countBuffers } from '../../base/host/heap.ts'
 
 /** The format is described in spec.md. */
@@ -147,8 +148,7 @@ async function readFrame(input: Input): Promise<{ frame: Frame; head: Buffer; bo
 
 /** Frees the memory of a frame's rows, which the collector would find only in a collection of the whole heap. */
 export function freeFrame({ encoded }: ReadFrame): void {
-  const body = encoded.at(-1)!
-  if (body.length >= FRAME_BYTES && body.length === body.buffer.byteLength) (body.buffer as ArrayBuffer).transfer(0)
+  freeBuffer(encoded.at(-1)!)
 }
 
 export function damaged(why: string, cause?: unknown): CodedError {

@@ -5,6 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
+import type { FetchOptions } from '../../files/content/index.ts'
 import { genesisText } from '../../mesh/membership/index.ts'
 import { openedAt } from '../../base/storage/database.ts'
 import { readOptional } from '../../base/storage/files.ts'
@@ -17,7 +18,7 @@ import { placesOf } from './places.ts'
 import type { makeBackup } from './routes.ts'
 import { journal } from '../../sensing/journal/index.ts'
 
-type Options = ParamsOf<typeof makeBackup>
+type Options = ParamsOf<typeof makeBackup> & Pick<FetchOptions, 'isForSending'>
 
 /** Revocations, bans, addresses of peers and the node's last reports. The rest of the main database is rebuilt. */
 const KEPT_SUBLEVELS = ['admission!', 'network!', 'phase!', 'pin-deferred!']
@@ -51,7 +52,7 @@ async function* framesOfNode(node: NodeContext, options: Options, signal: AbortS
   yield* framesOf('chain', openedAt(places.chain).rows())
   yield* framesOf('journal', openedAt(places.journal).rows())
   const summary: Summary = { blocks: 0, blockBytes: 0, incompletePins: 0, incomplete: [] }
-  if (options.content) yield* framesOf('blocks', pinnedBlocks(node, tree, summary, signal))
+  if (options.content) yield* framesOf('blocks', pinnedBlocks(node, tree, summary, signal, options.isForSending))
   yield jsonFrame('summary', summary)
 }
 

@@ -24,6 +24,8 @@ interface Walk {
   /** A search for a lost block takes half a minute. After the first, only the members are asked, which answer at once. */
   search: { isUseful: boolean }
   signal: AbortSignal
+  /** The socket frees a large block once it has sent it. */
+  isForSending: boolean
 }
 
 /** The blocks of every pin, from this node or from the members that hold them. Counts them in `summary`. */
@@ -32,10 +34,11 @@ export async function* pinnedBlocks(
   tree: Tree,
   summary: Summary,
   signal: AbortSignal,
+  isForSending = false,
 ): AsyncGenerator<Row> {
   const written = new Set<string>()
   const members = seats(tree).map(({ peerId }) => peerId)
-  const walk = { node, members, signal, search: { isUseful: node.network.libp2p.getPeers().length > 0 } }
+  const walk = { node, members, signal, isForSending, search: { isUseful: node.network.libp2p.getPeers().length > 0 } }
   for await (const pin of allPins(node, tree)) {
     try {
       for await (const { cid, bytes } of blocksOf(walk, pin, written)) {
@@ -65,18 +68,22 @@ async function* blocksOf(walk: Walk, pin: Pin, written: Set<string>): AsyncGener
   const root = CID.parse(pin.cid)
   const held = await walk.node.content.local.get(root)
   // No walk reaches the blocks below a lost one, so what this node has of an incomplete pin is written first.
-  if (held?.mode === pin.mode && (yield* heldBlocks(walk.node, root, written))) return
+  if (held?.mode === pin.mode && (yield* heldBlocks(walk, root, written))) return
   yield* walkedBlocks(walk, pin)
 }
 
 /** @returns whether these were all; a block may be damaged, and the pin may be removed meanwhile */
-async function* heldBlocks({ content }: Source, root: CID, written: Set<string>): AsyncGenerator<Block, boolean> {
+async function* heldBlocks(
+  { node: { content }, isForSending }: Walk,
+  root: CID,
+  written: Set<string>,
+): AsyncGenerator<Block, boolean> {
   let isWhole = (await content.local.get(root))?.state === 'pinned'
   for (let after: Uint8Array | undefined; ;) {
     const page = await content.local.blocksOf(root, { limit: PAGE_BLOCKS, ...(after && { after }) })
     const wanted = page.filter((cid) => !written.has(nameOf(cid)))
     // A restore checks the hashes, so the checksums are enough to find damage here.
-    const read = async (cid: CID) => ({ cid, bytes: await content.stored(cid, 'checksum') })
+    const read = async (cid: CID) => ({ cid, bytes: await content.stored(cid, 'checksum', { isForSending }) })
     for await (const { cid, bytes } of pipelined(wanted, READ_AHEAD, read)) {
       if (bytes === undefined) isWhole = false
       else yield { cid, bytes }

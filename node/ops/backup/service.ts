@@ -24,7 +24,9 @@ export function create(node: NodeContext): RunningFeature<Backups> {
       last = [stored && JSON.parse(Buffer.from(stored).toString())].find(isWhole)
     },
     handlers: [
-      serve(makeBackup, async ({ params, signal }) => (await import('./make.ts')).backupOf(node, params, signal)),
+      serve(makeBackup, async ({ params, signal, isForSending }) =>
+        (await import('./make.ts')).backupOf(node, { ...params, isForSending }, signal),
+      ),
       serve(noteBackup, async ({ params }) => {
         if (!isWhole(params)) return params
         await store.put(LAST_KEY, Buffer.from(JSON.stringify(params)))

@@ -16,9 +16,18 @@ import {
 } from '../format/index.ts'
 import type { StoredEntry, StoredFile, VersionReader } from '../sync/ports.ts'
 
-/** Reads blocks from the store, or else from the mesh, where it asks these peers first. */
-export function getFrom({ content }: NodeContext, members: readonly string[], signal: AbortSignal): Get {
-  const get = content.fetch([], { members })
+/**
+ * Reads blocks from the store, or else from the mesh, where it asks these peers first.
+ *
+ * @param isLent - the caller releases each leaf, which can therefore stay in pooled memory
+ */
+export function getFrom(
+  { content }: NodeContext,
+  members: readonly string[],
+  signal: AbortSignal,
+  isLent = false,
+): Get {
+  const get = content.fetch([], { members, isForSending: isLent })
   return Object.assign((cid: CID) => get(cid, signal), { release: get.release })
 }
 
@@ -60,7 +69,7 @@ const storedEntry = ([name, entry]: [string, Entry]): [string, StoredEntry] => [
 export const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
 
 export function readerOf(
-  getting: (signal: AbortSignal) => Get,
+  getting: (signal: AbortSignal, isLent?: boolean) => Get,
   keyring: () => Keyring,
   onLost?: (files: number) => void,
 ): Required<VersionReader> {
@@ -72,6 +81,6 @@ export function readerOf(
       return { ...changes, entries: changes.entries.map(storedEntry) }
     },
     read: (file, signal, similar) => readPieces(getting(signal), keyring(), piecesOf(file), similar),
-    readInto: (file, signal, target) => writePiecesTo(getting(signal), keyring(), piecesOf(file), target),
+    readInto: (file, signal, target) => writePiecesTo(getting(signal, true), keyring(), piecesOf(file), target),
   }
 }

@@ -2,9 +2,9 @@ import { CID } from 'multiformats/cid'
 import type { Push } from '../../../../protocols/blocks/index.ts'
 import { asError } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { freeBuffer, takeBuffer } from '../../../base/host/block-buffers.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { free } from '../format/index.ts'
 import type { HomeHead } from '../home/types.ts'
 import type { Ahead } from '../sync/ports.ts'
 
@@ -42,8 +42,10 @@ export class SendAhead {
     // The blocks of a failed push are held for minutes, and must leave room for other changes.
     if (!mayPush || size < SENT_AHEAD_FROM_BYTES || this.#uncommittedBytes + size > freeBytes / 2) return undefined
     this.#uncommittedBytes += size
-    const send = async (cid: CID, copy: Uint8Array): Promise<void> => {
-      const { length } = copy
+    const send = async (cid: CID, bytes: Uint8Array): Promise<void> => {
+      const { length } = bytes
+      const copy = takeBuffer(length)
+      copy.set(bytes)
       this.#backlogBytes += length
       const opening = (this.#push ??= this.#node.content.pushTo(memberId(peerId), signal).catch(() => undefined))
       const push = await opening
@@ -51,12 +53,12 @@ export class SendAhead {
       this.#backlogBytes -= length
       // After a failure the bytes may still wait in the connection, so they are not freed.
       if (!isSent) return void (this.#failed = opening)
-      free(copy)
+      freeBuffer(copy)
       onSent(length)
     }
     return (cid, bytes) => {
       const hasFailed = this.#push !== undefined && this.#push === this.#failed
-      if (!hasFailed && this.#backlogBytes < MAX_BACKLOG_BYTES) void send(cid, Buffer.from(bytes))
+      if (!hasFailed && this.#backlogBytes < MAX_BACKLOG_BYTES) void send(cid, bytes)
     }
   }
 

@@ -110,7 +110,7 @@ export class Vault implements VersionStore {
     this.#accept = accept
     this.copies = new HomeCopies(device, this)
     const reader = readerOf(
-      (signal) => this.get(signal),
+      (signal, isLent) => this.get(signal, isLent),
       () => this.opened!.keyring,
     )
     this.list = reader.list
@@ -125,9 +125,10 @@ export class Vault implements VersionStore {
     return this.#head
   }
 
-  get(signal: AbortSignal): Get {
-    const get = getFrom(this.#device.node, this.#source, signal)
-    return this.#head?.restoredAt === undefined ? get : (cid) => get(cid).catch(this.#explainLoss)
+  get(signal: AbortSignal, isLent?: boolean): Get {
+    const get = getFrom(this.#device.node, this.#source, signal, isLent)
+    if (this.#head?.restoredAt === undefined) return get
+    return Object.assign((cid: CID) => get(cid).catch(this.#explainLoss), { release: get.release })
   }
 
   /** Whether the home cell was restored at some time, and so may be behind the folder's hosts. */

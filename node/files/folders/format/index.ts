@@ -11,7 +11,6 @@ export {
   type Keyring,
   type Member,
 } from './access.ts'
-export { free } from './age.ts'
 export { formatIdentity, identityOf } from './age-keys.ts'
 export { cutFile, hashFile, STREAMED_FROM_BYTES, writePiecesTo, type FileTarget, type LargeFile } from './files.ts'
 export { bindingOf, markAgain, markOf, peerIdOfKey } from './further-keys.ts'
