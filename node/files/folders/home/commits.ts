@@ -2,7 +2,7 @@ import { CID } from 'multiformats/cid'
 import { pinOf, sleeps, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
-import { Pause } from '../../../../protocols/shared/pause.ts'
+import { Pause, rest } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { readsAllContent } from '../../../mesh/membership/index.ts'
@@ -21,6 +21,8 @@ const MAX_COMMITS = 64
 const MAX_RECEIVED = 32_768
 /** A host takes 1024 roots of a folder. The rest is for checkpoints. */
 const MAX_TIPS = 980
+/** The blocks of a commit that has at least so many stay held for this node's own pin, up to this long. */
+const HELD_FOR_PIN = { blocks: 32, looks: 120, everyMs: 500 }
 
 type Request = Extract<FolderRequest, { op: 'commit' }>
 
@@ -90,7 +92,10 @@ export class Commits {
     const abandon = new AbortController()
     const running = {
       version: request.version,
-      outcome: commit(this.#home, this.#received, request, peerId, anySignal([abandon.signal, this.#stopped])),
+      outcome: commit(this.#home, this.#received, request, peerId, {
+        abandoned: abandon.signal,
+        stopped: this.#stopped,
+      }),
       abandon,
       timer: setTimeout(() => this.#end(key), ABANDONED_MS).unref(),
     }
@@ -114,13 +119,15 @@ async function commit(
   received: Set<string>,
   request: Request,
   peerId: string,
-  signal: AbortSignal,
+  { abandoned, stopped }: Record<'abandoned' | 'stopped', AbortSignal>,
 ): Promise<boolean> {
   const { id, base, version } = request
+  const signal = anySignal([abandoned, stopped])
   const cell = node.cellState!
   const head = (): string | null => folders.get(cell.tree, id)?.version ?? null
   if (head() !== base) return head() === version
   const lease = node.content.local.hold()
+  let pinning: Promise<void> | undefined
   try {
     const fetch = getterOf(node, id, signal, peerId)
     // A limited member or another cell could otherwise read any block by linking to it.
@@ -153,12 +160,24 @@ async function commit(
     )
     const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease, isSharing })
     if (tip !== undefined && received.size > 0) for (const cid of blocks) received.delete(`${peerId}/${cid}`)
+    if (tip !== undefined && blocks.length >= HELD_FOR_PIN.blocks) pinning = untilPinnedHere(node, tip, stopped)
     return tip !== undefined || head() === version
   } catch (error) {
     throw isOutOfRoom(error) ? homeIsFull(node, error) : error
   } finally {
     // Even if this node gets no copy of the delta, its gc now spares the blocks until the holders have them.
-    lease.release()
+    if (pinning === undefined) lease.release()
+    else void pinning.catch(() => undefined).finally(() => lease.release())
+  }
+}
+
+/** A pin reads every leaf back, unless the leaf has just been stored and is still held. */
+async function untilPinnedHere({ cellState, content, membership }: NodeContext, tip: string, stopped: AbortSignal) {
+  for (let look = 0; look < HELD_FOR_PIN.looks && !stopped.aborted; look++) {
+    const holders = pinOf(cellState!.tree, tip)?.allocations
+    if (holders === undefined || (holders.length > 0 && !holders.includes(membership.self.peerId))) return
+    if ((await content.local.get(CID.parse(tip)))?.state === 'pinned') return
+    await rest(HELD_FOR_PIN.everyMs, stopped)
   }
 }
 
