@@ -90,8 +90,8 @@ export class Mirror {
 
   #take(directory: string, changes: ListedChanges<StoredEntry>, whole: Map<string, Listed>, below: Due[]): void {
     const [known, listing] = [this.#tree.children(directory), checked(changes.entries)]
-    const gone = [...known.keys().filter((name) => !listing.has(name) && !changes.isUnchanged(name))]
-    const added = [...listing.keys().filter((name) => !known.has(name))]
+    const gone = [...known.keys()].filter((name) => !listing.has(name) && !changes.isUnchanged(name))
+    const added = [...listing.keys()].filter((name) => !known.has(name))
     if (known.size - gone.length + added.length > MAX_DIRECTORY_ENTRIES) throw new Error(TOO_WIDE)
     for (const name of gone) this.#tree.set(childOf(directory, name), undefined)
     for (const [name, entry] of listing) {
