@@ -13,3 +13,6 @@ export { begin as beginHere }
 
 export const runOnce = (name: keyof typeof JOBS, init: unknown, parts: Uint8Array[]): Promise<unknown> =>
   begin(name, init).step(parts, true)
+
+/** A page has no thread that could use the buffer again. */
+export function giveBack(_buffer: ArrayBuffer): void {}
