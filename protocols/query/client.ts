@@ -1,9 +1,8 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
-import { pipe } from 'it-pipe'
 import { anySignal } from '../shared/any-signal.ts'
+import { openEagerStream, sendRequest } from '../shared/eager-stream.ts'
 import { asError, CodedError, messageOf } from '../shared/errors.ts'
-import { readFrames, writeFrame } from '../shared/frames.ts'
-import { isUnsupported, openStream } from '../shared/open-stream.ts'
+import { isUnsupported } from '../shared/open-stream.ts'
 import { frameCodec, requestCodec, type QueryFrame, type QueryRequest } from './codec.ts'
 import { MAX_ROW_BYTES, MAX_ROWS, QUERY_PROTOCOL, QUERY_TIMEOUT_MS } from './constants.ts'
 
@@ -30,15 +29,12 @@ export async function* query(
   const signal = anySignal([options.signal, deadline])
   const body = requestCodec.encode(request)
   let stream: Stream | undefined
+  let isAccepted = false
   try {
-    stream = await openStream(libp2p, peer, QUERY_PROTOCOL, { signal })
-    // Listens before it asks, so that no answer is missed.
-    const frames = readFrames(stream, { maxFrameBytes: MAX_ROW_BYTES, signal })
-    const first = frames.next()
-    first.catch(() => {})
-    await writeFrame(stream, body, signal)
-    await stream.close({ signal })
-    yield* pipe(resume(first, frames), rowsOf)
+    stream = await openEagerStream(libp2p, peer, QUERY_PROTOCOL, signal)
+    const frames = await sendRequest(stream, body, { maxFrameBytes: MAX_ROW_BYTES, signal })
+    isAccepted = true
+    yield* rowsOf(frames)
   } catch (error) {
     stream?.abort(asError(error))
     if (options.signal.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })
@@ -48,22 +44,7 @@ export async function* query(
       throw new CodedError(error.code, `the peer does not know the query "${request.what}" and may need an upgrade`, {
         hint: error.hint,
       })
-    throw error instanceof CodedError ? error : failure(error, stream !== undefined)
-  }
-}
-
-/** Yields the frames of a reader whose first frame was already requested. */
-async function* resume(
-  first: Promise<IteratorResult<Uint8Array>>,
-  frames: AsyncGenerator<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
-  try {
-    const result = await first
-    if (result.done === true) return
-    yield result.value
-    yield* frames
-  } finally {
-    await frames.return(undefined)
+    throw error instanceof CodedError ? error : failure(error, isAccepted)
   }
 }
 

@@ -1,8 +1,8 @@
 import type { Libp2p, Logger, PeerId, Stream } from '@libp2p/interface'
-import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
+import { asError, CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { failureOf } from '../shared/fields.ts'
 import { writeFrame } from '../shared/frames.ts'
-import { readRequest } from '../shared/read-request.ts'
+import { readEagerRequest } from '../shared/read-request.ts'
 import { createHandler, type Handler } from '../shared/serve.ts'
 import { WorkCount } from '../shared/work-count.ts'
 import { frameCodec, requestCodec, type QueryFrame, type QueryParams, type QueryRequest } from './codec.ts'
@@ -60,10 +60,13 @@ export function createQueryHandler(init: QueryHandlerInit): Handler {
     timeoutMs: limits.timeoutMs,
     async respond(stream, peer, signal) {
       const deadline = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_QUERY_PROTOCOL', signal }
-      const request = await readRequest(stream, requestCodec, deadline)
+      const { request, ended } = await readEagerRequest(stream, requestCodec, deadline)
+      ended.catch((error: unknown) => stream.abort(asError(error)))
       const answered = await queries.run(peer.toString(), () => send(stream, answer(request, peer, signal), signal))
       if (answered === undefined)
         await send(stream, refusal(new CodedError('E_QUERY_BUSY', 'too many queries at once')), signal)
+      await stream.close({ signal })
+      await ended
     },
     onError: (error, peer) => init.log('query of %p ended - %s %s', peer, codeOf(error), messageOf(error)),
   })

@@ -1,5 +1,5 @@
 export { query, type QueryOptions } from './client.ts'
 export { queryCodecs, type QueryParams, type QueryRequest } from './codec.ts'
-export { MAX_ROW_BYTES, MAX_ROWS, QUERY_PROTOCOL, QUERY_TIMEOUT_MS } from './constants.ts'
+export { MAX_ROW_BYTES, MAX_ROWS, QUERY_CONCURRENCY, QUERY_PROTOCOL, QUERY_TIMEOUT_MS } from './constants.ts'
 export { createQueryHandler, type QueryHandlerInit } from './handler.ts'
 export { interleave, queryEach, type PeerAnswer, type QueryPeer } from './query-all.ts'

@@ -33,6 +33,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   access: async () => (await import('./access.ts')).benchAccess,
   kv: async () => (await import('./cell/kv.ts')).benchKv,
   registers: async () => (await import('./cell/registers.ts')).benchRegisters,
+  query: async () => (await import('./query.ts')).benchQuery,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content/content.ts')).benchContent,
   blocks: async () => (await import('./content/content.ts')).benchBlocks,

@@ -351,6 +351,15 @@ export const SECTIONS: Record<string, Section> = {
       'The data are series of the Numenta Anomaly Benchmark, scored with its standard profile, and the hourly series of the M4 competition. A higher score and a lower MASE are better.',
     remarks: NONE,
   },
+  query: {
+    rows: [
+      beside('ask 9 nodes with a command', 'Serf', '9 nodes: the command'),
+      beside('ask 100 nodes with a command', 'Serf', '100 nodes: the command'),
+      ['ask over HTTP: one node; 9; 100', ['9 nodes: one member*', '9 nodes: all*', '100 nodes: all*']],
+    ],
+    method:
+      'The command is `query status --all`, and the times are medians. Nine whole nodes form three cells. The other 91 share one process, and answer with the status of a light node. Serf spreads its question by gossip, and each agent answers with one word from a shell. Its time ends with the last answer, or after 5 s.',
+  },
   jobs: {
     rows: [
       [

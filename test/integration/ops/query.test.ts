@@ -12,7 +12,10 @@ import {
   type QueryHandler,
   type QueryHandlerInit,
 } from '../../../protocols/query/index.ts'
-import { requestCodec } from '../../../protocols/query/codec.ts'
+import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
+import { readRequest } from '../../../protocols/shared/read-request.ts'
+import { serve as serveProtocol } from '../../../protocols/shared/serve.ts'
+import { delaySending } from '../../../node/mesh/network/patches/connection-parts.ts'
 import { codeThrown, collectAll } from '../../helpers/content/content-node.ts'
 import { fakeOperations } from '../../helpers/api/fake-operations.ts'
 import { connect, startLibp2p, until, type TestLibp2p } from '../../helpers/network/libp2p-pair.ts'
@@ -223,6 +226,33 @@ describe('/kairos/query/1.0.0', () => {
       await stream.close().catch(() => {})
       expect(await closed).to.have.property('name', 'StreamResetError')
     }
+  })
+
+  it('asks before anything has come back, and is answered before it has closed its end', async () => {
+    const served = Promise.withResolvers<void>()
+    await answerWith(async function* () {
+      served.resolve()
+      yield 1
+    })
+    const release = delaySending(answerer, 600_000)
+    const rows = collectAll(ask(STATUS, 60_000))
+    await served.promise
+    release()
+    expect(await rows).to.deep.equal([1])
+    const isOpen = (end: TestLibp2p) =>
+      end.getConnections().some(({ streams }) => streams.some(({ protocol }) => protocol === QUERY_PROTOCOL))
+    await until(() => !isOpen(asker) && !isOpen(answerer))
+  })
+
+  it('is answered by a peer that waits for the end of the request', async () => {
+    await serveProtocol(answerer, QUERY_PROTOCOL, {
+      maxStreams: 1,
+      async respond(stream, _peer, within) {
+        await readRequest(stream, requestCodec, { timeoutMs: 60_000, faultCode: 'E_QUERY_PROTOCOL', signal: within })
+        await writeFrame(stream, frameCodec.encode({ type: 'end', rows: 0 }))
+      },
+    })
+    expect(await collectAll(ask())).to.deep.equal([])
   })
 
   it('says that a peer does not answer queries', async () => {
