@@ -28,27 +28,21 @@ export class Serf {
       `${size} agents`,
       async () => (await promisify(execFile)('serf', args).then(count, () => 0)) === size,
     )
-    // Until the news of the joins has spread, a query misses some agents.
-    await eventually(`${size} agents answer`, () => this.#ask(size))
   }
 
   /** Lasts until the last answer. The command itself would wait for its time limit, and gossip may miss an agent. */
   async query(size: number): Promise<void> {
-    await this.#ask(size)
-  }
-
-  async close(): Promise<void> {
-    const running = this.#agents.filter(({ exitCode }) => exitCode === null)
-    await Promise.all(running.map((agent) => agent.kill('SIGKILL') && once(agent, 'exit')))
-  }
-
-  async #ask(size: number): Promise<boolean> {
     const command = spawn('serf', ['query', `-rpc-addr=${this.#first!.rpc}`, '-no-ack', '-timeout=5s', 'status'])
     let answers = 0
     for await (const line of createInterface(command.stdout))
       if (line.startsWith('Response from') && ++answers === size) break
     command.kill()
-    return answers === size
+    if (answers === 0) throw new Error('no agent of Serf has answered')
+  }
+
+  async close(): Promise<void> {
+    const running = this.#agents.filter(({ exitCode }) => exitCode === null)
+    await Promise.all(running.map((agent) => agent.kill('SIGKILL') && once(agent, 'exit')))
   }
 }
 

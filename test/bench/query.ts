@@ -19,7 +19,7 @@ import { Serf } from './query-serf.ts'
 
 const CELLS = ['a', 'b', 'c']
 const WHOLE_NODES = 9
-const SIZES = [WHOLE_NODES, 100]
+const SIZES = [WHOLE_NODES, 100].filter((size) => size <= Number(process.env['BENCH_NODES'] ?? Infinity))
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 100)
 const COMMANDS = 7
 const PROFILE = ['--profile', 'test', '-q']
@@ -27,24 +27,40 @@ const bin = process.env['BENCH_CHECKOUT'] === undefined ? BIN : join(process.env
 
 /** `query status --all` among 9 and 100 nodes. */
 export async function benchQuery(peers: ReadonlySet<Peer>): Promise<Report> {
+  // One after the other, because a hundred idle members of either side would slow the other.
+  const [ours, theirs] = [await ownFigures(), peers.has('serf') ? await serfFigures() : []]
+  const peerOf = ({ name }: Figure) => theirs.find((one) => one.name === `Serf: ${name}`)
+  return { figures: [...ours.map((figure) => heldAgainst(figure, peerOf(figure), '≤')), ...theirs], remarks: [] }
+}
+
+async function ownFigures(): Promise<Figure[]> {
   const stage = await Stage.open(bin === BIN ? undefined : bin)
-  const [mesh, serf] = [new Mesh(stage), peers.has('serf') ? new Serf() : undefined]
-  const figures: Figure[] = []
+  const [mesh, figures] = [new Mesh(stage), [] as Figure[]]
   try {
     await mesh.start()
     for (const size of SIZES) {
       await mesh.growTo(size)
       figures.push(...(await askingFigures(mesh, size)))
-      const ours = await timed(`${size} nodes: the command`, COMMANDS, () => mesh.command(size))
-      await serf?.growTo(size)
-      const theirs = serf && (await timed(`Serf: ${ours.name}`, COMMANDS, () => serf.query(size)))
-      figures.push(heldAgainst(ours, theirs, '≤'), ...(theirs === undefined ? [] : [theirs]))
+      figures.push(await timed(`${size} nodes: the command`, COMMANDS, () => mesh.command(size)))
     }
+    return figures
   } finally {
-    await Promise.all([mesh.close(), serf?.close()])
+    await mesh.close()
     await stage.close()
   }
-  return { figures, remarks: [] }
+}
+
+async function serfFigures(): Promise<Figure[]> {
+  const [serf, figures] = [new Serf(), [] as Figure[]]
+  try {
+    for (const size of SIZES) {
+      await serf.growTo(size)
+      figures.push(await timed(`Serf: ${size} nodes: the command`, COMMANDS, () => serf.query(size)))
+    }
+    return figures
+  } finally {
+    await serf.close()
+  }
 }
 
 async function askingFigures(mesh: Mesh, size: number): Promise<Figure[]> {
