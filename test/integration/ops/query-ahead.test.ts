@@ -39,7 +39,7 @@ describe('a query to all members', () => {
   function ask(what: string, target: object = {}, params: object = {}): Promise<{ data?: unknown }[]> {
     const known = MEMBERS.map((one, at) => ({ ...one, peerId: `${ends[at + 1]!.peerId}`, connected: true }))
     const node = {
-      network: { libp2p: ends[0], peers: async ({ cell = '' }) => known.filter((one) => one.cell.includes(cell)) },
+      network: { libp2p: ends[0], peers: async ({ cell }) => known.filter((one) => one.cell === (cell ?? one.cell)) },
       membership: { self: { peerId: `${ends[0]!.peerId}`, name: 'self', role: 'light', cell: 'here' } },
       pool: { summaries: { fresh: () => [] } },
     }
