@@ -85,13 +85,14 @@ export class OwnNames {
   }
 
   /**
+   * The caller has read the cell's state.
+   *
    * @param was - what it must stand for now, null for nothing; unless told what it stands for at the call, so that of
    *   two who change it at once one is refused
    * @returns what it stood for before
    * @throws {CodedError} E_NAME_CHANGED, with what stands there
    */
   async set(name: string, cid: string, was?: string | null, by = this.#self): Promise<string | null> {
-    await this.#cell.read()
     const expected = was === undefined ? (this.get(name)?.[0][0] ?? null) : was
     if (this.get(name) === undefined) await this.share(name, PRIVATE)
     await this.#submit(name, requestOf(nameSet, { name, cid, by, was: expected }))
