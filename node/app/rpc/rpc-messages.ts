@@ -41,7 +41,7 @@ export function parseMessage(text: string): Request | Refusal | (Request | Refus
   } catch (cause) {
     return { id: null, error: new CodedError('E_JSON', `the message is not valid JSON: ${messageOf(cause)}`) }
   }
-  const repeated = findRepeatedKey(text)
+  const repeated = findRepeatedKey(text, value)
   const read = (one: unknown): Request | Refusal =>
     repeated === undefined ? requestOf(one) : { ...requestOf(one), repeated }
   if (!Array.isArray(value)) return read(value)

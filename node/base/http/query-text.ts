@@ -22,7 +22,7 @@ export function readQuery({ params, repeatsLists }: Route, pairs: [string, strin
     else if (values.has(name) && (schema !== undefined || values.get(name) !== text)) throw repeatError(name)
     else {
       values.set(name, valueOf(schema, name, text))
-      if (schema !== undefined && kindOfParam(schema) === 'object') refuseRepeatedKey(text)
+      if (schema !== undefined && kindOfParam(schema) === 'object') refuseRepeatedKey(text, values.get(name))
     }
   }
   return Object.fromEntries(values)

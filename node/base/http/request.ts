@@ -51,7 +51,7 @@ export async function readInput(
     })
   const text = await readBody(outgoing.req, route.maxBodyBytes)
   const body = parseJson(text)
-  refuseRepeatedKey(text)
+  refuseRepeatedKey(text, body)
   if (inPath.length === 0 || body === null || typeof body !== 'object' || Array.isArray(body)) return body
   const [repeated] = inPath.find(([name]) => Object.hasOwn(body, name)) ?? []
   if (repeated !== undefined) throw new CodedError('E_PARAMETER', `${repeated}: belongs in the path, not in the body`)
