@@ -4,7 +4,7 @@
 // no bytes at all, and never those of another block. Pooled buffers are resizable, which some web APIs refuse, so they
 // stay inside the node (`moveOutOfPool`).
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { countBuffers } from './heap.ts'
+import { countBuffers, noteBurst } from './heap.ts'
 
 /** The addresses and lengths of direct I/O are multiples of this. */
 export const PAGE_BYTES = 4096
@@ -35,7 +35,10 @@ export function takeBuffer(length: number, alignment: 'start' | 'end' = 'start')
   if (size === undefined) return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer)
   const reused = spare.get(size)!.pop()
   if (reused === undefined) countBuffers(size)
-  else spareBytes -= size
+  else {
+    spareBytes -= size
+    noteBurst()
+  }
   // V8 maps a resizable buffer by itself, so it begins at a page.
   const buffer = reused ?? new ArrayBuffer(size, { maxByteLength: size })
   lent.set(buffer, length)

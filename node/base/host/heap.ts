@@ -144,12 +144,15 @@ export function countBuffers(bytes: number): void {
   if (bufferBytes < SCAVENGE_AFTER_BYTES) return
   bufferBytes = 0
   const now = performance.now()
-  if (now - scavengedAt < BURST_MS) {
-    burstAt = now
-    onBurst?.()
-  }
+  if (now - scavengedAt < BURST_MS) noteBurst()
   scavengedAt = now
   collect({ type: 'minor' })
+}
+
+/** Lets the heap grow freely while blocks are being moved. */
+export function noteBurst(): void {
+  burstAt = performance.now()
+  onBurst?.()
 }
 
 function exposeGc(): NodeJS.GCFunction {

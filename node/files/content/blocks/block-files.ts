@@ -14,6 +14,7 @@ import { DirectorySyncs } from './directory-syncs.ts'
 import { readWhole, syncFailed, writeSynced } from './file-io.ts'
 import { PageCache } from './page-cache.ts'
 import { markIfEmpty } from './records-mark.ts'
+import { readDiskWork } from '../../../base/system/direct-io.ts'
 import { rename } from '../../../base/system/files.ts'
 
 const EXTENSION = '.data'
@@ -52,8 +53,8 @@ export class BlockFiles {
   async open(): Promise<void> {
     await ensureDataDirectory(this.#path, CONFIG_KEY)
     try {
-      this.#device = (await stat(this.#path)).dev
-      this.#cache.open((await statfs(this.#path)).type)
+      const device = (this.#device = (await stat(this.#path)).dev)
+      this.#cache.open((await statfs(this.#path)).type, () => readDiskWork(device))
       await markIfEmpty(this.#path)
       await rm(join(this.#path, UNFINISHED), { recursive: true, force: true })
       await mkdir(join(this.#path, UNFINISHED), { mode: DIRECTORY_MODE })

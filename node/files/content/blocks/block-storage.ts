@@ -6,7 +6,7 @@ import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { freeBuffer } from '../../../base/host/block-buffers.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
-import type { BlockIndex, Change, State, Totals } from './block-index.ts'
+import type { BlockIndex, State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
 import { DiskRoom } from '../../../base/storage/disk-room.ts'
 import { FreshBlocks } from './fresh-blocks.ts'
@@ -16,25 +16,18 @@ import type { Block, BlockStoreInit, StoreOptions } from './options.ts'
 import { Packs } from './packs.ts'
 import { RecentRows } from './recent-rows.ts'
 import { reclaimPacks, type ReclaimOptions } from './reclaim.ts'
-import { absent, closed, damaged, ignoreDiskError, isDiskError, overQuota, unreadable } from './refusals.ts'
+import { absent, closed, damaged, ignoreDiskError, isDiskError, unreadable } from './refusals.ts'
 import type { Row } from './row.ts'
+import { allEnded, RunWriter, type NewBlock } from './run-writer.ts'
 import { openIndex, takeStrayTables } from './salvage-index.ts'
 import { StoreCheck } from './store-check.ts'
 import { StrayFiles } from './stray-files.ts'
 import { UnreadableBlocks } from './unreadable-blocks.ts'
 
-/** Smaller blocks lie together in packs or in the index, where one sync serves many. */
-export const PACKED_BELOW_BYTES = 128 * 1024
 /** No block has this key in the queue. */
 const RECLAIMING = ''
 
 type Check = 'hash' | 'checksum'
-
-/** A block that must be written. */
-interface NewBlock extends Block {
-  /** The row of a block that is damaged, or whose file is gone. */
-  known: Row | undefined
-}
 
 /**
  * Keeps the files and the index consistent. All changes to one block are serialised.
@@ -54,6 +47,7 @@ export class BlockStorage {
   #closing = new AbortController()
   readonly #files: BlockFiles
   readonly #room: DiskRoom
+  readonly #writer: RunWriter
   readonly #queue = new KeyedLock()
   readonly #recent = new RecentRows()
   readonly #unreadable = new UnreadableBlocks()
@@ -64,8 +58,6 @@ export class BlockStorage {
   #adopting: Promise<void> | undefined
   /** Counts the blocks that were put without a sync, and how many of them are known to be synced. */
   readonly #deferred = { written: 0, synced: 0 }
-  /** Bytes of blocks that are being written and not yet counted by the index. */
-  #claimed = 0
   #failed: CodedError | undefined
 
   constructor(init: BlockStoreInit) {
@@ -74,6 +66,22 @@ export class BlockStorage {
     const hint =
       'free some space, also with `kairos repo gc`, or choose another place with content.path in the configuration'
     this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#files.free() })
+    this.#writer = new RunWriter({
+      files: this.#files,
+      packs: () => this.#opened(),
+      room: this.#room,
+      quotaBytes: init.quotaBytes,
+      onCommitted: (cid, row, isDeferred) => {
+        if (isDeferred) this.#deferred.written += 1
+        this.#remember(cid.multihash, row)
+        if (!row.packed) this.fresh.add(cid, row.bytes)
+      },
+      onFailed: (multihash) => {
+        this.#unwritten = multihash
+        // The next start checks the files, and until then they are consulted.
+        this.#strays.mayAppear = true
+      },
+    })
     const pinnedBytes = async (cid: CID) => init.pinnedBytes?.(cid)
     const parts = { files: this.#files, packs: () => this.#opened(), onReturned: (cid: CID) => this.#returned(cid) }
     this.#strays = new StrayFiles({
@@ -317,29 +325,17 @@ export class BlockStorage {
   }
 
   async #store(blocks: readonly NewBlock[], isDeferred: boolean): Promise<void> {
-    const claims = this.#claim(blocks)
-    try {
-      const bytes = blocks.reduce((sum, block) => sum + block.bytes.length, 0)
-      await this.#room.write(bytes, () => this.#keep(blocks, claims, isDeferred))
-    } finally {
-      for (const release of claims) release()
-    }
+    await this.#writer.write(blocks, isDeferred)
     for (const { cid, known } of blocks) {
       // A disk that takes writes but cannot read them has not repaired anything.
-      if (known !== undefined) await this.#noting(cid, this.#sound(cid, 'checksum'))
+      if (known !== undefined)
+        await this.#sound(cid, 'checksum').catch((error: unknown) => {
+          this.#unwritten = cid.multihash
+          throw error
+        })
       const wasUnreadable = this.#unreadable.delete(textOf(cid.multihash))
       if (known !== undefined && !wasUnreadable) this.#init.onReplaced?.(cid)
       this.#init.onStored(cid)
-    }
-  }
-
-  /** Remembers a failure to store a block, for `checkWrites`. */
-  async #noting({ multihash }: CID, storing: Promise<unknown>): Promise<void> {
-    try {
-      await storing
-    } catch (error) {
-      this.#unwritten = multihash
-      throw error
     }
   }
 
@@ -351,45 +347,6 @@ export class BlockStorage {
     const isSame = stored != null && Buffer.compare(stored, bytes) === 0
     if (stored != null && !row.packed) freeBuffer(stored)
     return isSame
-  }
-
-  /** The rows of all files share one commit, which follows the syncs of the files. The packs group their own. */
-  async #keep(blocks: readonly NewBlock[], claims: readonly (() => void)[], isDeferred: boolean): Promise<void> {
-    const all = blocks.map(({ cid, bytes, known }, at) => {
-      const row = { bytes: bytes.length, packed: bytes.length < PACKED_BELOW_BYTES, codecs: [cid.code] }
-      const content = row.packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }
-      return {
-        cid,
-        bytes,
-        row,
-        release: claims[at]!,
-        change: { key: cid.multihash.bytes, row, before: known, ...content },
-      }
-    })
-    const commit = async (group: typeof all): Promise<void> => {
-      const changes: Change[] = group.map(({ change }) => change)
-      await this.#noting(
-        group[0]!.cid,
-        this.#opened().commit(changes, () => group.forEach(({ release }) => release())),
-      )
-      if (isDeferred) this.#deferred.written += 1
-      for (const { cid, row } of group) {
-        this.#remember(cid.multihash, row)
-        if (!row.packed) this.fresh.add(cid, row.bytes)
-      }
-    }
-    const files = all.filter(({ row }) => !row.packed)
-    const isWritten = allEnded(
-      files.map(({ cid, bytes }) => this.#noting(cid, this.#files.write(cid.multihash, bytes))),
-    )
-    const small = all.filter(({ row }) => row.packed).map((one) => commit([one]))
-    await allEnded([...small, isWritten.then(() => (files.length > 0 ? commit(files) : undefined))]).catch(
-      (error: unknown) => {
-        // A file may lack its row. The next start checks, and until then the files are consulted.
-        this.#strays.mayAppear = true
-        throw error
-      },
-    )
   }
 
   /** The stored copy may not be synced yet, and this caller may depend on it. */
@@ -412,18 +369,6 @@ export class BlockStorage {
   #remember(multihash: MultihashDigest, row: Row): void {
     if (this.#opened().areUsed) this.#recent.delete(textOf(multihash))
     else this.#recent.set(textOf(multihash), row)
-  }
-
-  /** Checked and counted in one step before the write, so that many at once cannot pass the quota together. */
-  #claim(blocks: readonly NewBlock[]): (() => void)[] {
-    const growths = blocks.map(({ bytes, known }) => Math.max(0, bytes.length - (known?.bytes ?? 0)))
-    const [used, growth] = [this.#opened().totals.bytes + this.#claimed, growths.reduce((sum, one) => sum + one)]
-    if (growth > 0 && used + growth > this.#init.quotaBytes) throw overQuota(used, this.#init.quotaBytes)
-    this.#claimed += growth
-    return growths.map((claimed) => () => {
-      this.#claimed -= claimed
-      claimed = 0
-    })
   }
 
   /** @returns the block; undefined if it is not here, and null if it is damaged */
@@ -524,10 +469,4 @@ export class BlockStorage {
 
 function textOf({ bytes }: MultihashDigest): string {
   return keyOf(bytes)
-}
-
-/** Throws the first failure only when all tasks have ended, because they need the turns of their blocks until then. */
-async function allEnded<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
-  if (tasks.length > 1) await Promise.allSettled(tasks)
-  return Promise.all(tasks)
 }

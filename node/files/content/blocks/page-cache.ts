@@ -1,12 +1,12 @@
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { hasDirectIo } from '../../../base/system/direct-io.ts'
+import { hasDirectIo, type DiskWork } from '../../../base/system/direct-io.ts'
 
 /** A smaller file would wait longer for the disk than the cache costs it. */
 const DIRECT_FROM_BYTES = 262_144
 /** Blocks form a stream once this many bytes have passed without such a pause. */
 const STREAM = { bytes: 8 * 1_048_576, pauseMs: 1000 }
-/** A disk is slow unless a quarter of so many direct calls reach this speed. It is tried again after a while. */
-const SPEED = { calls: 64, bytesPerMs: 200_000, retryMs: 60_000 }
+/** A disk is slow if it stays below this speed over so many direct calls. It is tried again after a while. */
+const SPEED = { calls: 32, bytesPerMs: 100_000, retryMs: 60_000 }
 /** The files that were read last, about as many as a page cache can hold. */
 const MAX_KNOWN_FILES = 8192
 
@@ -26,33 +26,29 @@ export class PageCache {
   readonly #known = new Set<string>()
   #directFromMs = Infinity
   #stream = { bytes: 0, atMs: -Infinity }
-  #speed = { calls: 0, fastCalls: 0 }
-  #runningBytes = 0
+  #readWork: () => DiskWork | undefined = () => undefined
+  #measuring: { calls: number; before: DiskWork | undefined } | undefined
 
   constructor(now: () => number = () => performance.now()) {
     this.#now = now
   }
 
   /** @param type - of the file system, from `statfs` */
-  open(type: number): void {
+  open(type: number, readWork: () => DiskWork | undefined): void {
+    this.#readWork = readWork
     this.#directFromMs = hasDirectIo(type) ? -Infinity : Infinity
   }
 
   /** Runs a call on a file in the chosen way, and again with the cache if the file system refuses direct I/O. */
   async access<T>(access: Access, call: (isDirect: boolean) => Promise<T>): Promise<T> {
     if (!this.#isBypassed(access)) return call(false)
-    // The call also waits for those that are under way.
-    const [beganMs, aheadBytes] = [this.#now(), (this.#runningBytes += access.bytes)]
+    this.#measure()
     try {
-      const result = await call(true)
-      this.#noteSpeed(aheadBytes / (this.#now() - beganMs))
-      return result
+      return await call(true)
     } catch (error) {
       if (codeOf(error) !== 'EINVAL') throw error
       this.#directFromMs = Infinity
-      return await call(false)
-    } finally {
-      this.#runningBytes -= access.bytes
+      return call(false)
     }
   }
 
@@ -60,6 +56,7 @@ export class PageCache {
     if (this.#directFromMs === Infinity || bytes < DIRECT_FROM_BYTES) return false
     const atMs = this.#now()
     this.#stream = { bytes: bytes + (atMs - this.#stream.atMs < STREAM.pauseMs ? this.#stream.bytes : 0), atMs }
+    if (this.#stream.bytes === bytes) this.#measuring = undefined
     const isKnown = this.#known.delete(name)
     const isDirect = !isKnown && this.#stream.bytes > STREAM.bytes && atMs >= this.#directFromMs
     // A block that was written directly is not cached, and its first read is no repetition.
@@ -68,11 +65,13 @@ export class PageCache {
     return isDirect
   }
 
-  #noteSpeed(bytesPerMs: number): void {
-    if (bytesPerMs >= SPEED.bytesPerMs) this.#speed.fastCalls += 1
-    if (++this.#speed.calls < SPEED.calls) return
-    if (this.#speed.fastCalls < SPEED.calls / 4)
-      this.#directFromMs = Math.max(this.#directFromMs, this.#now() + SPEED.retryMs)
-    this.#speed = { calls: 0, fastCalls: 0 }
+  /** The kernel's counters tell a slow disk from a busy processor, which the duration of a call would not. */
+  #measure(): void {
+    this.#measuring ??= { calls: 0, before: this.#readWork() }
+    if (++this.#measuring.calls <= SPEED.calls) return
+    const [{ before }, now] = [this.#measuring, this.#readWork()]
+    this.#measuring = undefined
+    if (before && now && now.bytes - before.bytes < SPEED.bytesPerMs * (now.busyMs - before.busyMs))
+      this.#directFromMs = this.#now() + SPEED.retryMs
   }
 }

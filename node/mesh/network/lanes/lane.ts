@@ -5,7 +5,7 @@ import { MAX_FRAME_BYTES } from '../../../../protocols/blocks/constants.ts'
 import * as limits from '../../../../protocols/lane/constants.ts'
 import { MAX_RECORD_BYTES, recordHead, RecordReader } from '../../../../protocols/lane/index.ts'
 import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
-import { afterSending, takeBuffer } from '../../../base/host/block-buffers.ts'
+import { afterSending, isPooled, takeBuffer } from '../../../base/host/block-buffers.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
 import { Pacer } from '../transport/pacer.ts'
 import type { Direction } from '../transport/line-limits.ts'
@@ -45,6 +45,7 @@ export class Lane {
   #unsentAnswers = 0
   #silentPeriods = 0
   #hasHeard = false
+  #lastBuffer: ArrayBufferLike | undefined
   #isEnded = false
   #closed: Error | undefined
   #changed = Promise.withResolvers<void>()
@@ -103,12 +104,14 @@ export class Lane {
     const sentBytes = Math.min(room, data.byteLength, MAX_RECORD_BYTES)
     this.#socket.cork()
     this.#socket.write(recordHead('data', sentBytes))
-    for (const part of data.sublist(0, sentBytes)) this.#socket.write(part, afterSending(part))
+    for (const part of data.sublist(0, sentBytes)) {
+      if (!isPooled(part)) countBuffers(part.length)
+      this.#socket.write(part, afterSending(part))
+    }
     this.#pacer.sent(sentBytes, onDrain)
     this.#socket.uncork()
     uploadLimit?.sent(sentBytes, onDrain)
     this.#init.sent(sentBytes)
-    countBuffers(sentBytes)
     return { sentBytes, canSendMore: true }
   }
 
@@ -140,7 +143,9 @@ export class Lane {
     try {
       const dataBytes = this.#reader.push(chunk)
       if (dataBytes > 0) this.#init.received(dataBytes)
-      countBuffers(chunk.length)
+      // A dialled lane reads into the same buffer each time.
+      if (chunk.buffer !== this.#lastBuffer) countBuffers(chunk.length)
+      this.#lastBuffer = chunk.buffer
       this.#findLimit('download')?.sent(chunk.length, this.#regulate)
       this.#regulate()
     } catch (error) {
@@ -162,6 +167,7 @@ export class Lane {
   }
 
   #onFrame(frame: Uint8Array): void {
+    if (!isPooled(frame)) countBuffers(frame.length)
     this.#frames.push(frame)
     this.#queuedBytes += costOf(frame)
     this.#changed.resolve()

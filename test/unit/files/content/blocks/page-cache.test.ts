@@ -17,13 +17,15 @@ onLinux('the choice of direct I/O', () => {
   let nowMs = 0
   function cacheOn(type: number, callMs = 1) {
     const cache = new PageCache(() => nowMs)
-    cache.open(type)
+    const work = { bytes: 0, busyMs: 0 }
+    cache.open(type, () => ({ ...work }))
     /** @returns how many of the blocks were moved directly */
     const move = async (kind: 'read' | 'write', file: string, count: number, bytes = MIB) => {
       let direct = 0
       for (let at = 0; at < count; at++)
         await cache.access({ kind, name: file + at, bytes }, async (isDirect) => {
-          nowMs += callMs
+          nowMs += 1
+          Object.assign(work, { bytes: work.bytes + bytes, busyMs: work.busyMs + callMs })
           direct += Number(isDirect)
         })
       return direct
@@ -50,10 +52,10 @@ onLinux('the choice of direct I/O', () => {
   })
 
   it('returns to the cache on a slow disk, and tries again a minute later', async () => {
-    const { move } = cacheOn(EXT4, 10)
-    expect(await move('write', 'a', 1000)).to.equal(64)
+    const { move } = cacheOn(EXT4, 20)
+    expect(await move('write', 'a', 1000)).to.equal(33)
     nowMs += 60_000
-    expect(await move('write', 'b', 1000)).to.equal(64)
+    expect(await move('write', 'b', 1000)).to.equal(33)
   })
 
   it('repeats a refused call with the cache, and asks no more', async () => {
