@@ -7,15 +7,23 @@ type Listener = (machine: string, protocol: string, bytes: Buffer) => void
 /** Enough of a stream's past to find a marker that two packets share. */
 const OVERLAP_BYTES = 256
 
-/** Calls the listener for each piece of each later stream. A piece begins with the end of the previous one. */
+/** Calls the listener for each piece of each later stream, maybe twice. A piece begins with the end of the previous one. */
 export function watchStreams(listen: Listener): void {
   globalThis.watchStream = (home: string, stream) => {
-    const onData = stream.onData.bind(stream)
+    const [onData, dispatchEvent] = [stream.onData.bind(stream), stream.dispatchEvent.bind(stream)]
     let piece = Buffer.alloc(0)
-    stream.onData = (data) => {
+    const hear = (data): void => {
       piece = Buffer.concat([piece.subarray(-OVERLAP_BYTES), data.subarray()])
       listen(basename(home), stream.protocol || 'a new stream', piece)
+    }
+    stream.onData = (data) => {
+      hear(data)
       onData(data)
+    }
+    // A small frame goes round `onData` (patches/small-frames.ts).
+    stream.dispatchEvent = (event) => {
+      if (event.type === 'message') hear(event.data)
+      return dispatchEvent(event)
     }
   }
 }
