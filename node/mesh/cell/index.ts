@@ -1,5 +1,6 @@
 // What other features may import from this one.
 export { beginTrial, endTrial, finishSwap, isAdmittedOnTrial, setAside } from './recovery/directory-swap.ts'
+export { checkJournal } from './log/journal.ts'
 export { openStoredState } from './log/log-behind.ts'
 export { corruptLog } from './log/log-records.ts'
 export { listOwnRoster } from './members/own-roster.ts'

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { adviceOf, type Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { corruptLog, LOST_HINT, refuseSuperseded } from '../../../mesh/cell/index.ts'
+import { checkJournal, corruptLog, LOST_HINT, refuseSuperseded } from '../../../mesh/cell/index.ts'
 import { damagedChain, readMemory, damagedWal } from '../../../mesh/chain/index.ts'
 import type { Paths } from '../../../base/config/paths.ts'
 import { INDEX_DIRECTORY } from '../../../files/content/index.ts'
@@ -18,21 +18,22 @@ const REBUILT_IF_SMALL =
 
 /** Turns what is damaged into the error with which the node refuses to start. */
 type Refusal = (what: string) => CodedError
+type Check = (directory: string) => Promise<void>
 
 /** Checks the files of a stopped node's stores. It opens no database and changes nothing. */
 export async function checkStores({ data, blocks, memory }: Paths): Promise<Finding[]> {
   const [cell, mesh] = [resolve(data, '../cell'), resolve(data, '../mesh')]
-  const databases: [directory: string, refusal?: Refusal][] = [
+  const databases: [directory: string, refusal?: Refusal, checkMore?: Check][] = [
     [data, corrupt(RECOVER_HINT)],
     [memory, corrupt(RECOVER_HINT)],
-    [join(cell, 'log'), corruptLog],
+    [join(cell, 'log'), corruptLog, checkJournal],
     [join(mesh, 'chain'), damagedChain],
     [join(mesh, 'wal'), damagedWal],
     [join(blocks, INDEX_DIRECTORY)],
   ]
   const present = databases.filter(([directory]) => existsSync(directory))
   const looks = [
-    ...present.map(([directory, refusal]) => checkDatabase(directory, refusal)),
+    ...present.map((database) => checkDatabase(...database)),
     checkCellState(cell),
     readMemory(mesh).then(() => undefined),
     refuseSuperseded(cell).then(() => undefined),
@@ -44,7 +45,7 @@ export async function checkStores({ data, blocks, memory }: Paths): Promise<Find
 
 /** The node can rebuild the agreed state from its spare copy, or the copy from the state, but not both. */
 async function checkCellState(cell: string): Promise<Finding | undefined> {
-  const check = (directory: string) => (existsSync(directory) ? checkDatabase(directory, undefined) : undefined)
+  const check = (directory: string) => (existsSync(directory) ? checkDatabase(directory) : undefined)
   const [state, spare] = await Promise.all([check(join(cell, 'state')), check(join(cell, 'blocks'))])
   if (state === undefined) return spare
   if (spare === undefined) return warning('stores', state.message, REBUILT_IF_SMALL)
@@ -53,9 +54,10 @@ async function checkCellState(cell: string): Promise<Finding | undefined> {
 }
 
 /** @param refusal - undefined for a database that the node rebuilds */
-async function checkDatabase(directory: string, refusal: Refusal | undefined): Promise<Finding | undefined> {
+async function checkDatabase(directory: string, refusal?: Refusal, checkMore?: Check): Promise<Finding | undefined> {
   try {
     await checkFiles(directory, { checkedBytes: CHECKED_BYTES, isReadOnly: true })
+    await checkMore?.(directory)
     return undefined
   } catch (error) {
     if (codeOf(error) !== 'E_STORAGE_CORRUPT') throw storageError(error, directory)

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { cp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { resolvePaths } from '../../../../node/base/config/paths.ts'
 import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { unseal } from '../../../../node/base/storage/checksum.ts'
 import { SyncMark } from '../../../../node/base/storage/sync-mark.ts'
@@ -10,6 +11,7 @@ import { Journal, readJournal } from '../../../../node/mesh/cell/log/journal.ts'
 import { IDENTITY_KEY } from '../../../../node/mesh/cell/log/log-read.ts'
 import { identityFormat } from '../../../../node/mesh/cell/log/log-records.ts'
 import type { DurableLog } from '../../../../node/mesh/cell/log/log.ts'
+import { checkStores } from '../../../../node/ops/status/doctor/stores.ts'
 import { refused } from '../../base/storage/refused.ts'
 import { CellDirectory, entry, range, snapshotAt, write } from './cell-stores.ts'
 
@@ -123,6 +125,24 @@ describe('raft log: the journal', () => {
       if (last === 146) expect(start).to.deep.equal(crashes.start)
     }
   })
+
+  it('is checked by doctor after a crash, wherever the database keeps its last batch', () =>
+    cell.using(async ({ log }) => {
+      await appendEach(log, 1, 70)
+      for (const [at, batch] of [() => log.read(), () => log.defragment()].entries()) {
+        await batch()
+        await appendEach(log, log.lastIndex + 1, log.lastIndex + 3)
+        const crashed = await cell.copy(`crash-${at}/cell`)
+        const paths = { ...resolvePaths({ path: join(crashed, '..') }), data: join(crashed, '../db') }
+        const findings = async () => (await checkStores(paths)).map(({ message }) => message).join()
+        expect(await findings()).to.equal('no damage was found in their files')
+        const file = join(crashed, 'log', 'JOURNAL')
+        await writeFile(file, (await readFile(file)).fill(0, 530, 540))
+        expect(await findings()).to.match(/^E_CELL_LOG_CORRUPT: .* is missing from JOURNAL/)
+        await rm(file)
+        expect(await findings()).to.match(/^E_CELL_LOG_CORRUPT: .* JOURNAL is missing/)
+      }
+    }))
 
   it('is not begun while a release is on trial', () =>
     cell.using(async ({ log }) => {
