@@ -6,7 +6,7 @@ import { CodedError } from '../shared/errors.ts'
 import type { Pace } from '../shared/token-bucket.ts'
 import type { ByteBudget } from './byte-budget.ts'
 import { answerCodec, type Block, type Request } from './codec.ts'
-import { ANSWER_STALL_MS, BATCH_BYTES, MAX_BLOCK_BYTES } from './constants.ts'
+import { ANSWER_STALL_MS, BATCH_BYTES, MAX_BLOCK_BYTES, MAX_LOADED_BYTES } from './constants.ts'
 import { costOf } from './cost.ts'
 import { writeFrame } from './frame-stream.ts'
 import { WantQueue } from './want-queue.ts'
@@ -15,6 +15,8 @@ import { WantQueue } from './want-queue.ts'
 const SIZES_AT_ONCE = 64
 /** A stream of blocks comes from the disk and not from its cache, so several reads must be under way. */
 const FRAMES_AHEAD = 4
+/** With more of the budget in use, a stream holds only two frames. Otherwise a few slow readers would take all of it. */
+const AHEAD_UP_TO_BYTES = MAX_LOADED_BYTES / 4
 
 export interface BlockSource {
   /** Bytes of the block, undefined when it is not here. */
@@ -46,7 +48,7 @@ interface Batch {
 
 /**
  * Answers wants in their order. The next frames are loaded while one leaves, and all count against the budget: a client
- * that reads nothing costs five frames, however much it wants.
+ * that reads nothing costs at most five frames, however much it wants.
  *
  * @throws {CodedError} E_BLOCKS_PROTOCOL, E_BLOCKS_LIMIT, E_FRAME_* for the client's fault, E_BLOCKS_STALLED
  */
@@ -90,6 +92,8 @@ class Answering {
   readonly #service: WantService
   /** The next wants, by the arrays that the queue holds. The size is undefined for a block that is not here. */
   #sized = new Map<Uint8Array, { cid: CID; size: number | undefined }>()
+  #heldFrames = 0
+  #onReleased: (() => void) | undefined
 
   constructor(served: Served, queue: WantQueue, service: WantService) {
     this.#served = served
@@ -133,10 +137,18 @@ class Answering {
 
   async #load(): Promise<Batch | undefined> {
     if (!(await this.#queue.some())) return undefined
+    while (this.#heldFrames >= 2 && this.#service.budget.usedBytes > AHEAD_UP_TO_BYTES)
+      await new Promise<void>((resolve) => (this.#onReleased = resolve))
     const absent = this.#queue.takeCancelled()
     const { found, bytes } = await this.#choose(absent)
     const { peer, signal } = this.#served
-    const release = await this.#service.budget.reserve(peer, bytes, signal)
+    const giveBack = await this.#service.budget.reserve(peer, bytes, signal)
+    this.#heldFrames += 1
+    const release = (): void => {
+      giveBack()
+      this.#heldFrames -= 1
+      this.#onReleased?.()
+    }
     const loaded = Promise.all(found.map(([, cid]) => this.#service.source.get(cid))).then((read) => ({
       blocks: found.flatMap(([cid], at) => (read[at] === undefined ? [] : [{ cid, bytes: read[at] }])),
       absent: [...absent, ...found.flatMap(([cid], at) => (read[at] === undefined ? [cid] : []))],

@@ -1,11 +1,18 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { ByteBudget } from '../../../../protocols/blocks/byte-budget.ts'
 import { answerCodec, requestCodec } from '../../../../protocols/blocks/codec.ts'
-import { MAX_BLOCK_BYTES, MAX_LEASES_PER_PEER, MAX_WANTS } from '../../../../protocols/blocks/constants.ts'
+import {
+  MAX_BLOCK_BYTES,
+  MAX_LEASES_PER_PEER,
+  MAX_LOADED_BYTES,
+  MAX_WANTS,
+} from '../../../../protocols/blocks/constants.ts'
 import { costOf } from '../../../../protocols/blocks/cost.ts'
 import { Leases } from '../../../../protocols/blocks/leases.ts'
 import { servePush } from '../../../../protocols/blocks/serve-push.ts'
+import { serveWants } from '../../../../protocols/blocks/serve-wants.ts'
 import { createPace } from '../../../../protocols/shared/token-bucket.ts'
 import { randomBlocks } from '../../../helpers/content/block-peers.ts'
 import { codeThrown } from '../../../helpers/content/content-node.ts'
@@ -57,6 +64,25 @@ describe('the budget of loaded bytes', () => {
     first()
     ;(await waiting)()
     others.forEach((release) => release())
+    expect(budget.usedBytes).to.equal(0)
+  })
+
+  it('is not used up by twenty peers that read nothing, and comes back when they leave', async () => {
+    const [budget, left] = [new ByteBudget(MAX_LOADED_BYTES, MAX_LOADED_BYTES), Promise.withResolvers<undefined>()]
+    const cids = (await randomBlocks(8, 10)).map(({ cid }) => cid.bytes)
+    // These blocks are read only when the peers leave, so no frame is sent until then.
+    const source = { sizeOf: async () => 1_048_576, get: () => left.promise }
+    const service = { source, budget, pace: () => 1, sent() {} }
+    const streams = Array.from({ length: 20 }, (_, peer) => {
+      const requests = [{ type: 'want' as const, cids, cancel: [] }]
+      const next = async () => requests.pop() ?? left.promise
+      return serveWants({ next, peer: `${peer}`, signal, stream: {} as never }, service)
+    })
+    await nextTurn()
+    expect(budget.usedBytes).to.be.within(40 * 1_048_576, MAX_LOADED_BYTES - 2 * MAX_BLOCK_BYTES)
+    left.resolve(undefined)
+    await Promise.all(streams)
+    await nextTurn()
     expect(budget.usedBytes).to.equal(0)
   })
 
