@@ -325,7 +325,11 @@ export class BlockStorage {
   }
 
   async #store(blocks: readonly NewBlock[], isDeferred: boolean): Promise<void> {
-    await this.#writer.write(blocks, isDeferred)
+    const stored: NewBlock[] = []
+    await this.#writer.write(blocks, isDeferred, stored).finally(() => this.#report(stored))
+  }
+
+  async #report(blocks: readonly NewBlock[]): Promise<void> {
     for (const { cid, known } of blocks) {
       // A disk that takes writes but cannot read them has not repaired anything.
       if (known !== undefined)

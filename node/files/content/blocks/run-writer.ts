@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { DiskRoom } from '../../../base/storage/disk-room.ts'
 import type { BlockFiles } from './block-files.ts'
 import type { Change } from './block-index.ts'
@@ -31,6 +32,7 @@ interface Write extends Block {
   change: Change & { row: Row }
   /** The bytes of the quota that are claimed for the block until the index counts it. */
   claimedBytes: number
+  onStored(): void
 }
 
 /** Writes a run of blocks within the quota. The caller must hold the turn of each block. */
@@ -42,8 +44,9 @@ export class RunWriter {
     this.#init = init
   }
 
-  async write(blocks: readonly NewBlock[], isDeferred: boolean): Promise<void> {
-    const writes = blocks.map((block) => toWrite(block, isDeferred))
+  /** @param stored - gets each block that was stored, also if others fail */
+  async write(blocks: readonly NewBlock[], isDeferred: boolean, stored: NewBlock[]): Promise<void> {
+    const writes = blocks.map((block) => ({ ...toWrite(block, isDeferred), onStored: () => stored.push(block) }))
     this.#claim(writes)
     try {
       const bytes = blocks.reduce((sum, block) => sum + block.bytes.length, 0)
@@ -69,7 +72,10 @@ export class RunWriter {
     const changes = writes.map(({ change }) => change)
     const committing = this.#init.packs().commit(changes, () => this.#release(writes))
     await this.#noting(writes[0]!.cid, committing)
-    for (const { cid, change } of writes) this.#init.onCommitted(cid, change.row, isDeferred)
+    for (const { cid, change, onStored } of writes) {
+      this.#init.onCommitted(cid, change.row, isDeferred)
+      onStored()
+    }
   }
 
   #noting({ multihash }: CID, storing: Promise<void>): Promise<void> {
@@ -96,15 +102,17 @@ export class RunWriter {
   }
 }
 
-function toWrite({ cid, bytes, known }: NewBlock, isDeferred: boolean): Write {
+function toWrite({ cid, bytes, known }: NewBlock, isDeferred: boolean): Omit<Write, 'onStored'> {
   const row = { bytes: bytes.length, packed: bytes.length < PACKED_BELOW_BYTES, codecs: [cid.code] }
   const content = row.packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }
   const change = { key: cid.multihash.bytes, row, before: known, ...content }
   return { cid, bytes, change, claimedBytes: Math.max(0, bytes.length - (known?.bytes ?? 0)) }
 }
 
-/** Throws the first failure only when all tasks have ended, because they need the turns of their blocks until then. */
+/** Throws a failure only when all tasks have ended, because they need the turns of their blocks until then. */
 export async function allEnded<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
-  if (tasks.length > 1) await Promise.allSettled(tasks)
+  const ends = tasks.length > 1 ? await Promise.allSettled(tasks) : []
+  // A failed sync must stop the store, so no other failure may hide it.
+  for (const end of ends) if (end.status === 'rejected' && codeOf(end.reason) === 'E_STORAGE_SYNC') throw end.reason
   return Promise.all(tasks)
 }

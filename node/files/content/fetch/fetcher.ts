@@ -139,7 +139,9 @@ export class Fetcher {
     const { client, store, onFetched } = this.#init
     const sizes = await Promise.all(cids.map((cid) => store.sizeOf(cid)))
     const isFree = (key: string): boolean => !this.#runs.has(key) && !this.#fetches.has(key)
-    const wanted = cids.filter((cid, at) => sizes[at] === undefined && isFree(keyOf(cid.bytes)))
+    const lacking = cids.filter((cid, at) => sizes[at] === undefined && isFree(keyOf(cid.bytes)))
+    // CIDs with different codecs may name the same block, which the store would count twice.
+    const wanted = [...new Map(lacking.map((cid) => [keyOf(cid.multihash.bytes), cid])).values()]
     const holder = operation.holders.next(new Set())
     if (holder === undefined || wanted.length === 0 || operation.hasSlowLine) return new Map()
     const keys = wanted.map((cid) => keyOf(cid.bytes))

@@ -100,6 +100,17 @@ describe('fetching blocks from members', () => {
     expect([areSame(read, blocks.slice(1)), fetched.blocks]).to.deep.equal([true, 14])
   })
 
+  it('counts a block once that a run names with two codecs', async () => {
+    const [block] = await randomBlocks(1, 200_000)
+    const blocks = [block, { ...block, cid: CID.createV1(0x51, block.cid.multihash) }]
+    const get = reader.content.fetching({ holders: [(await serve(blocks)).peer] })
+    await get.storeRun!(
+      blocks.map(({ cid }) => cid),
+      signal,
+    )
+    expect((await reader.content.usage()).usedBytes).to.equal(200_000)
+  })
+
   it('stores no wrong block of a run, and asks that holder no more', async () => {
     const [right, wrong] = await randomBlocks(2, 200_000)
     const get = reader.content.fetching({ holders: [(await serve([{ cid: wrong.cid, bytes: right.bytes }])).peer] })
