@@ -1,3 +1,4 @@
+import { on } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
@@ -38,7 +39,7 @@ export async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Ar
   // Only a stream comes in frames.
   const frames = response.headers[FRAMES_HEADER] === undefined ? undefined : new FrameReader()
   try {
-    for await (const piece of response as AsyncIterable<Uint8Array>) {
+    for await (const piece of piecesOf(response)) {
       if (frames === undefined) yield piece
       else for (const data of frames.read(piece)) yield data
     }
@@ -46,6 +47,17 @@ export async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Ar
     throw cutShort(cause)
   }
   if (frames !== undefined && frames.end !== '') throw errorIn(frames.end ?? '') ?? cutShort(undefined)
+}
+
+/** The iterator of a stream would copy all waiting pieces into one. */
+async function* piecesOf(response: IncomingMessage): AsyncIterable<Uint8Array> {
+  try {
+    if (!response.destroyed)
+      for await (const [piece] of on(response, 'data', { close: ['end', 'close'], highWaterMark: 4 })) yield piece
+    if (!response.readableEnded) throw response.errored ?? new Error('connection closed')
+  } finally {
+    response.destroy()
+  }
 }
 
 /** @throws {CodedError} as `bytesOf`; and the error that a stream may end with, a line with `error` as its only key */
