@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { peerIdFromCID } from '@libp2p/peer-id'
 import type { Helia, ProviderOptions } from '@helia/interface'
 import type { InputPair, Pair } from 'interface-blockstore'
@@ -5,7 +6,7 @@ import type { CID } from 'multiformats/cid'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { collect } from '../../../files/content/blocks/index.ts'
-import { matches, pipelined, type Content, type GetBlock, type Lease } from '../../../files/content/index.ts'
+import { matches, type Content, type GetBlock, type Lease } from '../../../files/content/index.ts'
 import { report, type Progress } from './progress.ts'
 import { nameError, NEVER, unsupported } from './refusal.ts'
 
@@ -21,7 +22,7 @@ const HELD_MS = 600_000
 /** A lease and the knowledge of who holds blocks are each used for this long, so that neither grows without end. */
 const TURN_MS = 60_000
 /** Puts that are under way together share the syncs of the disk. */
-const PUTS_AT_ONCE = { tasks: 16, weight: Infinity, weightOf: () => 0 }
+const PUTS_AT_ONCE = 16
 
 /** Helia's block store on the node's own, with its quota, its syncs and its way to fetch. */
 export class NodeBlocks implements Blocks {
@@ -62,7 +63,8 @@ export class NodeBlocks implements Blocks {
 
   async *putMany(pairs: Parameters<Blocks['putMany']>[0], options: Options = {}): AsyncGenerator<CID> {
     report(options, 'blocks:put-many:blockstore:put-many')
-    yield* pipelined(pairs, PUTS_AT_ONCE, (pair) => this.#write('put-many', pair, options))
+    const put = (pair: InputPair): Promise<CID> => this.#write('put-many', pair, options)
+    yield* Readable.from(pairs).map(put, { concurrency: PUTS_AT_ONCE })
   }
 
   /** The node already asks the peer that sent one block for the next, so a session only adds its options to each read. */
