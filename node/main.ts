@@ -17,7 +17,7 @@ const interrupted = new AbortController()
 const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'interrupted'))
 process.once('SIGINT', interrupt)
 // The bundle's parts cannot await at their top level. A command that is left with nothing to wait for has still failed.
-process.exitCode = EXIT.error
+process.once('beforeExit', () => (process.exitCode = EXIT.error))
 void runProgram(interrupted.signal, withUpdates).then((code) => {
   process.off('SIGINT', interrupt)
   // An empty write completes after all earlier ones, so no output is lost.

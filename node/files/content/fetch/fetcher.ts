@@ -50,6 +50,8 @@ export interface FetchOptions {
   maySearch?: () => boolean
   /** Gives a block up sooner than a search would. The time in which a holder is sending does not count. */
   silenceMs?: number
+  /** The time in which a run must arrive, instead of the usual one. */
+  runMs?: number
   /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
   /** Called while a block takes long although its holder is sending, as on a slow or limited line. */
@@ -145,9 +147,11 @@ export class Fetcher {
     const holder = operation.holders.next(new Set())
     if (holder === undefined || wanted.length === 0 || operation.hasSlowLine) return new Map()
     const keys = wanted.map((cid) => keyOf(cid.bytes))
-    const run = fetchRun(wanted, { client, store, signal, peer: holder.peer }).finally(() => {
-      for (const key of keys) this.#runs.delete(key)
-    })
+    const run = fetchRun(wanted, { client, store, signal, peer: holder.peer, withinMs: operation.runMs }).finally(
+      () => {
+        for (const key of keys) this.#runs.delete(key)
+      },
+    )
     for (const key of keys) this.#runs.set(key, run)
     const { stored, failure } = await run
     if (failure === 'late') operation.hasSlowLine = true
@@ -274,6 +278,7 @@ class Operation {
   readonly holders: Holders
   readonly stored = new WeakSet<Uint8Array>()
   readonly onBusy: FetchOptions['onBusy']
+  readonly runMs: FetchOptions['runMs']
   readonly maySearch: FetchOptions['maySearch']
   readonly #options: FetchOptions
   #problem: FetchProblem | undefined
@@ -282,6 +287,7 @@ class Operation {
   constructor(facts: HolderFacts, options: FetchOptions) {
     this.#options = options
     this.onBusy = options.onBusy
+    this.runMs = options.runMs
     this.maySearch = options.maySearch
     this.holders = new Holders(facts, options.holders)
   }

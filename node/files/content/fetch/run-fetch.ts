@@ -18,6 +18,7 @@ interface RunInit {
   store: Pick<BlockStore, 'putRun'>
   peer: PeerId
   signal: AbortSignal
+  withinMs?: number | undefined
 }
 
 interface RunResult {
@@ -29,10 +30,11 @@ interface RunResult {
  * Asks one holder for a run of blocks, and stores them together. It never fails, because the fetch of a single block
  * meets the same fault again, and explains it.
  */
-export async function fetchRun(cids: readonly CID[], { client, store, peer, signal }: RunInit): Promise<RunResult> {
+export async function fetchRun(cids: readonly CID[], init: RunInit): Promise<RunResult> {
+  const { client, store, peer, signal, withinMs = RUN_MS } = init
   const result = { stored: new Map<CID, number>(), failure: undefined as RunResult['failure'] }
   const ended = new LinkedAbort(signal)
-  const timer = setTimeout(() => ended.abort(LATE), RUN_MS)
+  const timer = setTimeout(() => ended.abort(LATE), withinMs)
   const unanswered = new Set(cids)
   const writes: Promise<void>[] = []
   let group = newGroup()
