@@ -1,8 +1,11 @@
+import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
+import { UnixFS } from 'ipfs-unixfs'
 import { randomBytes } from 'node:crypto'
 import { whileReading } from '../../../../node/base/host/block-buffers.ts'
 import { Chunker } from '../../../../node/files/content/chunker.ts'
 import { USUAL_LAYOUT } from '../../../../node/files/content/layout.ts'
+import { importLeaves } from '../../../../node/files/content/leaves.ts'
 import { collectAll, startContentNode } from '../../../helpers/content/content-node.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
@@ -32,6 +35,18 @@ describe('the chunker', () => {
     for (const leaf of leaves) chunker.free(leaf)
     expect(leaves.map(({ length }) => length / LEAF_BYTES)).to.deep.equal([1, 0, 1, 1, 0, 1])
     expect(file.equals(before)).to.equal(true)
+  })
+
+  it('wraps leaves of any size as the libraries of UnixFS do', async () => {
+    for (const size of [0, 1, 119, 127, 128, 16_375, 16_384, 262_144, LEAF_BYTES]) {
+      const [data, blocks] = [randomBytes(size), [] as Uint8Array[]]
+      const store = { put: (_: unknown, block: Uint8Array) => blocks.push(block) }
+      await collectAll(
+        importLeaves({ content: ReadableStream.from([data]) }, store, { ...USUAL_LAYOUT, hasRawLeaves: false }),
+      )
+      const expected = dagPb.encode({ Data: new UnixFS({ type: 'file', data }).marshal(), Links: [] })
+      expect(Buffer.compare(blocks[0], expected), `${size} bytes`).to.equal(0)
+    }
   })
 
   for (const isPushed of [false, true]) {
