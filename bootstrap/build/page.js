@@ -8,6 +8,7 @@ import { gzipSync } from 'node:zlib'
 import { BROWSERS, contentOf, TARGET } from './browsers.js'
 import { withDirectImports } from './direct-imports.js'
 import { buildLight } from './light.js'
+import { roomStyles, withoutNodeGlobals } from './page-rules.js'
 
 const SOURCE = fileURLToPath(new URL('../../node/app/page/browser/', import.meta.url))
 const DIST = fileURLToPath(new URL('../../dist/', import.meta.url))
@@ -47,7 +48,7 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     legalComments: 'none',
     write: false,
     metafile: true,
-    plugins: [withoutNode, directImports],
+    plugins: [withoutNode, directImports, withoutNodeGlobals, ...(source === SOURCE ? [roomStyles(SOURCE)] : [])],
     define: { DECLARED_ROOMS: JSON.stringify(FEATURES.flatMap(({ rooms = [] }) => rooms)) },
   })
   const made = [
@@ -71,6 +72,7 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     minify: true,
     target: TARGET,
     write: false,
+    plugins: [withoutNodeGlobals],
   })
   const plain = [
     ...made.filter(([name]) => !further.includes(name)),
@@ -104,6 +106,7 @@ async function buildViewer(build) {
     target: TARGET,
     legalComments: 'none',
     write: false,
+    plugins: [withoutNodeGlobals],
   })
   return [
     ['viewer.html', readFileSync(join(SOURCE, 'viewer', 'index.html'))],

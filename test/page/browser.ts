@@ -1,7 +1,8 @@
 import { fileURLToPath } from 'node:url'
 import axe from 'axe-core'
 import { assert } from 'chai'
-import type { BrowserContext, Page } from 'playwright-core'
+import type { Hook } from 'mocha'
+import type { BrowserContext, Locator, Page } from 'playwright-core'
 import { findChromium, startChromium } from '../browser/chromium.ts'
 
 /** Not committed; a person looks at them. */
@@ -15,6 +16,15 @@ const TIMEOUT_MS = 90_000
 const NO_FAULTS =
   /^(error: Failed to load resource: |warning: .*(GPU stall|fallback to software WebGL)|info: Web Bluetooth is experimental)/
 
+/** The errors in the console of any page since the last test. */
+const errors: string[] = []
+
+afterEach(function () {
+  const found = errors.splice(0).filter((line) => !line.includes('WebSocket connection'))
+  // A hook that throws would skip the remaining tests.
+  if (found.length > 0) (this.test as Hook).error(new Error(`errors in the console:\n${found.join('\n')}`))
+})
+
 /** A browser with one page open, and all that went wrong in it. */
 export class Looking {
   readonly page: Page
@@ -25,8 +35,12 @@ export class Looking {
     this.#browser = browser
     this.page = page
     page.setDefaultTimeout(TIMEOUT_MS)
-    page.on('console', (message) => this.said.push(`${message.type()}: ${message.text()} ${message.location().url}`))
-    page.on('pageerror', (error) => this.said.push(`thrown: ${error.message}`))
+    const hear = (line: string) => {
+      this.said.push(line)
+      if (/^(error|thrown):/.test(line) && !NO_FAULTS.test(line)) errors.push(line)
+    }
+    page.on('console', (message) => hear(`${message.type()}: ${message.text()} ${message.location().url}`))
+    page.on('pageerror', (error) => hear(`thrown: ${error.message}`))
   }
 
   static async at(url: string, locale?: string): Promise<Looking> {
@@ -41,6 +55,12 @@ export class Looking {
 
   close(): Promise<void> {
     return this.#browser.close()
+  }
+
+  /** Presses a button, and agrees to the question that follows. */
+  async confirm(button: Locator): Promise<void> {
+    await button.click()
+    await this.page.locator('confirm-dialog button.danger').click()
   }
 
   /** Checks the page in each size, light and dark, and takes a picture of each. */

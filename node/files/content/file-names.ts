@@ -25,11 +25,15 @@ export function decodeName(bytes: Uint8Array): string {
 }
 
 export function encodeName(name: string): Buffer {
-  if (name.isWellFormed()) return Buffer.from(name)
-  const parts = name.split(ESCAPED)
-  return Buffer.concat(
-    parts.map((part, at) => (at % 2 === 0 ? Buffer.from(part) : Buffer.of(part.charCodeAt(0) - ESCAPE))),
-  )
+  return Buffer.from(name.isWellFormed() ? name : bytesOfName(name))
+}
+
+/** The same without `Buffer`, because the page writes tar too. */
+export function bytesOfName(name: string): Uint8Array {
+  const encoder = new TextEncoder()
+  if (name.isWellFormed()) return encoder.encode(name)
+  const bytesOf = (part: string, at: number) => (at % 2 === 0 ? [...encoder.encode(part)] : part.charCodeAt(0) - ESCAPE)
+  return Uint8Array.from(name.split(ESCAPED).flatMap(bytesOf))
 }
 
 /**

@@ -2,6 +2,8 @@ import type { ErrorDetails } from '../../../../protocols/shared/errors.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../../../base/http/route.ts'
 import { FrameReader, FRAMES_HEADER } from '../../../base/http/frames.ts'
 import { addressOf } from './address.ts'
+import { events } from './events.ts'
+import { inPageWords } from './refusals.ts'
 import { t } from './words.ts'
 
 /** An error from the node, with its message and a remedy. */
@@ -24,10 +26,13 @@ export class ApiError extends Error {
   }
 }
 
-/** Converts an error thrown by node code that runs in this browser. */
+/** Converts whatever was thrown, also by node code that runs in this browser. */
 export function refusalOf(error: unknown): ApiError {
-  const { code = 'E_INTERNAL', message, hint } = error as { code?: string; message: string; hint?: string }
-  return new ApiError(code, message, hint)
+  if (error instanceof ApiError) return error
+  const { code, message = String(error), hint } = Object(error) as Partial<Refusal['error']>
+  // This is a fault of the page itself, which must fail a test.
+  if (error instanceof ReferenceError) console.error(error)
+  return errorIn({ error: { code: typeof code === 'string' ? code : 'E_INTERNAL', message, ...(hint && { hint }) } })
 }
 
 const UNREACHABLE = 'E_NODE_UNREACHABLE'
@@ -93,7 +98,45 @@ export function rowsIn<T>(text: string): T[] {
   return rows
 }
 
+/** Without a quorum, a read is answered from what this node holds, and the frame says so. */
 export async function send(path: string, init: RequestInit): Promise<Response> {
+  if ((init.method ?? 'GET') !== 'GET') return request(path, init)
+  const route = path.split('?')[0]!
+  const mayBeStale = !withoutStale.has(route) && !/[?&]stale=/.test(path)
+  const isStale = mayBeStale && events.noQuorumSince !== undefined
+  try {
+    return await request(isStale ? `${path}${path === route ? '?' : '&'}stale=true` : path, init)
+  } catch (error) {
+    if (isStale && (error as ApiError).details?.subject === 'stale') withoutStale.add(route)
+    else if (lacksQuorum(error) && mayBeStale && !isStale) void awaitQuorum(path)
+    else throw error
+    return send(path, init)
+  }
+}
+
+/** The routes that have refused the parameter `stale`. */
+const withoutStale = new Set<string>()
+const QUORUM_AGAIN_MS = 2000
+
+function lacksQuorum(error: unknown): boolean {
+  return error instanceof ApiError && error.code === 'E_NO_QUORUM'
+}
+
+/** Repeats a read that needs a quorum until there is one. */
+async function awaitQuorum(path: string): Promise<void> {
+  if (events.noQuorumSince !== undefined) return
+  events.setNoQuorum(Date.now())
+  const isLacking = () =>
+    request(path, {}).then(
+      ({ body }) => body?.cancel(),
+      (error) => lacksQuorum(error) || isAway(error),
+    )
+  do await new Promise((resolve) => setTimeout(resolve, QUORUM_AGAIN_MS))
+  while (await isLacking())
+  events.setNoQuorum(undefined)
+}
+
+async function request(path: string, init: RequestInit): Promise<Response> {
   const response = await fetch(addressOf(path), init).catch((error: unknown) => {
     if (init.signal?.aborted) throw error
     throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('Check that it is running: kairos doctor'))
@@ -116,7 +159,8 @@ function isRefusal(value: unknown): value is Refusal {
 }
 
 function errorIn({ error }: Refusal): ApiError {
-  return new ApiError(error.code, error.message, error.hint, error.details)
+  const { message, hint } = inPageWords(error)
+  return new ApiError(error.code, message, hint, error.details)
 }
 
 export function queryOf(params: object): string {

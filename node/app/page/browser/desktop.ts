@@ -12,7 +12,7 @@ const desktop = (): Desktop | undefined => (globalThis as { kairosDesktop?: Desk
 
 /** Runs work and shows its error, as `Action` does. */
 interface ActionRunner {
-  run(work: () => Promise<unknown>): Promise<void>
+  run(work: () => Promise<unknown>): Promise<unknown>
 }
 
 /** Only the desktop application has this button. */

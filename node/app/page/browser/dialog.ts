@@ -1,32 +1,54 @@
 import { html, type TemplateResult } from 'lit'
 import { ApiError } from './api.ts'
+import { guard } from './leaving.ts'
 import { t } from './words.ts'
 import { PageElement } from './element.ts'
 
-/** A form or question above the room. Escape closes it, and the focus returns to where it was. */
+/** A form or question above the room. Escape or a change of the address closes it, and the focus returns. */
 export abstract class Dialog extends PageElement {
   abstract heading(): string
   abstract content(): TemplateResult
+  /** Where the dialog was opened; undefined while it is closed. */
+  #address: string | undefined
+  readonly #follow = (): void => void (location.hash === this.#address || this.mustStay || this.close())
 
-  /** Whether closing the dialog now would lose something. */
+  constructor() {
+    super()
+    guard(this, () => this.mustStay)
+  }
+
+  /** Whether closing the dialog or leaving the page now would lose something. */
   get mustStay(): boolean {
     return false
   }
 
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    removeEventListener('hashchange', this.#follow)
+  }
+
   async open(): Promise<void> {
+    this.#address = location.hash
+    addEventListener('hashchange', this.#follow)
     await this.updateComplete
     this.querySelector('dialog')?.showModal()
   }
 
   close(): void {
     this.querySelector('dialog')?.close()
+    this.#closed()
+  }
+
+  #closed(): void {
+    const dialog = this.querySelector('dialog')
+    if (dialog === null || this.#address === undefined || dialog.open) return
+    if (this.mustStay) return dialog.showModal()
+    this.#address = undefined
+    this.dispatchEvent(new Event('closed'))
   }
 
   override render(): TemplateResult {
-    return html`<dialog
-      aria-labelledby="heading-${this.localName}"
-      @close=${() => (this.mustStay ? this.querySelector('dialog')!.showModal() : this.dispatchEvent(new Event('closed')))}
-    >
+    return html`<dialog aria-labelledby="heading-${this.localName}" @close=${this.#closed}>
       <header role="none">
         <h2 id="heading-${this.localName}">${this.heading()}</h2>
         <button class="link" ?hidden=${this.mustStay} @click=${this.close}>${t('Close')}</button>

@@ -44,6 +44,8 @@ class Events extends EventTarget {
   #isStarted = false
   /** When the node stopped answering; undefined while it answers. */
   lostSince: number | undefined
+  /** When this page found that the cell has no quorum; undefined while it has one. */
+  noQuorumSince: number | undefined
   /** The time of the oldest data that is shown from an earlier visit. */
   #oldest: number | undefined
 
@@ -56,6 +58,11 @@ class Events extends EventTarget {
   show(at: number | undefined): void {
     this.#oldest = at === undefined ? undefined : Math.min(at, this.#oldest ?? Infinity)
     if (this.lostSince !== undefined) this.dispatchEvent(new Event('change'))
+  }
+
+  setNoQuorum(since: number | undefined): void {
+    this.noQuorumSince = since
+    this.dispatchEvent(new Event('change'))
   }
 
   /** Must be called once the page knows who is signed in. */

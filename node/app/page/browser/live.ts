@@ -1,16 +1,16 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit'
-import { ApiError, isAway } from './api.ts'
+import { isAway, refusalOf, type ApiError } from './api.ts'
 import { events, type EventType } from './events.ts'
 import { keep, recall } from './kept.ts'
 
 interface LiveOptions {
-  /** The events after which the document may have changed. */
+  /** The events after which the document may have changed. Without this and `everyMs`, it is read only once. */
   on?: readonly EventType[]
   /** The minimum time between requests, because many events may arrive at once. */
   restMs?: number
   /** Whether an answer can be hard work for the node. The rest then grows with the time that the answer took. */
   isCostly?: boolean
-  /** The polling interval, for data that changes without an event. */
+  /** The polling interval, for data that often changes without an event. */
   everyMs?: number
   /** The name under which the browser stores the document for use without the node. A function may return no name. */
   kept?: string | (() => string | undefined)
@@ -19,10 +19,12 @@ interface LiveOptions {
 /** A costly document keeps the node busy for at most a fifth of the time. */
 const REST_PER_WORK = 4
 const MAX_REST_MS = 60_000
+/** No list of events is complete, so nothing stays older than this. */
+const EVERY_MS = 30_000
 
 /**
- * A document of the node that is refreshed on events while its element is on the page. If a request fails, the last
- * value stays and `error` says why.
+ * A document that follows the node while its element is on the page. It is read again after events, after every action,
+ * and now and then. If a request fails, the last value stays and `error` says why.
  */
 export class Live<T> implements ReactiveController {
   value: T | undefined
@@ -45,12 +47,16 @@ export class Live<T> implements ReactiveController {
   hostConnected(): void {
     const ended = new AbortController()
     this.#ended = ended
-    const { on = [], everyMs } = this.#options
-    const forget = events.on(on, () => this.refresh())
+    const { on, everyMs } = this.#options
+    const follows = (on ?? everyMs) !== undefined
+    const forget = events.on(on ?? [], () => this.refresh())
     const told = () => (events.lostSince === undefined ? this.refresh() : this.#recall())
+    const poll = () => (follows || this.error !== undefined) && !document.hidden && this.refresh()
     events.addEventListener('change', told, { signal: ended.signal })
+    events.addEventListener('acted', poll, { signal: ended.signal })
+    document.addEventListener('visibilitychange', poll, { signal: ended.signal })
     if (events.lostSince !== undefined) this.#recall()
-    const timer = everyMs === undefined ? 0 : window.setInterval(() => this.refresh(), everyMs)
+    const timer = setInterval(poll, everyMs ?? EVERY_MS)
     ended.signal.addEventListener('abort', () => {
       forget()
       clearInterval(timer)
@@ -86,7 +92,7 @@ export class Live<T> implements ReactiveController {
         if (isAway(error)) this.#recall()
         // The page's frame already reports a node that does not answer.
         const isTold = isAway(error) && this.value !== undefined
-        this.error = isTold ? undefined : error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
+        this.error = isTold ? undefined : refusalOf(error)
       }
       this.#host.requestUpdate()
       const { restMs = 500, isCostly } = this.#options
@@ -111,33 +117,5 @@ export class Live<T> implements ReactiveController {
     this.value = before.value
     this.#host.requestUpdate()
     events.show(before.at)
-  }
-}
-
-/** An action that the user has started. It is under way, done, or refused with a reason. */
-export class Action implements ReactiveController {
-  isBusy = false
-  error: ApiError | undefined
-  readonly #host: ReactiveControllerHost
-
-  constructor(host: ReactiveControllerHost) {
-    this.#host = host
-    host.addController(this)
-  }
-
-  hostConnected(): void {}
-
-  async run(work: () => Promise<unknown>): Promise<void> {
-    if (this.isBusy) return
-    this.isBusy = true
-    this.error = undefined
-    this.#host.requestUpdate()
-    try {
-      await work()
-    } catch (error) {
-      this.error = error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
-    }
-    this.isBusy = false
-    this.#host.requestUpdate()
   }
 }

@@ -1,10 +1,13 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { addressOf } from './address.ts'
 import type { endSessions, PageSession, showSession, signIn } from '../routes.ts'
+import { Action } from './action.ts'
 import './away.ts'
-import { ApiError, get, isAway, post, send } from './api.ts'
+import { ApiError, get, isAway, post, refusalOf, send } from './api.ts'
+import { confirmed } from './confirm.ts'
 import { events } from './events.ts'
 import { forgetAll, keep, recall, startKeeping } from './kept.ts'
+import { lossWithin } from './leaving.ts'
 import './light/link.ts'
 import { problem, type Room } from './room.ts'
 import { loadRoom, ROOMS, SEARCH } from './rooms.ts'
@@ -29,16 +32,30 @@ class KairosPage extends PageElement {
   /** It differs from `#path` while the next room loads. */
   #shownPath = ''
   #isAsking = false
+  readonly #signingOut = new Action(this)
 
   override connectedCallback(): void {
     super.connectedCallback()
-    window.addEventListener('hashchange', () => void this.#enter())
+    window.addEventListener('hashchange', ({ oldURL }) => void this.#follow(oldURL))
     // The node is gone, or has signed this browser out.
     events.addEventListener('change', () => events.lostSince !== undefined && void this.#open())
     // The room loads while the session is being requested.
     loadRoom(here()).catch(() => undefined)
     void this.#open()
     setInterval(() => this.session !== undefined && void renewSession(), RENEW_MS)
+  }
+
+  /** The address has changed. It may be a new sign-in link, or lead away from something that exists only in this room. */
+  async #follow(before: string): Promise<void> {
+    if (location.hash.startsWith(CODE)) return this.#open()
+    const loss = here().path === this.#path ? undefined : lossWithin(this.room)
+    if (loss !== undefined) {
+      const wanted = location.href
+      history.replaceState(null, '', before)
+      if (!(await confirmed({ loss, verb: t('Leave this room') }))) return
+      history.pushState(null, '', wanted)
+    }
+    await this.#enter()
   }
 
   /** Waits until the node says who is signed in. Without the node, the page continues with stored data. */
@@ -72,7 +89,7 @@ class KairosPage extends PageElement {
 
   /** After signing out, the user sees nothing, not even data that was loaded before. */
   #leave(error: unknown): void {
-    this.error = error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
+    this.error = refusalOf(error)
     if (this.error.code === 'E_UNAUTHORIZED') forgetAll()
     for (const dialog of document.querySelectorAll('body > :has(> dialog)'))
       if (this.error.code === 'E_UNAUTHORIZED') dialog.remove()
@@ -149,10 +166,7 @@ class KairosPage extends PageElement {
       <away-notice></away-notice>
       <main id="main" tabindex="-1">${problem(this.error)}${this.room}</main>
       <footer>
-        ${this.session.right === 'read' ? t('This page is read-only.') : nothing}
-        <button class="link" ?hidden=${this.session.right === 'read'} @click=${this.#signOut}>
-          ${t('Sign out all browsers')}
-        </button>
+        ${this.session.right === 'read' ? t('This page is read-only.') : this.#signOut()} ${this.#signingOut.result}
       </footer>
     `
   }
@@ -187,10 +201,15 @@ class KairosPage extends PageElement {
     this.querySelector('main')?.focus()
   }
 
-  async #signOut(): Promise<void> {
-    await post<typeof endSessions>('/api/v1/page/revoke', {}).catch(() => undefined)
-    forgetAll()
-    location.reload()
+  #signOut(): TemplateResult {
+    const signOut = async () => {
+      await post<typeof endSessions>('/api/v1/page/revoke', {})
+      forgetAll()
+      location.reload()
+    }
+    const loss = t('Every browser, including this one, will need a new sign-in link from the node’s machine.')
+    const ask = { loss, verb: t('Sign out') }
+    return this.#signingOut.button(t('Sign out all browsers'), signOut, { ask, class: 'link' })
   }
 }
 

@@ -1,5 +1,5 @@
 import { storedAs } from './address.ts'
-import { ApiError, isAway } from './api.ts'
+import { ApiError, isAway, refusalOf } from './api.ts'
 import { t } from './words.ts'
 
 /**
@@ -66,8 +66,7 @@ class Outbox extends EventTarget {
         this.#tell(others())
       } catch (error) {
         if (isAway(error)) return
-        const refused = error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
-        this.#tell([...others(), { path, name, error: refused }])
+        this.#tell([...others(), { path, name, error: refusalOf(error) }])
       }
     }
   }

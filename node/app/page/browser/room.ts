@@ -1,7 +1,5 @@
 import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
 import { isAway, type ApiError } from './api.ts'
-// This shares a file of the build with the rooms’ other parts, as element.ts explains.
-import './dialog.ts'
 import { t } from './words.ts'
 import { PageElement } from './element.ts'
 

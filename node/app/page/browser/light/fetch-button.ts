@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import { Action } from '../live.ts'
+import { Action } from '../action.ts'
 import { problem } from '../room.ts'
 import { save } from '../save.ts'
 import { t } from '../words.ts'

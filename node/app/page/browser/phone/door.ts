@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import { Action } from '../live.ts'
+import { Action } from '../action.ts'
 import { remember } from '../push/subscription.ts'
 import { problem, Room, withCommands } from '../room.ts'
 import { t } from '../words.ts'

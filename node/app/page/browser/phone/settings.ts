@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { PushRequest } from '../../../../ops/channels/index.ts'
 import { Dialog } from '../dialog.ts'
-import { Action } from '../live.ts'
+import { Action } from '../action.ts'
 import '../push/switch.ts'
 import { problem, withCommands } from '../room.ts'
 import { t } from '../words.ts'

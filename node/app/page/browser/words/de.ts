@@ -42,6 +42,24 @@ export const de = {
   ...deChain,
   ...deJournal,
   // The frame
+  Cancel: 'Abbrechen',
+  'Are you sure?': 'Wirklich?',
+  'Done.': 'Erledigt.',
+  'Under way…': 'Läuft …',
+  Dismiss: 'Ausblenden',
+  'Sign out': 'Abmelden',
+  'Leave this room': 'Diesen Raum verlassen',
+  'Every browser, including this one, will need a new sign-in link from the node’s machine.':
+    'Jeder Browser, auch dieser, braucht dann einen neuen Anmeldelink vom Rechner des Knotens.',
+  'The node does not have {0}, and this browser deletes its copy.':
+    'Der Knoten hat {0} nicht, und dieser Browser löscht seine Kopie.',
+  'Too few nodes of the cell have answered since {0} or earlier. This is what this node holds, and it may be out of date.':
+    'Spätestens seit {0} antworten zu wenige Knoten der Zelle. Dies ist der Stand dieses Knotens, der veraltet sein kann.',
+  'Too few nodes of the cell answer, so nothing was changed or read.':
+    'Zu wenige Knoten der Zelle antworten, daher wurde nichts geändert oder gelesen.',
+  'Start the nodes that the room Mesh shows as not connected, and try again.':
+    'Die Knoten starten, die der Raum Mesh als nicht verbunden zeigt, und es noch einmal versuchen.',
+  'The page and its node are of different releases.': 'Die Seite und ihr Knoten stammen aus verschiedenen Versionen.',
   'The node does not answer, and this change cannot be queued.':
     'Der Knoten antwortet nicht, und dies wird nicht für später aufgehoben.',
   'Try again when the node is back': 'Noch einmal versuchen, wenn er wieder da ist',

@@ -5,7 +5,7 @@ import { describeCount, formatSyncState } from '../../../../../sensing/coherence
 import { bytes, get } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { clock, count, date, decimal, duration, list, rhythm } from '../../format.ts'
-import { Action } from '../../live.ts'
+import { Action } from '../../action.ts'
 import { missing, problem } from '../../room.ts'
 import { save } from '../../save.ts'
 import { LANGUAGE } from '../../sync.ts'

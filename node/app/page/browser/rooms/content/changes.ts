@@ -4,7 +4,8 @@ import type { listFolderChanges, restoreFolder } from '../../../../../files/fold
 import { ApiError, get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { bytes, date, shortCid } from '../../format.ts'
-import { Action, Live } from '../../live.ts'
+import { Action } from '../../action.ts'
+import { Live } from '../../live.ts'
 import { missing, problem, sentence } from '../../room.ts'
 import { t } from '../../words.ts'
 

@@ -4,7 +4,8 @@ import type { addFolderLink, listFolderLinks, revokeFolderLink } from '../../../
 import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
-import { Action, Live } from '../../live.ts'
+import { Action } from '../../action.ts'
+import { Live } from '../../live.ts'
 import { missing, problem } from '../../room.ts'
 import { t } from '../../words.ts'
 

@@ -3,7 +3,8 @@ import type { chatWithModel, listLoadedModels, listModels } from '../../../../..
 import type { ModelRow, PsDocument } from '../../../../../compute/models/schemas.ts'
 import { get, post } from '../../api.ts'
 import { bytes, shortCid } from '../../format.ts'
-import { Action, Live } from '../../live.ts'
+import { Action } from '../../action.ts'
+import { Live } from '../../live.ts'
 import { problem, problemOfPart, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 

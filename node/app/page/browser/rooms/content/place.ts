@@ -5,7 +5,8 @@ import { present } from '../../dialog.ts'
 import { count, shortCid } from '../../format.ts'
 import { icon } from '../../icons.ts'
 import '../../light/fetch-button.ts'
-import { Action, Live } from '../../live.ts'
+import { Action } from '../../action.ts'
+import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import { factsOf, filterFor } from './files.ts'
@@ -143,7 +144,7 @@ class ContentPlace extends Room {
     return html`<p class="quiet address">${title}: <code>${address}</code></p>`
   }
 
-  #copy(): Promise<void> {
+  #copy(): Promise<boolean> {
     return this.#doing.run(async () => {
       await navigator.clipboard.writeText(location.href)
       this.#isCopied = true

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { Alert, silenceAlert } from '../../../../../ops/alerts/routes.ts'
 import { post } from '../../api.ts'
 import { date } from '../../format.ts'
-import { Action } from '../../live.ts'
+import { Action } from '../../action.ts'
 import { problem, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
 

@@ -3,7 +3,7 @@ import type { DocumentOf, GivenParams } from '../../../../../base/http/route.ts'
 import type { setUpHttps } from '../../../../../mesh/https/routes.ts'
 import { post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { Action } from '../../live.ts'
+import { Action } from '../../action.ts'
 import { problem } from '../../room.ts'
 import { t } from '../../words.ts'
 

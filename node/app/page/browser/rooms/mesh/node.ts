@@ -5,7 +5,7 @@ import { describeRow, formatT } from '../../../../../sensing/coherence/overview/
 import { post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { count, milliseconds } from '../../format.ts'
-import { Action } from '../../live.ts'
+import { Action } from '../../action.ts'
 import { problem } from '../../room.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { MeshNode } from './overview.ts'

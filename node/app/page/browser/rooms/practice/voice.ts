@@ -1,7 +1,7 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { Glyph } from '../../../../../sensing/glyphs/schema.ts'
 import { sentencesOf, spokenText } from '../../../../../sensing/glyphs/spoken.ts'
-import { Action } from '../../live.ts'
+import { Action } from '../../action.ts'
 import { problem } from '../../room.ts'
 import { t } from '../../words.ts'
 import { PageElement } from '../../element.ts'

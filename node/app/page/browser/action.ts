@@ -1,0 +1,102 @@
+import { html, nothing, type LitElement, type TemplateResult } from 'lit'
+import { refusalOf, type ApiError } from './api.ts'
+import { confirmed, type Question } from './confirm.ts'
+import { events } from './events.ts'
+import { problem } from './room.ts'
+import { t } from './words.ts'
+
+interface ActionOptions<T> {
+  /** What the frame calls the action once its room is left, such as "Unpin report.pdf". The default is the button's text. */
+  name?: string
+  /** The work begins only if the person agrees to this. */
+  ask?: Question | undefined
+  /** The result in words, made from the node's answer. */
+  done?: (answer: T) => string | undefined
+}
+
+/** The actions that the frame shows, because the element that began them is no longer in sight. */
+export const carried = new Set<Action>()
+
+/** The button of the click that is being handled. Safari does not focus it, and Enter in a form clicks it too. */
+let pressed: Element | null = null
+addEventListener(
+  'click',
+  ({ target }) => {
+    pressed = (target as Element).closest('button')
+    setTimeout(() => (pressed = null))
+  },
+  true,
+)
+
+/** Something that the person has started. It is under way, done, or refused with a reason. */
+export class Action {
+  name = ''
+  isBusy = false
+  error: ApiError | undefined
+  #done: string | undefined
+  readonly #host: LitElement
+
+  constructor(host: LitElement) {
+    this.#host = host
+    host.addController(this)
+  }
+
+  hostDisconnected(): void {
+    // Work that closes its own dialog ends at once, and needs no notice unless it has a result.
+    setTimeout(() => {
+      if (this.isBusy && this.name !== '') carried.add(this)
+      this.#show()
+    })
+  }
+
+  /** The reason of a failure, or the words of `done`. Every host renders this. */
+  get result(): TemplateResult | typeof nothing {
+    return this.#done === undefined ? problem(this.error) : html`<p class="done" role="status">${this.#done}</p>`
+  }
+
+  /** A button that runs the work. With a question, it looks dangerous. */
+  button<T>(label: string, work: () => Promise<T>, options: ActionOptions<T> & { class?: string } = {}) {
+    return html`<button
+      type="button"
+      class=${options.class ?? (options.ask ? 'danger' : '')}
+      @click=${() => this.run(work, options)}
+    >
+      ${label}
+    </button>`
+  }
+
+  /** Never rejects. Afterwards, all that the page shows is read again. @returns whether the work was done */
+  async run<T>(work: () => Promise<T>, { name, ask, done }: ActionOptions<T> = {}): Promise<boolean> {
+    const button = pressed
+    if (this.isBusy || (ask !== undefined && !(await confirmed(ask)))) return false
+    this.name = name ?? ask?.verb ?? button?.textContent.trim() ?? ''
+    this.isBusy = true
+    this.clear()
+    button?.setAttribute('aria-busy', 'true')
+    try {
+      const answer = await work()
+      this.#done = done?.(answer)
+    } catch (error) {
+      this.error = refusalOf(error)
+    }
+    button?.removeAttribute('aria-busy')
+    this.isBusy = false
+    if (carried.has(this) && this.error === undefined) this.#done ??= t('Done.')
+    if (!this.#host.isConnected && (this.error ?? this.#done) !== undefined) carried.add(this)
+    this.#show()
+    events.dispatchEvent(new Event('acted'))
+    return this.error === undefined
+  }
+
+  /** Forgets the result. */
+  clear(): void {
+    this.error = this.#done = undefined
+    carried.delete(this)
+    this.#show()
+  }
+
+  #show(): void {
+    this.#host.requestUpdate()
+    events.dispatchEvent(new Event('action'))
+  }
+}

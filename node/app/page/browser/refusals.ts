@@ -1,0 +1,51 @@
+import type { ErrorDetails } from '../../../../protocols/shared/errors.ts'
+import { t } from './words.ts'
+
+interface Refusal {
+  code: string
+  message: string
+  hint?: string
+  details?: ErrorDetails
+}
+
+/** A command between backticks is kept whole. Outside of one, a flag is taken for the field of the same name. */
+const FLAG = /`kairos [^`]*`|`?(?<![\w-])--([a-z][a-z-]*)`?/g
+const CLAUSE_END = /(?<=[.;]) (?=(?:[^`]*`[^`]*`)*[^`]*$)/
+const NOT_OF_THE_PAGE = /(?<![\w-])--[a-z]|\/api\/v1|^parameters:/
+
+/** The node words its refusals for the command line and the API. This rewords one for somebody who sees the page. */
+export function inPageWords({ code, message, hint, details }: Refusal): { message: string; hint?: string | undefined } {
+  if (code === 'E_NO_QUORUM')
+    return {
+      message: t('Too few nodes of the cell answer, so nothing was changed or read.'),
+      hint: t('Start the nodes that the room Mesh shows as not connected, and try again.'),
+    }
+  if (details?.kind === 'unknown-parameter' || details?.kind === 'unknown-route')
+    return { message: t('The page and its node are of different releases.'), hint: t('Reload the page') }
+  if (details?.kind === 'invalid-parameter') {
+    const { subject = '' } = details
+    const rest = message.slice(subject.length).replace(/^:(?= (is|must|has) )/, '')
+    return { message: nameOf(subject.split('.')[0]!) + rest.replace(/\b[a-z]+[A-Z]\w+/g, nameOf) }
+  }
+  return { message: message.replace(FLAG, (all, flag?: string) => (flag ? nameOf(flag) : all)), hint: adviceOf(hint) }
+}
+
+/** Leaves out the clauses about flags and routes for which the page has no field. */
+function adviceOf(hint = ''): string | undefined {
+  const clauses = hint.replace(FLAG, (all, flag?: string) => (flag && labelOf(flag)) || all).split(CLAUSE_END)
+  const kept = clauses.filter((clause) => !NOT_OF_THE_PAGE.test(clause.replace(/`kairos [^`]*`/g, '')))
+  return kept.join(' ').replace(/;$/, '') || undefined
+}
+
+function nameOf(parameter: string): string {
+  return labelOf(parameter) ?? `“${parameter.replace(/-|(?=[A-Z])/g, ' ').toLowerCase()}”`
+}
+
+/** The label of the field that has the name of a parameter or of its flag. Dialogs come last in the document. */
+function labelOf(parameter: string): string | undefined {
+  const name = parameter.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
+  const field = [...(globalThis.document?.getElementsByName(name) ?? [])].at(-1) as HTMLInputElement | undefined
+  const texts = [...(field?.labels?.[0]?.childNodes ?? [])].filter(({ nodeType }) => nodeType === Node.TEXT_NODE)
+  const label = field?.getAttribute('aria-label') ?? texts.map(({ textContent }) => textContent).join('')
+  return label.trim() === '' ? undefined : `“${label.trim()}”`
+}
