@@ -81,7 +81,9 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
   network.events.on('refused', (refusal) => refusals.add(refusal))
   network.events.on('connected', ({ peerId }) => refusals.forget(peerId))
   membership.addEventListener('revoked', ({ detail }) => {
-    events.publish('peer.revoked', { ...detail })
+    // Nothing else names the node any more, and the journal's readers need to know who it was.
+    const name = membership.certifiedNameOf(detail.peerId)
+    events.publish('peer.revoked', { ...detail, ...(name && { name }) })
     hangUp(detail.peerId)
   })
   return { network, refusals, judge, hangUp }

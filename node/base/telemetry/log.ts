@@ -29,6 +29,8 @@ export interface NodeLog extends ComponentLogger {
    * @throws {CodedError} E_LOG_LEVEL
    */
   setLevel(level: string, component?: string): Record<string, LogLevel>
+  /** The default level. */
+  level(): LogLevel
   recent(): LogLine[]
   subscribe(listener: (line: LogLine) => void): () => void
   tail(signal: AbortSignal): AsyncIterable<LogLine>
@@ -106,6 +108,7 @@ export function createLog(options: LogOptions): NodeLog {
   return {
     forComponent: (name) => createLogger(name, levels, emit),
     setLevel: (level, component = REST) => levels.set(level, component),
+    level: () => LOG_LEVELS[levels.threshold(REST)]!,
     recent: () => ring.recent(),
     subscribe: (listener) => ring.subscribe(listener),
     tail: (signal) => ring.tail(signal),

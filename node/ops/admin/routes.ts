@@ -24,6 +24,7 @@ export const explainConfig = defineRoute({
       .object({
         key: z.string(),
         value: z.unknown(),
+        saved: z.unknown().exactOptional().describe('The value in the file, if it waits for the next start'),
         default: z.unknown(),
         allowed: z.string(),
         description: z.string(),
@@ -61,9 +62,15 @@ export const showLog = defineRoute({
   path: '/api/v1/log',
   policy: 'admin',
   peers: FOR_OWNERS,
+  isUnnoted: true,
   summary: 'The last log lines.',
   params: nothing,
-  answers: { document: z.object({ lines: z.array(logLine) }) },
+  answers: {
+    document: z.object({
+      lines: z.array(logLine),
+      level: z.string().exactOptional().describe('The lowest level that is logged'),
+    }),
+  },
 })
 
 export const tailLog = defineRoute({
@@ -71,6 +78,7 @@ export const tailLog = defineRoute({
   path: '/api/v1/log/tail',
   policy: 'admin',
   peers: FOR_OWNERS,
+  isUnnoted: true,
   summary: 'Streams the last log lines, then each new line.',
   params: nothing,
   answers: { rows: logLine },

@@ -273,7 +273,7 @@ function withAbsences(plan: Plan, { cell, refusals, self }: RunningFacts): Plan 
   const advice = [...plan.advice]
   if (away.length > 0)
     advice.push(
-      suggest`These members are away: ${phrase(namesIn(away), command('run', [], onNodes(...listNames(away))))}. ${giveUp(listNames(away))}.`,
+      suggest`These members are away: ${namesIn(away)}. ${phrase(away.length === 1 ? 'Start it' : 'Start them', command('run', [], onNodes(...listNames(away))))}. ${giveUp(listNames(away))}.`,
     )
   if (rivals.length > 0)
     advice.push(

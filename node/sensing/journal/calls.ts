@@ -31,8 +31,8 @@ export function watchCalls(node: NodeContext, say: Journal['say'], notePhase: ()
       const source = coherence.isLive ? 'sensor' : 'clocks'
       return { source, before: readSync(source), epoch: chain.state.height, isPaired }
     },
-    skip({ policy }) {
-      if (policy !== 'none') leftOut[policy === 'admin' ? 'writes' : 'reads'] += 1
+    skip({ policy, method }) {
+      if (policy !== 'none') leftOut[policy === 'admin' && method !== 'GET' ? 'writes' : 'reads'] += 1
     },
   })
   node.onCall((call) => {

@@ -1,4 +1,5 @@
 // Entries as sentences. The page and `journal ls` both use this file, so it must run in a browser.
+import { DEEDS } from './deeds.ts'
 import type { CallState, JournalRow } from './schemas.ts'
 
 type Data = JournalRow['data']
@@ -23,7 +24,7 @@ const EVENTS = {
   'peer.connected': ({ peerId }) => ['{0} connected', peerId],
   'peer.disconnected': ({ peerId }) => ['{0} disconnected', peerId],
   'peer.banned': ({ peerId }) => ['{0} was banned for a while', peerId],
-  'peer.revoked': ({ peerId }) => ['{0} was removed from the mesh', peerId],
+  'peer.revoked': ({ peerId, name }) => ['{0} was removed from the mesh', name ?? peerId],
   'peer.refused': ({ peerId = '?', side, message }) =>
     side === 'remote'
       ? ['{0} refused this node: {1}', peerId, message]
@@ -112,11 +113,9 @@ const EVENTS = {
 } as const satisfies Record<string, (data: Data) => Said>
 
 const OTHERS = {
-  call: ({ caller = '?', subject, outcome }, route) => {
-    const what = `${route.replace('/api/v1/', '')}${subject ? ` (${subject})` : ''}`
-    return outcome === 'ok'
-      ? ['{0} called {1}', caller, what]
-      : ['{0} called {1}, which failed with {2}', caller, what, outcome]
+  call: ({ caller = '?', subject, outcome }, deed) => {
+    const what = `${deed}${subject ? ` (${subject})` : ''}`
+    return outcome === 'ok' ? ['{1}, by {0}', caller, what] : ['{1}, by {0}, failed with {2}', caller, what, outcome]
   },
   seen: ({ origin, size }) => ['This node checked {1} entries of the journal of {0}', ownerOf(origin), size],
   phase: ({ magnitudeSquared, mesh, tSync, tGlobal }) => {
@@ -159,7 +158,10 @@ const inEnglish: Wording = (text, ...values) => text.replace(/\{(\d)\}/g, (_, at
 export function describeEntry({ kind, type, data }: JournalRow, word = inEnglish): string {
   const keys = kind === 'event' ? [`${type} ${data['change'] ?? data['state']}`, type] : []
   const key = keys.find((one) => Object.hasOwn(EVENTS, one)) as keyof typeof EVENTS | undefined
-  const [text, ...values]: Said<Sentence> = key === undefined ? OTHERS[kind](data, type) : EVENTS[key](data)
+  const route = type.replace('/api/v1/', '')
+  // Only the deeds that the page offers are translated. The others stay English, as the node's messages do.
+  const what = kind !== 'call' ? type : Object.hasOwn(DEEDS, route) ? word(DEEDS[route] as Sentence) : route
+  const [text, ...values]: Said<Sentence> = key === undefined ? OTHERS[kind](data, what) : EVENTS[key](data)
   return word(text, ...values)
 }
 

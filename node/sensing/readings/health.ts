@@ -1,6 +1,6 @@
 import { command, configure, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { asRisk, bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, asRisk, bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { ReadingsConfig } from './config.ts'
 import type { KeptSignal } from './site/kept-signal.ts'
 import type { Site } from './site/site.ts'
@@ -16,13 +16,21 @@ export function findingsOf(site: Site, config: ReadingsConfig, self: { peerId: s
   if (all.length === 0) return []
   const waiting = all.reduce((sum, { readings }) => sum + readings, 0)
   const findings = [...all.flatMap((one) => findingsOfSignal(one, self)), ...findingsOfRoom(site, config)]
-  if (findings.length === 0) findings.push(good(CHECK, `${waiting} readings wait to be handed in`))
-  return waiting === 0 ? findings : [...findings, riskOf(waiting, config)]
+  const isHealthy = findings.length === 0
+  if (isHealthy) findings.push(good(CHECK, `${waiting} readings wait to be handed in`))
+  return waiting === 0 ? findings : [...findings, riskOf(waiting, config, isHealthy)]
 }
 
-function riskOf(waiting: number, { hand_in_s: handInS }: ReadingsConfig): Finding {
+/** Readings always wait between two hand-ins, so that alone is no warning. */
+function riskOf(waiting: number, { hand_in_s: handInS }: ReadingsConfig, isHealthy: boolean): Finding {
   const remedy = `The node hands them in within ${handInS} s. Lower readings.hand_in_s to lose fewer.`
-  return asRisk(warning('backlog', `the readings that wait to be handed in would be lost: ${waiting}`, remedy))
+  return asRisk(
+    (isHealthy ? advice : warning)(
+      'backlog',
+      `the readings that wait to be handed in would be lost: ${waiting}`,
+      remedy,
+    ),
+  )
 }
 
 function findingsOfSignal(

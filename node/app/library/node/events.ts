@@ -26,7 +26,7 @@ declare module '../../../base/host/events.ts' {
     'peer.disconnected': NetworkEvents['disconnected'][0]
     'peer.banned': NetworkEvents['banned'][0]
     'peer.refused': Refusal
-    'peer.revoked': Revoked
+    'peer.revoked': Revoked & { name?: string }
     /** `name` is that of the node `peerId`. */
     cell: CellChange & { cell: string; name?: string }
     epoch: EpochEvent

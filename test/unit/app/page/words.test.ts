@@ -7,7 +7,12 @@ import { inFull } from '../../../helpers/in-full.ts'
 const FOLDER = fileURLToPath(new URL('../../../../node/app/page/browser/', import.meta.url))
 const NODE = new URL('../../../../node/', import.meta.url)
 /** The page translates the phrases of these files, which the command line uses too. */
-const SHARED = ['base/cli/rhythm-text.ts', 'sensing/coherence/overview/words.ts', 'sensing/journal/sentences.ts']
+const SHARED = [
+  'base/cli/rhythm-text.ts',
+  'sensing/coherence/overview/words.ts',
+  'sensing/journal/sentences.ts',
+  'sensing/journal/deeds.ts',
+]
 
 describe('the texts of the page', () => {
   const texts = Object.entries(de)

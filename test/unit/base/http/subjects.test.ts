@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { subjectOf, subjectParameters } from '../../../../node/base/http/subject.ts'
+import { DEEDS } from '../../../../node/sensing/journal/deeds.ts'
 import { ROUTES } from '../../../helpers/api/routes.ts'
 
 /** Calls whose parameters name no single thing. */
@@ -27,6 +28,13 @@ describe('the subject of a call in the journal', () => {
       'give these routes a `subject`',
     ).to.deep.equal([])
     for (const one of noted) expect(Object.keys(one.params.shape), one.path).to.include.members(subjectParameters(one))
+  })
+
+  it('follows words for what was done, and looking is not recorded unless it hands out a key or begins a recovery', () => {
+    const noted = ROUTES.filter(({ policy, isUnnoted }) => policy === 'admin' && !isUnnoted)
+    const keyOf = ({ method, path }) => `${/GET|POST/.test(method) ? '' : `${method} `}${path.replace('/api/v1/', '')}`
+    expect(Object.keys(DEEDS)).to.have.members(noted.map(keyOf))
+    expect(noted.filter(({ method }) => method === 'GET').map(keyOf)).to.have.members(['names/key', 'recovery/request'])
   })
 
   it('is what the call changes, and never a secret', () => {

@@ -13,8 +13,8 @@ describe('the sentence of a journal entry', () => {
 
   it('says who made a call, and whether it failed', () => {
     const call = (outcome: string) => told('/api/v1/pins/add', { caller: 'owner', subject: 'notes', outcome }, 'call')
-    expect(call('ok')).to.equal('owner called pins/add (notes)')
-    expect(call('E_NO_QUORUM')).to.equal('owner called pins/add (notes), which failed with E_NO_QUORUM')
+    expect(call('ok')).to.equal('Pinning content (notes), by owner')
+    expect(call('E_NO_QUORUM')).to.equal('Pinning content (notes), by owner, failed with E_NO_QUORUM')
   })
 
   it('gives T_sync and T_global as the other screens do, and not their squares', () => {
