@@ -1,6 +1,6 @@
 // Two rules of the page that its build enforces, as plugins of esbuild.
 import { globSync, readFileSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, normalize } from 'node:path'
 
 const NODE_GLOBALS = ['Buffer', 'process', 'global', 'setImmediate', 'clearImmediate', '__dirname', '__filename']
 const MARK = 'NODE_GLOBAL_'
@@ -29,8 +29,12 @@ export const withoutNodeGlobals = {
   },
 }
 
-/** Adds each sheet in a folder of `rooms` to page.css, confined to the elements that this folder defines. */
-export function roomStyles(source) {
+/**
+ * Adds each sheet in a folder of `rooms` to rooms.css, confined to the elements that this folder defines.
+ *
+ * @param first - the folder whose sheets go to page.css instead
+ */
+export function roomStyles(source, first) {
   const read = (path) => readFileSync(join(source, path), 'utf8')
   const elementsIn = (folder) =>
     globSync(join(folder, '*.ts'), { cwd: source })
@@ -39,14 +43,15 @@ export function roomStyles(source) {
   return {
     name: 'styles of rooms',
     setup({ onLoad, esbuild }) {
-      onLoad({ filter: /page\.css$/ }, async () => {
+      onLoad({ filter: /(page|rooms)\.css$/ }, async ({ path }) => {
         const sheets = globSync('rooms/*/*.css', { cwd: source })
+          .filter((file) => (dirname(file) === normalize(first)) === path.endsWith('page.css'))
           .toSorted()
           .map(async (file) => {
             const options = { loader: 'css', minifyWhitespace: true, supported: { nesting: false }, sourcefile: file }
             return confined((await esbuild.transform(read(file), options)).code, elementsIn(dirname(file)))
           })
-        return { loader: 'css', contents: read('page.css') + (await Promise.all(sheets)).join('') }
+        return { loader: 'css', contents: read(basename(path)) + (await Promise.all(sheets)).join('') }
       })
     },
   }

@@ -2,7 +2,7 @@
 // dist/phone, each file also packed. `npm install`, `npm start` and `npm run build` do it.
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { BROWSERS, contentOf, TARGET } from './browsers.js'
@@ -36,7 +36,10 @@ export async function buildPage() {
 async function buildOne(build, source, folder, further = [], beside = []) {
   const { FEATURES } = await import('../../node/features.ts')
   const { outputFiles, metafile } = await build({
-    entryPoints: ['main.ts', 'page.css'].map((name) => ({ in: join(source, name), out: 'page' })),
+    entryPoints: [
+      ...['main.ts', 'page.css'].map((name) => ({ in: join(source, name), out: 'page' })),
+      ...(source === SOURCE ? [{ in: join(source, 'rooms.css'), out: 'rooms' }] : []),
+    ],
     outdir: folder,
     chunkNames: '[name]-[hash]',
     bundle: true,
@@ -48,7 +51,12 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     legalComments: 'none',
     write: false,
     metafile: true,
-    plugins: [withoutNode, directImports, withoutNodeGlobals, ...(source === SOURCE ? [roomStyles(SOURCE)] : [])],
+    plugins: [
+      withoutNode,
+      directImports,
+      withoutNodeGlobals,
+      ...(source === SOURCE ? [roomStyles(SOURCE, dirname(FIRST))] : []),
+    ],
     define: { DECLARED_ROOMS: JSON.stringify(FEATURES.flatMap(({ rooms = [] }) => rooms)) },
   })
   const made = [

@@ -108,7 +108,7 @@ describe('the page as a light node', function () {
   })
 
   it('forgets its key when it leaves', async () => {
-    await press('Leave the mesh')
+    await looking.confirm(looking.page.getByRole('button', { name: 'Leave the mesh' }))
     await sees(/This browser can join as a light node/)
     assert.isNull(await looking.page.evaluate(`localStorage.getItem('kairos-light')`))
   })

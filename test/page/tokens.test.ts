@@ -34,7 +34,7 @@ describe('the tokens on the page', () => {
     await press('Revoke…')
     await looking.inspect('tokens')
     await press('Revoke permanently')
-    await page.locator('token-list').getByText('revoked').waitFor()
+    await page.locator('token-list').getByText('revoked,').waitFor()
     expect((await stage.kairos('one', ['--token', token, 'pin', 'ls'])).stderr).to.include('was revoked')
   })
 })

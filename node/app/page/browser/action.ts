@@ -1,12 +1,16 @@
 import { html, nothing, type LitElement, type TemplateResult } from 'lit'
 import { refusalOf, type ApiError } from './api.ts'
 import { confirmed, type Question } from './confirm.ts'
+import { PageElement } from './element.ts'
 import { events } from './events.ts'
-import { problem } from './room.ts'
+import { problem } from './problem.ts'
 import { t } from './words.ts'
 
 interface ActionOptions<T> {
-  /** What the frame calls the action once its room is left, such as "Unpin report.pdf". The default is the button's text. */
+  /**
+   * What the frame calls the action once its room is left, such as "Unpin report.pdf". The default is the button's
+   * text. Of an action without a name, the frame shows only a failure.
+   */
   name?: string
   /** The work begins only if the person agrees to this. */
   ask?: Question | undefined
@@ -15,7 +19,7 @@ interface ActionOptions<T> {
 }
 
 /** The actions that the frame shows, because the element that began them is no longer in sight. */
-export const carried = new Set<Action>()
+const carried = new Set<Action>()
 
 /** The button of the click that is being handled. Safari does not focus it, and Enter in a form clicks it too. */
 let pressed: Element | null = null
@@ -97,6 +101,20 @@ export class Action {
 
   #show(): void {
     this.#host.requestUpdate()
-    events.dispatchEvent(new Event('action'))
+    document.querySelector<CarriedActions>('carried-actions')?.requestUpdate()
   }
 }
+
+/** The frame's part of this. It is always rendered, so that screen readers announce changes. */
+class CarriedActions extends PageElement {
+  override render(): TemplateResult {
+    const itemOf = (action: Action) =>
+      html`<div class="carried">
+        <b><bdi>${action.name}</bdi></b>
+        ${action.isBusy ? html`<p aria-busy="true">${t('Under way…')}</p>` : html`${action.result} <button class="link" @click=${() => action.clear()}>${t('Dismiss')}</button>`}
+      </div>`
+    return html`<div role="status">${[...carried].map(itemOf)}</div>`
+  }
+}
+
+customElements.define('carried-actions', CarriedActions)

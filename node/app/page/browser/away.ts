@@ -1,5 +1,4 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import { carried } from './action.ts'
 import { addressOf } from './address.ts'
 import { confirmed } from './confirm.ts'
 import { events } from './events.ts'
@@ -12,7 +11,7 @@ import { PageElement } from './element.ts'
 const DAY_MS = 86_400_000
 const when = (ms: number): string => (Date.now() - ms < DAY_MS ? clock(ms) : date(ms))
 
-/** The notices under the menu: why the page may be out of date, what is queued, and the actions of rooms that were left. */
+/** The notices under the menu: why the page may be out of date, what is queued, and that the node has a new page. */
 class AwayNotice extends PageElement {
   static override properties = { isOld: { state: true } }
   declare isOld: boolean
@@ -20,7 +19,6 @@ class AwayNotice extends PageElement {
   override connectedCallback(): void {
     super.connectedCallback()
     outbox.addEventListener('change', () => this.requestUpdate())
-    events.addEventListener('action', () => this.requestUpdate())
     events.addEventListener('change', () => {
       this.requestUpdate()
       // If the node is gone again, its next return repeats this.
@@ -44,13 +42,6 @@ class AwayNotice extends PageElement {
     return html`<div class="notice" role="status">
       ${since === undefined ? nothing : html`<p class="bad">${t('The node does not answer. This is its state as of {0}.', when(since))}</p>`}
       ${since !== undefined || noQuorumSince === undefined ? nothing : html`<p class="watch">${t('Too few nodes of the cell have answered since {0} or earlier. This is what this node holds, and it may be out of date.', when(noQuorumSince))}</p>`}
-      ${[...carried].map(
-        (action) =>
-          html`<div class="carried">
-            <b><bdi>${action.name}</bdi></b>
-            ${action.isBusy ? html`<p aria-busy="true">${t('Under way…')}</p>` : html`${action.result} <button class="link" @click=${() => action.clear()}>${t('Dismiss')}</button>`}
-          </div>`,
-      )}
       ${waiting.length === 0 ? nothing : html`<p>${t('Waiting to be sent:')} <bdi>${list(waiting)}</bdi>.</p>`}
       ${refused.map(
         (one) =>

@@ -22,6 +22,11 @@ const RENEW_MS = 86_400_000
 /** The start of the fragment in an address that signs a browser in. The address of a room may follow the code. */
 const CODE = '#code='
 
+const roomStyles = new Promise((done) => {
+  const link = { rel: 'stylesheet', href: addressOf('/page/rooms.css'), onload: done, onerror: done }
+  document.head.append(Object.assign(document.createElement('link'), link))
+})
+
 /** The frame around the rooms. It shows who is signed in, the current room, and whether the node answers. */
 class KairosPage extends PageElement {
   static override properties = { session: { state: true }, error: { state: true }, room: { state: true } }
@@ -109,6 +114,7 @@ class KairosPage extends PageElement {
     try {
       // A browser aborts its downloads when the machine's network changes, so this retries once.
       const { default: Room } = await loadRoom(entry).catch(() => loadRoom(entry))
+      if (entry !== ROOMS[0]) await roomStyles
       if (this.#path !== entry.path) return
       const isFirst = this.room === undefined
       this.error = undefined
@@ -168,6 +174,7 @@ class KairosPage extends PageElement {
       <footer>
         ${this.session.right === 'read' ? t('This page is read-only.') : this.#signOut()} ${this.#signingOut.result}
       </footer>
+      <carried-actions></carried-actions>
     `
   }
 

@@ -20,6 +20,8 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
       message: t('Too few nodes of the cell answer, so nothing was changed or read.'),
       hint: t('Start the nodes that the room Mesh shows as not connected, and try again.'),
     }
+  if (code === 'E_MEMBER_ONLY_COPY')
+    return { message, hint: t('It was not removed. Drain it while it runs, and wait until draining has ended.') }
   if (details?.kind === 'unknown-parameter' || details?.kind === 'unknown-route')
     return { message: t('The page and its node are of different releases.'), hint: t('Reload the page') }
   if (details?.kind === 'invalid-parameter') {

@@ -1,7 +1,12 @@
 import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
+// This shares a file of the build with the rooms’ other parts, as element.ts explains.
+import './action.ts'
 import { isAway, type ApiError } from './api.ts'
+import { problem, withCommands } from './problem.ts'
 import { t } from './words.ts'
 import { PageElement } from './element.ts'
+
+export { ended, problem, sentence, withCommands } from './problem.ts'
 
 /** One view of the page. Its element exists only while it is shown. */
 export abstract class Room extends PageElement {
@@ -26,15 +31,6 @@ export function missing(error: ApiError | undefined): TemplateResult | typeof no
   return error === undefined ? html`<p class="asking">${t('Asking the node…')}</p>` : problem(error)
 }
 
-/** What is wrong, and what to do. */
-export function problem(error: ApiError | undefined): TemplateResult | typeof nothing {
-  if (error === undefined) return nothing
-  return html`<div class="problem" role="alert">
-    <p>${sentence(error.message)}</p>
-    ${error.hint === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(error.hint))}</p>`}
-  </div>`
-}
-
 /** For a part that is left out while it is empty. A role without that part is no problem, and the frame reports an absent node. */
 export function problemOfPart(error: ApiError | undefined): TemplateResult | typeof nothing {
   return isAway(error) || isExcluded(error) ? nothing : problem(error)
@@ -44,17 +40,3 @@ export function problemOfPart(error: ApiError | undefined): TemplateResult | typ
 export function noneYet(command: string): TemplateResult {
   return html`<p class="none">${withCommands(t('There are none yet. Begin with `{0}`.', command))}</p>`
 }
-
-/** Text of the node in which commands stand between backticks. */
-export function withCommands(text: string): (string | TemplateResult)[] {
-  return text.split('`').map((part, index) => (index % 2 === 1 ? html`<code>${part}</code>` : part))
-}
-
-/** Turns a message of the node into a sentence. The node words its messages to end a line. */
-export function sentence(text: string): string {
-  const first = text.charAt(0)
-  return ended(`${/^\S*[.:/_]\S/.test(text) ? first : first.toUpperCase()}${text.slice(1)}`)
-}
-
-/** Adds a full stop without capitalising, because the text may begin with a name. */
-export const ended = (text: string): string => `${text}${/[.!?:`]$/.test(text) ? '' : '.'}`

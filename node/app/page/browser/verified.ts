@@ -136,7 +136,9 @@ export interface CheckedFile {
   mesh: string
   /** Unix ms */
   time: number
-  tGlobal: ReturnType<typeof readTGlobal>
+  cid: string
+  /** Each T_global that the epoch signs. */
+  tGlobals: NonNullable<ReturnType<typeof readTGlobal>>[]
   /** Whether the genesis is too old to prove the epoch, which is then trusted because the node has the same one. */
   byNode: boolean
   /** The last break of the chain before it. */
@@ -153,7 +155,8 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
       height,
       time,
       mesh: verified.name,
-      tGlobal: readTGlobal(verified.header),
+      cid: cidText(verified.cid),
+      tGlobals: (['sensors', 'clocks'] as const).flatMap((source) => readTGlobal(verified.header, source) ?? []),
       signed: signedPartOf(verified),
       byNode,
       recovery: verified.header.recovery,

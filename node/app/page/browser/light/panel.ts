@@ -5,7 +5,7 @@ import type { showId, showStatus } from '../../../../ops/status/routes.ts'
 import { ApiError, get, post } from '../api.ts'
 import { clock, count, list, plural } from '../format.ts'
 import { Action } from '../action.ts'
-import { problem, sentence } from '../room.ts'
+import { sentence } from '../room.ts'
 import { saveFile } from './fetch-button.ts'
 import { light } from './link.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
@@ -40,8 +40,7 @@ class LightPanel extends PageElement {
     const { state } = light
     return html`<section>
       <h2>${t('This browser')}</h2>
-      ${state === undefined || state.name === null ? this.#outside() : this.#inside(state)}
-      ${problem(this.#doing.error)}
+      ${state === undefined || state.name === null ? this.#outside() : this.#inside(state)} ${this.#doing.result}
     </section>`
   }
 
@@ -93,9 +92,7 @@ class LightPanel extends PageElement {
         <input name="path" aria-label=${t('CID of a file')} placeholder=${t('CID of a file')} required />
         <button ?disabled=${this.#doing.isBusy}>${this.#doing.isBusy ? t('Fetching…') : t('Fetch')}</button>
       </form>
-      <button ?disabled=${this.#doing.isBusy} @click=${() => this.#doing.run(() => light.ask({ do: 'leave' }))}>
-        ${t('Leave the mesh')}
-      </button>`
+      ${this.#doing.button(t('Leave the mesh'), () => light.ask({ do: 'leave' }), { ask: { loss: t('This browser forgets its key, and stops being a node. To be one again, it must join anew.'), verb: t('Leave the mesh') } })}`
   }
 }
 

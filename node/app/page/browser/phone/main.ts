@@ -48,6 +48,7 @@ class KairosPhone extends Room {
         </div>
         <button aria-label=${t('This phone')} @click=${() => present(new SettingsDialog())}>${icon('phone')}</button>
       </header>
+      <carried-actions></carried-actions>
       <main>
         ${problem(state.problem === null ? undefined : explained(state.problem))} ${problem(this.#adding.error)}
         ${state.outdated.map(outdated)} ${uploadList(state.uploads, state.isConnected)}

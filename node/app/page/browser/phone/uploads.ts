@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { nameOf } from '../../../../files/folders/sync/tree.ts'
+import { confirmed } from '../confirm.ts'
 import { bytes } from '../format.ts'
 import { icon } from '../icons.ts'
 import { problem } from '../room.ts'
@@ -17,8 +18,9 @@ const discard = (rows: UploadRow[]): Promise<void> =>
     rows.map(({ id }) => id),
   )
 /** A photo that was taken for the upload exists nowhere else. */
-const giveUp = (rows: UploadRow[]): unknown =>
-  confirm(t('Give up the upload? The copy in the queue is deleted.')) && discard(rows)
+const giveUp = async (rows: UploadRow[]): Promise<unknown> =>
+  (await confirmed({ loss: t('Give up the upload? The copy in the queue is deleted.'), verb: t('Give up') })) &&
+  discard(rows)
 const isRenamed = ({ name, savedAs = name }: UploadRow): boolean => nameOf(savedAs) !== name
 
 function wordsFor(row: UploadRow, isConnected: boolean): string {

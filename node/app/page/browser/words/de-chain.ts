@@ -3,7 +3,6 @@ export const deChain = {
   Resolutions: 'Beschlüsse',
   'Holds from epoch': 'Gilt ab Epoche',
   'Epoch {0}': 'Epoche {0}',
-  Final: 'Endgültig',
   'Signed by': 'Unterschrieben von',
   '{0}: {1} of the voting power': '{0}: {1} der Stimmen',
   'Reports of': 'Meldungen von',
@@ -53,4 +52,6 @@ export const deChain = {
     'Mit weniger als vier Betreibern ist die Kette auf jeden von ihnen angewiesen.',
   'Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.':
     'Epoche {0} des Mesh {1}, {2}. Unterschrieben von {3} der Stimmen.',
+  'Not before': 'Frühestens',
+  'the proof is of another epoch': 'der Beweis gehört zu einer anderen Epoche',
 } as const

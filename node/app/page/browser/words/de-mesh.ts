@@ -145,4 +145,21 @@ export const deMesh = {
   'Breathe with a guide for a few minutes.': 'Ein paar Minuten mit Anleitung atmen.',
   'This node’s role and rights do not include this part. The page of a full node shows it.':
     'Rolle und Rechte dieses Knotens umfassen diesen Teil nicht. Die Seite eines vollen Knotens zeigt ihn.',
+  '{0} is no longer in the mesh.': '{0} ist nicht mehr im Mesh.',
+  'The label {0} of {1}': 'Das Etikett {0} von {1}',
+  'Draining has ended. The other members hold its copies.':
+    'Das Leeren ist beendet. Die anderen Mitglieder halten seine Kopien.',
+  'It is lost for good…': 'Er ist für immer verloren …',
+  'That content will be lost.': 'Dieser Inhalt geht verloren.',
+  'It was not removed. Drain it while it runs, and wait until draining has ended.':
+    'Er wurde nicht entfernt. Bitte leeren, solange er läuft, und warten, bis das Leeren beendet ist.',
+  'It becomes {0} at the next start.': 'Beim nächsten Start wird daraus {0}.',
+  'The node now writes its log from the level {0} on, until it stops.':
+    'Der Knoten schreibt sein Protokoll nun ab der Stufe {0}, bis er anhält.',
+  'Every program that uses this token of {0} loses its access. This cannot be undone.':
+    'Jedes Programm, das dieses Token von {0} benutzt, verliert seinen Zugang. Das ist endgültig.',
+  'The token of {0} is revoked.': 'Das Token von {0} ist widerrufen.',
+  'There are no tokens.': 'Es gibt keine Tokens.',
+  'This browser forgets its key, and stops being a node. To be one again, it must join anew.':
+    'Dieser Browser vergisst seinen Schlüssel und ist kein Knoten mehr. Um wieder einer zu sein, muss er neu beitreten.',
 } as const

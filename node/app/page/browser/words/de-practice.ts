@@ -36,4 +36,6 @@ export const dePractice = {
   'next on {0}': 'nächstes Mal am {0}',
   'Calendar file': 'Kalenderdatei',
   'Remove reminder': 'Erinnerung entfernen',
+  'The session {0} has no other copy, and will be lost.':
+    'Von der Sitzung {0} gibt es keine weitere Kopie, sie geht verloren.',
 }

@@ -42,6 +42,7 @@ export const de = {
   ...deChain,
   ...deJournal,
   // The frame
+  'Saved.': 'Gespeichert.',
   Cancel: 'Abbrechen',
   'Are you sure?': 'Wirklich?',
   'Done.': 'Erledigt.',
@@ -162,7 +163,6 @@ export const de = {
   'Show from': 'Zeigen ab',
   'Write from': 'Schreiben ab',
   'Takes {0}.': 'Möglich: {0}.',
-  choose: 'wählen',
 
   // Practice
   'Breathe in': 'Einatmen',

@@ -3,47 +3,40 @@ import type { exportEpoch, showEpoch } from '../../../../../mesh/chain/routes.ts
 import type { EpochDocument } from '../../../../../mesh/chain/schemas.ts'
 import { describeCount, formatSyncState } from '../../../../../sensing/coherence/overview/words.ts'
 import { bytes, get } from '../../api.ts'
-import { Dialog } from '../../dialog.ts'
+import { Dialog, present } from '../../dialog.ts'
 import { clock, count, date, decimal, duration, list, rhythm } from '../../format.ts'
 import { Action } from '../../action.ts'
-import { missing, problem } from '../../room.ts'
+import { Live } from '../../live.ts'
+import { missing } from '../../room.ts'
 import { save } from '../../save.ts'
 import { LANGUAGE } from '../../sync.ts'
+import type { CheckedFile } from '../../verified.ts'
 import { t } from '../../words.ts'
-import { describeSigned, signedIn, titleOf } from './signed.ts'
+import { describeHeadline, describeSigned, signedIn, titleOf } from './signed.ts'
 
-/** One epoch: what the operators agreed on, and who signed it. */
+/** One epoch: what the operators agreed on, who signed it, and whether this page could verify that. */
 class EpochDialog extends Dialog {
-  #height = 0
+  declare height: number
   /** The site whose report the saved proof must hold. */
-  #report: string | undefined
-  #epoch: EpochDocument | undefined
-  readonly #asking = new Action(this)
+  declare report: string | undefined
+  readonly #epoch = new Live(this, (signal) =>
+    get<typeof showEpoch>('/api/v1/epochs/show', { height: this.height }, signal),
+  )
+  readonly #checked = new Live(this, async () => (await import('../../verified.ts')).checkFile(await this.#export()))
+  readonly #saving = new Action(this)
 
-  heading = (): string => t('Epoch {0}', count(this.#height))
-
-  async show(height: number, report?: string): Promise<void> {
-    this.#report = report
-    this.#height = height
-    this.#epoch = undefined
-    this.requestUpdate()
-    await this.open()
-    await this.#asking.run(async () => {
-      const epoch = await get<typeof showEpoch>('/api/v1/epochs/show', { height })
-      if (this.#height === height) this.#epoch = epoch
-    })
-  }
+  heading = (): string => t('Epoch {0}', count(this.height))
 
   content(): TemplateResult {
-    const epoch = this.#epoch
-    if (epoch === undefined) return html`${missing(this.#asking.error)}`
+    const { value: epoch, error } = this.#epoch
+    if (epoch === undefined) return html`${missing(error)}`
     const { cid, time, certificate, reportRows, governanceRows, evidenceRows } = epoch
     const names = (rows: readonly { name: string }[]) => list(rows.map(({ name }) => name)) || t('nobody')
     const unnamed = (epoch.summaries ?? [])
       .filter(({ cell }) => !reportRows.some((row) => row.cell === cell))
       .map(({ cell, reports, sites }) => ({ name: `${cell} (${count(reports)}/${count(sites)})` }))
     const facts: [string, unknown][] = [
-      [t('Final'), date(time)],
+      [t('Not before'), date(time)],
       ...signedFacts(epoch),
       ...verdictFacts(epoch),
       ...listEventFacts(epoch),
@@ -78,17 +71,55 @@ class EpochDialog extends Dialog {
               evidenceRows.map(({ key, kind }) => `${key}: ${kind}`),
             )
       }
-      <button ?disabled=${this.#asking.isBusy} @click=${this.#export}>${t('Save with its proof')}</button>
-      ${problem(this.#asking.error)}`
+      <p role="status">${this.#verdict(cid)}</p>
+      ${this.#saving.button(t('Save with its proof'), async () => save(`epoch-${this.height}.kairos`, await this.#export(this.report)))}
+      ${this.#saving.result}`
   }
 
-  #export(): void {
-    const [height, report] = [this.#height, this.#report]
-    void this.#asking.run(async () => {
-      const file = await bytes<typeof exportEpoch>('/api/v1/epochs/export', { height, ...(report && { report }) })
-      save(`epoch-${height}`, new Blob([file as Uint8Array<ArrayBuffer>]))
-    })
+  #verdict(cid: string): TemplateResult | string {
+    const { value, error } = this.#checked
+    if (value === undefined && error === undefined) return t('Being checked here')
+    if (value?.cid === cid) return html`<span class="good">${t('Verified here.')}</span> ${describeChecked(value)}`
+    return html`<span class="bad"
+      >${t('Not verified here: {0}', error?.message ?? t('the proof is of another epoch'))}</span
+    >`
   }
+
+  async #export(report?: string): Promise<Blob> {
+    const params = { height: this.height, ...(report && { report }) }
+    return new Blob([(await bytes<typeof exportEpoch>('/api/v1/epochs/export', params)) as Uint8Array<ArrayBuffer>])
+  }
+}
+
+export function openEpoch(height: number, report?: string): Promise<void> {
+  return present(Object.assign(new EpochDialog(), { height, report }))
+}
+
+/** What the proof of an epoch shows, and on what this rests. */
+export function describeChecked({ height, time, tGlobals, signed, mesh, byNode, recovery }: CheckedFile): string {
+  const reason =
+    recovery === undefined
+      ? t('The genesis is too old to prove this epoch, so it was compared with the node’s own copy.')
+      : t('The epoch was compared with the node’s own copy.')
+  return [
+    t(
+      'Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.',
+      count(height),
+      mesh,
+      date(time),
+      percent(signed),
+    ),
+    ...tGlobals.map((one) => `${describeHeadline(one)}.`),
+    recovery &&
+      t(
+        'The chain halted after epoch {0}, and its operators recovered it at epoch {1}.',
+        count(recovery.after),
+        count(recovery.height),
+      ),
+    byNode && reason,
+  ]
+    .filter(Boolean)
+    .join(' ')
 }
 
 /** Each lock is explained by its count. */
@@ -158,4 +189,3 @@ function part(title: string, lines: readonly string[]): TemplateResult {
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
 
 customElements.define('epoch-dialog', EpochDialog)
-export type { EpochDialog }

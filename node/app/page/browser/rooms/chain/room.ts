@@ -16,7 +16,7 @@ import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
 import { hrefOf, placeAt } from '../content/places.ts'
-import { percent, type EpochDialog } from './epoch.ts'
+import { describeChecked, openEpoch, percent } from './epoch.ts'
 import { describeHeadline, describeSigned, titleOf } from './signed.ts'
 import { t } from '../../words.ts'
 
@@ -70,14 +70,15 @@ export default class ChainRoom extends Room {
         <h2>${t('Check a file')}</h2>
         <p class="quiet">${t('Verify a saved epoch in this browser. The file is not uploaded.')}</p>
         <label class="button file">${t('Choose a file')} <input type="file" @change=${this.#check} /></label>
-        <div role="status">${this.#checked === undefined ? nothing : checked(this.#checked)}</div>
-        ${problem(this.#checking.error)}
+        <div role="status">
+          ${this.#checked === undefined ? nothing : html`<p><span class="good">${t('The file is genuine.')}</span> ${describeChecked(this.#checked)}</p>`}
+        </div>
+        ${this.#checking.result}
       </section>
       <section>
         <h2>${t('Epochs')}</h2>
         ${epochs === undefined ? missing(this.#epochs.error) : this.#table(epochs)}
-      </section>
-      <epoch-dialog></epoch-dialog>`
+      </section>`
   }
 
   #table(epochs: readonly EpochRow[]): TemplateResult {
@@ -94,27 +95,29 @@ export default class ChainRoom extends Room {
       this.#limit = Math.min(MOST, this.#limit * 3)
       this.#epochs.refresh()
     }
-    return html`<table>
-        <thead>
-          <tr>
-            <th>${t('Epoch')}</th>
-            <th>${t('Final')}</th>
-            <th class=${hasValues ? 'wide' : ''}>${t('Proposed by')}</th>
-            ${hasValues ? html`<th>${titleOf(source)}</th>` : nothing}
-          </tr>
-        </thead>
-        <tbody>
-          ${epochs.map(
-            ({ height, time, proposerName }, at) =>
-              html`<tr>
-                <th scope="row"><button class="link" @click=${() => this.#open(height)}>${count(height)}</button></th>
-                <td>${Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time)}</td>
-                <td class=${hasValues ? 'wide' : ''}>${proposerName}</td>
-                ${hasValues ? html`<td>${values[at]}</td>` : nothing}
-              </tr>`,
-          )}
-        </tbody>
-      </table>
+    return html`<div class="scrolls" tabindex="0">
+        <table>
+          <thead>
+            <tr>
+              <th>${t('Epoch')}</th>
+              <th>${t('Not before')}</th>
+              <th class=${hasValues ? 'wide' : ''}>${t('Proposed by')}</th>
+              ${hasValues ? html`<th>${titleOf(source)}</th>` : nothing}
+            </tr>
+          </thead>
+          <tbody>
+            ${epochs.map(
+              ({ height, time, proposerName }, at) =>
+                html`<tr>
+                  <th scope="row"><button class="link" @click=${() => openEpoch(height)}>${count(height)}</button></th>
+                  <td>${Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time)}</td>
+                  <td class=${hasValues ? 'wide' : ''}>${proposerName}</td>
+                  ${hasValues ? html`<td>${values[at]}</td>` : nothing}
+                </tr>`,
+            )}
+          </tbody>
+        </table>
+      </div>
       ${epochs.length < this.#limit || this.#limit === MOST ? nothing : html`<p><button @click=${more}>${t('Show more')}</button></p>`}
       ${epochs.length < MOST ? nothing : html`<p class="quiet">${withCommands(t('Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.', count(MOST)))}</p>`}`
   }
@@ -153,18 +156,14 @@ export default class ChainRoom extends Room {
     </div>`
   }
 
-  #open(height: number): void {
-    void this.querySelector<EpochDialog>('epoch-dialog')!.show(height)
-  }
-
   #check(event: Event): void {
     const input = event.target as HTMLInputElement
     const [file] = input.files ?? []
     if (file === undefined) return
+    input.value = ''
     this.#checked = undefined
     void this.#checking.run(async () => {
       this.#checked = await (await import('../../verified.ts')).checkFile(file)
-      input.value = ''
     })
   }
 }
@@ -184,49 +183,37 @@ function resolutionsOf(validators: ValidatorsDocument | undefined): TemplateResu
 
 function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): TemplateResult {
   const total = operators.reduce((sum, { weight }) => sum + weight, 0)
-  return html`<table>
-      <thead>
-        <tr>
-          <th>${t('Operator')}</th>
-          <th class="number">${t('Weight')}</th>
-          <th>${t('Validators')}</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${operators.map(
-          ({ name, weight, members }) =>
-            html`<tr>
-              <th scope="row">${name}</th>
-              <td class="number">${percent(weight / total)}</td>
-              <td>
-                ${
-                  members
-                    .filter(({ isValidator }) => isValidator)
-                    .map(({ name }) => name)
-                    .join(', ') || t('none')
-                }
-              </td>
-            </tr>`,
-        )}
-      </tbody>
-    </table>
+  return html`<div class="scrolls" tabindex="0">
+      <table>
+        <thead>
+          <tr>
+            <th>${t('Operator')}</th>
+            <th class="number">${t('Weight')}</th>
+            <th>${t('Validators')}</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${operators.map(
+            ({ name, weight, members }) =>
+              html`<tr>
+                <th scope="row">${name}</th>
+                <td class="number">${percent(weight / total)}</td>
+                <td>
+                  ${
+                    members
+                      .filter(({ isValidator }) => isValidator)
+                      .map(({ name }) => name)
+                      .join(', ') || t('none')
+                  }
+                </td>
+              </tr>`,
+          )}
+        </tbody>
+      </table>
+    </div>
     <p class="quiet">
       ${toleratedFaults === 0 ? t('With fewer than four operators, the chain relies on each of them.') : t('The chain tolerates faults in {0} of them.', toleratedFaults)}
     </p>`
-}
-
-function checked({ height, time, tGlobal, signed, mesh, byNode, recovery }: CheckedFile): TemplateResult {
-  const reason =
-    recovery === undefined
-      ? t('The genesis is too old to prove this epoch, so it was compared with the node’s own copy.')
-      : t('The epoch was compared with the node’s own copy.')
-  return html`<p>
-    <span class="good">${t('The file is genuine.')}</span>
-    ${t('Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.', count(height), mesh, date(time), percent(signed))}
-    ${tGlobal === undefined ? nothing : `${describeHeadline(tGlobal)}.`}
-    ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
-    ${byNode ? reason : nothing}
-  </p>`
 }
 
 customElements.define('chain-room', ChainRoom)

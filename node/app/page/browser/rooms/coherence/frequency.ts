@@ -8,7 +8,7 @@ import { Live } from '../../live.ts'
 import { problemOfPart } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
-import { describeEvent, type EpochDialog } from '../chain/epoch.ts'
+import { describeEvent, openEpoch } from '../chain/epoch.ts'
 import { PlotElement } from './plot-element.ts'
 
 const COLOURS = 6
@@ -60,7 +60,7 @@ class FrequencyPlot extends PlotElement {
     const listCells = (event: SignedEvent & { peerId?: string }): unknown[] => [
       date(event.start),
       describeEvent(event),
-      html`<button @click=${() => this.querySelector<EpochDialog>('epoch-dialog')!.show(event.height, event.peerId)}>
+      html`<button @click=${() => openEpoch(event.height, event.peerId)}>
         ${event.isPruned ? t('Epoch {0} (pruned)', count(event.height)) : t('Epoch {0}', count(event.height))}
       </button>`,
     ]
@@ -85,7 +85,6 @@ class FrequencyPlot extends PlotElement {
       <p class="quiet">${t('Each of these is only that site’s word.')}</p>`
     return html`${lines.some(({ trace }) => trace.some(([, hz]) => hz !== null)) ? plot : nothing}
     ${events.length > 0 ? table : nothing} ${siteRows.length > 0 ? siteTable : nothing}
-    ${events.length + siteRows.length > 0 ? html`<epoch-dialog></epoch-dialog>` : nothing}
     ${problemOfPart(this.#lines.error ?? this.#events.error)}`
   }
 

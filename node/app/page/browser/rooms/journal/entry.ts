@@ -1,12 +1,13 @@
 import { html, type TemplateResult } from 'lit'
 import type { fixedBy, proveEntry } from '../../../../../sensing/journal/routes.ts'
 import type { JournalRow } from '../../../../../sensing/journal/schemas.ts'
+import { describeEntry } from '../../../../../sensing/journal/sentences.ts'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import { bytes, get } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { count, date, list } from '../../format.ts'
-import { Action } from '../../action.ts'
-import { missing } from '../../room.ts'
+import { Live } from '../../live.ts'
+import { ended, missing } from '../../room.ts'
 import { save } from '../../save.ts'
 import type { Proven } from './proof.ts'
 import { t } from '../../words.ts'
@@ -17,39 +18,29 @@ interface Proof extends Proven {
 }
 
 /** Shows one entry and the proof that it is unchanged. The page checks the proof itself and does not trust the node. */
-class EntryDialog extends Dialog {
-  static override properties = { named: { attribute: false } }
+export class EntryDialog extends Dialog {
+  declare entry: JournalRow
   /** Puts names in the place of peer ids. */
   declare named: (text: string) => string
-  #entry: JournalRow | undefined
-  #proof: Proof | undefined
-  readonly #asking = new Action(this)
+  readonly #proof = new Live<Proof>(this, async () => {
+    const { index } = this.entry
+    const [file, fixed, { proven }] = await Promise.all([
+      bytes<typeof proveEntry>('/api/v1/journal/prove', { index }),
+      get<typeof fixedBy>('/api/v1/journal/fixed', { index }),
+      import('./proof.ts'),
+    ])
+    return { ...proven(file, t('The proof of entry {0}', index)), file, fixed }
+  })
 
-  heading = (): string => t('Entry {0}', this.#entry === undefined ? '' : count(this.#entry.index))
-
-  async show(entry: JournalRow): Promise<void> {
-    this.#entry = entry
-    this.#proof = undefined
-    await this.open()
-    await this.#asking.run(async () => {
-      const { index } = entry
-      const [file, fixed, { proven }] = await Promise.all([
-        bytes<typeof proveEntry>('/api/v1/journal/prove', { index }),
-        get<typeof fixedBy>('/api/v1/journal/fixed', { index }),
-        import('./proof.ts'),
-      ])
-      const proof = { ...proven(file, t('The proof of entry {0}', index)), file, fixed }
-      if (this.#entry === entry) this.#proof = proof
-    })
-  }
+  heading = (): string => t('Entry {0}', count(this.entry.index))
 
   content(): TemplateResult {
-    const [entry, proof] = [this.#entry, this.#proof]
-    if (entry === undefined) return html``
-    const { time, kind, data, state } = proof?.row ?? entry
-    return html`<p class="quiet">${date(time)}, ${kind}</p>
+    const { value: proof, error } = this.#proof
+    const row = proof?.row ?? this.entry
+    const { time, data, state } = row
+    return html`<p><span class="quiet">${date(time)}</span> ${ended(this.named(describeEntry(row, t)))}</p>
       <pre tabindex="0">${JSON.stringify({ ...data, ...(state && { state }) }, null, 2)}</pre>
-      ${proof === undefined ? missing(this.#asking.error) : this.#proved(proof)}`
+      ${proof === undefined ? missing(error) : this.#proved(proof)}`
   }
 
   #proved(proof: Proof): TemplateResult {
@@ -72,4 +63,3 @@ export function signedBy({ peerId, size, witnesses }: Proven, named: (text: stri
 }
 
 customElements.define('entry-dialog', EntryDialog)
-export type { EntryDialog }

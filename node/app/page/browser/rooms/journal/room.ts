@@ -5,11 +5,12 @@ import { describeEntry, describeState } from '../../../../../sensing/journal/sen
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { showId } from '../../../../../ops/status/routes.ts'
 import { ApiError, get, list } from '../../api.ts'
+import { present } from '../../dialog.ts'
 import { count, date } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room, ended } from '../../room.ts'
-import { signedBy, type EntryDialog } from './entry.ts'
+import { EntryDialog, signedBy } from './entry.ts'
 import type { Proven } from './proof.ts'
 import { t } from '../../words.ts'
 
@@ -24,8 +25,8 @@ const PAGE = 50
 /** Shows this node's journal, newest entry first, and its witnesses. */
 export default class JournalRoom extends Room {
   #kind: string = KINDS[0][0]
-  /** The time of the latest entry to show, in Unix ms. It is the present unless the user has chosen an earlier time. */
-  #to: number | undefined
+  /** The last entries of the newer pages that share the oldest one's time. It is empty on the newest page. */
+  #above: JournalRow[] = []
   #proven: Proven | undefined
   readonly #checking = new Action(this)
   readonly #opening = new Action(this)
@@ -34,24 +35,32 @@ export default class JournalRoom extends Room {
     everyMs: 5000,
   })
   readonly #rows = new Live(this, (signal) => this.#load(signal), {
-    kept: () => (this.#to === undefined ? `journal ${this.#kind}` : undefined),
+    kept: () => (this.#above.length === 0 ? `journal ${this.#kind}` : undefined),
     everyMs: 5000,
   })
   readonly #nodes = new Live(
     this,
     async (signal) => {
-      const [self, { peers }] = await Promise.all([
+      const [self, { peers }, events] = await Promise.all([
         get<typeof showId>('/api/v1/id', {}, signal),
         get<typeof showPeerOverview>('/api/v1/peers/overview', { limit: 1000 }, signal),
+        // Only the journal itself remembers the names of removed nodes. Without it, they are shown by their ids.
+        list<typeof listJournal>('/api/v1/journal', { kind: 'event', limit: 1000 }, signal).catch(() => []),
       ])
-      return [self, ...peers].map(({ peerId, name }) => ({ peerId, name }))
+      const known = [...events.map(({ data }) => data), ...peers, self]
+      const named = known.filter(({ peerId, name }) => peerId && name && name !== peerId)
+      return [...new Map(named.map(({ peerId, name }) => [peerId, { peerId: `${peerId}`, name: `${name}` }])).values()]
     },
     { kept: 'nodes', everyMs: 60_000 },
   )
 
   async #load(signal: AbortSignal): Promise<JournalRow[]> {
-    const params = { kind: this.#kind, limit: PAGE, ...(this.#to === undefined ? {} : { to: this.#to }) }
-    return (await list<typeof listJournal>('/api/v1/journal', params, signal)).toReversed()
+    // The node pages by time, which several entries can share, so it also lists those that were already shown.
+    const [kind, above] = [this.#kind, this.#above]
+    const last = above.at(-1)
+    const params = { kind, limit: PAGE + above.length, ...(last && { to: Date.parse(last.time) }) }
+    const rows = await list<typeof listJournal>('/api/v1/journal', params, signal)
+    return rows.filter(({ index }) => index < (last?.index ?? Infinity)).toReversed()
   }
 
   /** The address `#/journal/INDEX` opens that entry. */
@@ -63,7 +72,7 @@ export default class JournalRoom extends Room {
       const start = index === 0 ? { from: 0 } : { after: index - 1 }
       const [row] = await list<typeof listJournal>('/api/v1/journal', { ...start, limit: 1 })
       if (row?.index !== index) throw new ApiError('E_JOURNAL_EMPTY', t('This journal has no entry {0}.', count(index)))
-      void this.querySelector<EntryDialog>('entry-dialog')?.show(row)
+      await this.#open(row)
     })
   }
 
@@ -82,19 +91,17 @@ export default class JournalRoom extends Room {
         ${KINDS.map(
           ([kind, title]) =>
             html`<label>
-              <input
-                type="radio"
-                name="kind"
-                .checked=${kind === this.#kind}
-                @change=${() => this.#show(kind, undefined)}
-              />
+              <input type="radio" name="kind" .checked=${kind === this.#kind} @change=${() => this.#show(kind)} />
               ${title}
             </label>`,
         )}
       </fieldset>
-      ${problem(this.#opening.error)}
-      ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#entries(rows)}`} ${this.#checks()}
-      <entry-dialog .named=${this.#named}></entry-dialog>`
+      ${this.#opening.result} ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#entries(rows)}`}
+      ${this.#checks()}`
+  }
+
+  #open(entry: JournalRow): Promise<void> {
+    return present(Object.assign(new EntryDialog(), { entry, named: this.#named }))
   }
 
   #checks(): TemplateResult {
@@ -103,7 +110,7 @@ export default class JournalRoom extends Room {
       <p class="quiet">${t('Verify a saved journal entry of any mesh in this browser. The file is not uploaded.')}</p>
       <label class="button file">${t('Choose a file')} <input type="file" @change=${this.#choose} /></label>
       <div role="status">${this.#proven === undefined ? nothing : this.#told(this.#proven)}</div>
-      ${problem(this.#checking.error)}
+      ${this.#checking.result}
     </section>`
   }
 
@@ -118,21 +125,24 @@ export default class JournalRoom extends Room {
 
   #entries(rows: readonly JournalRow[]): TemplateResult {
     const oldest = rows.at(-1)
-    const older = () => this.#show(this.#kind, Date.parse(oldest!.time) - 1)
+    const shown = new Map([...this.#above, ...rows].map((row) => [row.index, row]))
+    const older = () =>
+      this.#show(
+        this.#kind,
+        [...shown.values()].filter(({ time }) => time === oldest!.time),
+      )
     return html`<ol class="log">
         ${withPinNames(rows).map((row) => this.#entry(row))}
       </ol>
       ${oldest === undefined ? html`<p class="quiet">${t('There are no entries of this kind.')}</p>` : nothing}
       <div class="line">
-        <button ?disabled=${this.#to === undefined} @click=${() => this.#show(this.#kind, undefined)}>
-          ${t('Newest')}
-        </button>
+        <button ?disabled=${this.#above.length === 0} @click=${() => this.#show(this.#kind)}>${t('Newest')}</button>
         <button ?disabled=${rows.length < PAGE} @click=${older}>${t('Older')}</button>
       </div>`
   }
 
   #entry(row: JournalRow): TemplateResult {
-    const open = () => this.querySelector<EntryDialog>('entry-dialog')!.show(row)
+    const open = () => this.#open(row)
     return html`<li>
       <button class="link" aria-label=${t('{0}, entry {1}', date(row.time), row.index)} @click=${open}>
         ${date(row.time)}
@@ -168,9 +178,9 @@ export default class JournalRoom extends Room {
     })
   }
 
-  #show(kind: string, to: number | undefined): void {
+  #show(kind: string, above: JournalRow[] = []): void {
     this.#kind = kind
-    this.#to = to
+    this.#above = above
     this.#rows.refresh()
   }
 }

@@ -3,12 +3,21 @@ import type { Alert, silenceAlert } from '../../../../../ops/alerts/routes.ts'
 import { post } from '../../api.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
-import { problem, Room, sentence, withCommands } from '../../room.ts'
+import { Room, sentence, withCommands } from '../../room.ts'
+import type { MeshNode, OverviewData } from './overview.ts'
 import { t } from '../../words.ts'
 
 const SILENCE_S = 7200
 /** Only the first clause of an alert is bold, and only if it is short. */
 const TITLE = /^.{1,60}?(?=[,;] | \(|$)|^.{1,60}?(?=: )/
+
+/** The node holds an alert for a minute after its cause, so that it sends few messages. The page need not wait. */
+export function isOver({ id, kind }: Alert, { status }: OverviewData, nodes: readonly MeshNode[]): boolean {
+  if (kind === 'no-quorum') return status.cells.every(({ hasQuorum, leader }) => hasQuorum && leader !== null)
+  const isBack = ({ name, cell, isConnected }: MeshNode) =>
+    isConnected && cell === status.cell && id === `${kind}/${name.toLowerCase()}`
+  return kind === 'member-down' && nodes.some(isBack)
+}
 
 /** The alerts that fire, with what to do. It shows nothing while there are none. */
 class AlertList extends Room {
@@ -20,13 +29,12 @@ class AlertList extends Room {
     if (this.firing.length === 0) return nothing
     return html`<section aria-live="polite">
       <h2>${t('Alerts')}</h2>
-      ${this.firing.map((alert) => this.#item(alert))} ${problem(this.#silencing.error)}
+      ${this.firing.map((alert) => this.#item(alert))} ${this.#silencing.result}
     </section>`
   }
 
   #item({ id, text, action, severity, sinceMs, isSilenced }: Alert): TemplateResult {
-    const silence = () =>
-      this.#silencing.run(() => post<typeof silenceAlert>('/api/v1/alerts/silence', { id, forSeconds: SILENCE_S }))
+    const silence = () => post<typeof silenceAlert>('/api/v1/alerts/silence', { id, forSeconds: SILENCE_S })
     const title = TITLE.exec(text)?.[0] ?? ''
     return html`<div class="problem alert ${isSilenced ? 'info' : severity}">
       <p><strong>${title}</strong>${text.slice(title.length)}</p>
@@ -34,7 +42,7 @@ class AlertList extends Room {
         ${t('Since {0}.', date(sinceMs))} ${isSilenced ? t('It is silenced.') : nothing}
         ${withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
       </p>
-      ${this.canChange && !isSilenced ? html`<button @click=${silence}>${t('Silence for two hours')}</button>` : nothing}
+      ${this.canChange && !isSilenced ? this.#silencing.button(t('Silence for two hours'), silence) : nothing}
     </div>`
   }
 }

@@ -8,7 +8,7 @@ import { choice, Dialog, showDialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { problem, sentence, withCommands } from '../../room.ts'
+import { sentence, withCommands } from '../../room.ts'
 import '../../ticket.ts'
 import { t } from '../../words.ts'
 
@@ -68,7 +68,7 @@ export default class InviteDialog extends Dialog {
           </select>
         </label>
       </div>
-      ${problem(this.#asking.error)}
+      ${this.#asking.result}
       ${this.#asking.error?.code === 'E_NO_HTTPS' ? html`<button type="button" @click=${() => this.#asking.run(() => showDialog(() => import('./https.ts')))}>${t('Set up HTTPS')}</button>` : nothing}
       <button class="main" ?disabled=${this.#asking.isBusy}>${t('Make a link')}</button>
     </form>`

@@ -6,36 +6,35 @@ import { post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { count, milliseconds } from '../../format.ts'
 import { Action } from '../../action.ts'
-import { problem } from '../../room.ts'
+import { ended } from '../../room.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { MeshNode } from './overview.ts'
 import { t } from '../../words.ts'
 
+/** What the room knows of a node now. */
+export interface NodeFacts {
+  /** Undefined once the node has left the mesh. */
+  node: MeshNode | undefined
+  /** The node's entry in the cell; undefined unless it is a full node of this cell. */
+  member: CellMemberRow | undefined
+  /** Whether the person may change the node. */
+  isOwn: boolean
+  /** Whether some pin still waits for a copy. */
+  isCopying: boolean
+}
+
 /** One node: what is known of it, and what its own operator may do with it. */
-class NodeDialog extends Dialog {
-  static override properties = {
-    node: { attribute: false },
-    member: { attribute: false },
-    canChange: { attribute: false },
-  }
-  declare node: MeshNode | undefined
-  /** The node's entry in the cell; undefined if it belongs to another cell. */
-  declare member: CellMemberRow | undefined
-  declare canChange: boolean
+export default class NodeDialog extends Dialog {
+  static override properties = { facts: { attribute: false } }
+  declare facts: NodeFacts
+  declare name: string
   readonly #doing = new Action(this)
-  #isRemoving = false
 
-  heading = (): string => this.node?.name ?? ''
-
-  override async open(): Promise<void> {
-    this.#isRemoving = false
-    this.#doing.error = undefined
-    await super.open()
-  }
+  heading = (): string => this.name
 
   content(): TemplateResult {
-    const { node, member } = this
-    if (node === undefined) return html``
+    const { node, member, isOwn } = this.facts
+    if (node === undefined) return html`<p>${t('{0} is no longer in the mesh.', this.name)}</p>`
     const rows: [string, unknown][] = [
       [t('Role'), node.role],
       [t('Operator'), node.cell],
@@ -59,24 +58,35 @@ class NodeDialog extends Dialog {
               <dd>${value}</dd>`,
         )}
       </dl>
-      ${member === undefined || !this.canChange ? nothing : this.#changes(node, member)} ${problem(this.#doing.error)}`
+      ${isOwn && member ? html`${this.#labels(member)} ${this.#draining(member)}` : nothing}
+      ${isOwn && !node.isSelf ? this.#removal(node) : nothing} ${this.#doing.result}`
   }
 
-  #changes({ peerId, name, isSelf }: MeshNode, { labels, draining }: CellMemberRow): TemplateResult {
-    const path = draining ? '/api/v1/members/undrain' : '/api/v1/members/drain'
+  #labels({ peerId: peer, labels }: CellMemberRow): TemplateResult {
+    const label = (key: string, value: string | null) =>
+      this.#doing.run(() => post<typeof labelMember>('/api/v1/members/label', { peer, key, value }), {
+        name: t('The label {0} of {1}', key, this.name),
+        done: () => t('Saved.'),
+      })
+    const add = async (event: SubmitEvent) => {
+      event.preventDefault()
+      const form = event.target as HTMLFormElement
+      const given = new FormData(form)
+      if (await label(String(given.get('key')), String(given.get('value')))) form.reset()
+    }
     return html`<h3>${t('Labels')}</h3>
       <ul class="labels">
         ${Object.entries(labels).map(
           ([key, value]) =>
             html`<li>
               ${key}: ${value}
-              <button class="link" aria-label=${t('Remove the label {0}', key)} @click=${() => this.#label(key, null)}>
+              <button class="link" aria-label=${t('Remove the label {0}', key)} @click=${() => label(key, null)}>
                 ${t('Remove')}
               </button>
             </li>`,
         )}
       </ul>
-      <form class="line" @submit=${this.#addLabel}>
+      <form class="line" @submit=${add}>
         <input
           name="key"
           aria-label=${t('Name of the label')}
@@ -85,59 +95,40 @@ class NodeDialog extends Dialog {
           pattern="[a-z0-9][a-z0-9._\\-]*"
         />
         <input name="value" aria-label=${t('Its value')} placeholder="3" required maxlength="1024" />
-        <button ?disabled=${this.#doing.isBusy}>${t('Add')}</button>
-      </form>
-      <h3>${t('Copies')}</h3>
-      <p class="quiet">
-        ${draining ? t('Its copies are moving to other members, and it gets no new ones.') : t('Draining moves its copies to other members before you remove it.')}
-      </p>
-      <button
-        ?disabled=${this.#doing.isBusy}
-        @click=${() => this.#do(() => post<typeof drainMember>(path, { peer: peerId }))}
-      >
-        ${draining ? t('Stop draining') : t('Drain')}
-      </button>
-      ${isSelf ? nothing : this.#removal(peerId, name)}`
+        <button>${t('Add')}</button>
+      </form>`
   }
 
-  #removal(peer: string, name: string): TemplateResult {
-    if (!this.#isRemoving) {
-      const ask = () => {
-        this.#isRemoving = true
-        this.requestUpdate()
-      }
-      return html`<button class="danger" @click=${ask}>${t('Remove…')}</button>`
-    }
-    const remove = () =>
-      this.#do(async () => {
-        await post<typeof removePeer>('/api/v1/peers/rm', { peer })
+  #draining({ peerId: peer, draining, copies }: CellMemberRow): TemplateResult {
+    const path = (draining ? '/api/v1/members/undrain' : '/api/v1/members/drain') as (typeof drainMember)['path']
+    const state = !draining
+      ? t('Draining moves its copies to other members before you remove it.')
+      : copies > 0 || this.facts.isCopying
+        ? t('Its copies are moving to other members, and it gets no new ones.')
+        : t('Draining has ended. The other members hold its copies.')
+    return html`<h3>${t('Copies')}</h3>
+      <p class="quiet" role="status">${state}</p>
+      ${this.#doing.button(draining ? t('Stop draining') : t('Drain'), () => post<typeof drainMember>(path, { peer }))}`
+  }
+
+  /** The node refuses to remove the only copy of a pin. Only then may the person give up that content. */
+  #removal({ peerId: peer, name, isConnected }: MeshNode): TemplateResult {
+    const { error } = this.#doing
+    const button = (label: string, loss: string, lost: boolean) => {
+      const remove = async () => {
+        await post<typeof removePeer>('/api/v1/peers/rm', { peer, ...(lost && { lost }) })
         this.close()
-      })
-    return html`<div class="problem">
-      <p>
-        ${t('{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.', name)}
-      </p>
-      <button class="danger" ?disabled=${this.#doing.isBusy} @click=${remove}>
-        ${t('Remove {0} permanently', name)}
-      </button>
-    </div>`
-  }
-
-  #addLabel(event: SubmitEvent): void {
-    event.preventDefault()
-    const form = event.target as HTMLFormElement
-    const given = new FormData(form)
-    this.#label(String(given.get('key')), String(given.get('value')))
-    form.reset()
-  }
-
-  #label(key: string, value: string | null): void {
-    const peer = this.node!.peerId
-    this.#do(() => post<typeof labelMember>('/api/v1/members/label', { peer, key, value }))
-  }
-
-  #do(work: () => Promise<unknown>): void {
-    void this.#doing.run(work).then(() => this.dispatchEvent(new Event('changed')))
+      }
+      const ask = { loss, verb: t('Remove {0} permanently', name) }
+      return this.#doing.button(label, remove, { ask, done: () => t('{0} is no longer in the mesh.', name) })
+    }
+    const loss = t(
+      '{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.',
+      name,
+    )
+    return error?.code === 'E_MEMBER_ONLY_COPY' && !isConnected
+      ? button(t('It is lost for good…'), `${ended(error.message)} ${t('That content will be lost.')} ${loss}`, true)
+      : button(t('Remove…'), loss, false)
   }
 }
 
@@ -153,4 +144,3 @@ function reachabilityOf({ reachability }: MeshNode): string {
 }
 
 customElements.define('node-dialog', NodeDialog)
-export type { NodeDialog }

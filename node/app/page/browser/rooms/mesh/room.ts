@@ -9,19 +9,18 @@ import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
 import type { PinStatus } from '../../../../../files/pins/schemas.ts'
 import type { showHealth, showStatus } from '../../../../../ops/status/routes.ts'
 import { get, type ApiError } from '../../api.ts'
-import { showDialog } from '../../dialog.ts'
+import { present, showDialog } from '../../dialog.ts'
 import { count, milliseconds } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { isExcluded, missing, problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
+import { isExcluded, missing, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import { figure, syncFigures } from '../../sync-figures.ts'
 import { followSync, LANGUAGE, toneOf } from '../../sync.ts'
 import '../../light/panel.ts'
-import './alerts.ts'
+import { isOver } from './alerts.ts'
 import './ask.ts'
-import './node.ts'
 import './picture.ts'
-import type { NodeDialog } from './node.ts'
+import type NodeDialog from './node.ts'
 import { nodesOf, overviewOf, sizesOf, type OverviewData, type MeshNode, type Overview } from './overview.ts'
 import { isNewcomer } from './steps.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
@@ -67,12 +66,12 @@ export default class MeshRoom extends Room {
   readonly #lacking = new Live(
     this,
     (signal) => get<typeof listPinStatuses>('/api/v1/pins/statuses', { statuses: LACKING, limit: MAX_LACKING }, signal),
-    { kept: 'lacking', on: [...PEERS, 'pin'], restMs: 3000, isCostly: true },
+    { kept: 'lacking', on: [...PEERS, 'pin', 'cell'], restMs: 3000, isCostly: true, everyMs: 10_000 },
   )
   readonly #members = new Live(
     this,
-    async (signal) => (await get<typeof listMembers>('/api/v1/members', { stale: true }, signal)).members,
-    { kept: 'members', on: ['cell'], everyMs: 30_000 },
+    async (signal) => (await get<typeof listMembers>('/api/v1/members', {}, signal)).members,
+    { kept: 'members', on: [...PEERS, 'cell', 'pin'], restMs: 2000 },
   )
   readonly #epoch = new Live<VerifiedEpoch>(this, async () => (await import('../../verified.ts')).verifyNewest(), {
     kept: 'verified',
@@ -90,8 +89,9 @@ export default class MeshRoom extends Room {
     isCostly: true,
     everyMs: 15_000,
   })
-  readonly #inviting = new Action(this)
-  #chosen: string | undefined
+  readonly #opening = new Action(this)
+  /** The open dialog, which shows what this room knows. */
+  #chosen: { peerId: string; dialog: NodeDialog } | undefined
   #search = ''
 
   get #unlisted(): number {
@@ -119,8 +119,9 @@ export default class MeshRoom extends Room {
     const nodes = nodesOf(known)
     const found = this.#found.value
     const listed = found === undefined ? nodes : nodesOf({ ...known, peers: found.peers })
-    const chosen = [...listed, ...nodes].find(({ peerId }) => peerId === this.#chosen)
-    return html`<alert-list .firing=${known.firing} .canChange=${this.canChange}></alert-list>
+    this.#tellDialog([...listed, ...nodes], known)
+    const firing = known.firing.filter((alert) => !isOver(alert, known, nodes))
+    return html`<alert-list .firing=${firing} .canChange=${this.canChange}></alert-list>
       ${problemOfPart(this.#alerts.error)}
       <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
@@ -134,20 +135,26 @@ export default class MeshRoom extends Room {
       <section>
         <header class="head">
           <h2>${t('Nodes')}</h2>
-          ${this.canChange && status.allow === undefined ? html`<button @click=${this.#invite}>${t('Invite a machine')}</button>` : nothing}
+          ${this.canChange && status.allow === undefined ? this.#opening.button(t('Invite a machine'), () => showDialog(() => import('./invite.ts'))) : nothing}
         </header>
         ${known.sync && html`<p class="quiet">T_sync: ${describeSource(known.sync, LANGUAGE)}</p>`}
-        ${problemOfPart(this.#sync.error)} ${problem(this.#inviting.error)}
+        ${problemOfPart(this.#sync.error)} ${this.#opening.result}
         ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
         <mesh-question></mesh-question>
       </section>
-      <light-panel .canChange=${this.canChange}></light-panel>
-      <node-dialog
-        .node=${chosen}
-        .member=${this.#members.value?.find(({ peerId }) => peerId === this.#chosen)}
-        .canChange=${this.canChange}
-        @changed=${() => this.#members.refresh()}
-      ></node-dialog>`
+      <light-panel .canChange=${this.canChange}></light-panel>`
+  }
+
+  #tellDialog(nodes: readonly MeshNode[], { status, lacking }: OverviewData): void {
+    if (this.#chosen === undefined) return
+    const { peerId, dialog } = this.#chosen
+    const node = nodes.find((one) => one.peerId === peerId)
+    dialog.facts = {
+      node,
+      member: this.#members.value?.find((one) => one.peerId === peerId),
+      isOwn: this.canChange && status.role === 'full' && node?.cell === status.cell,
+      isCopying: lacking?.length !== 0,
+    }
   }
 
   #steps({ status, peers }: OverviewData, nodes: readonly MeshNode[]): TemplateResult | typeof nothing {
@@ -174,7 +181,7 @@ export default class MeshRoom extends Room {
   }
 
   #table(nodes: readonly MeshNode[], unlisted: number): TemplateResult {
-    const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.includes(this.#search))
+    const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.toLowerCase().includes(this.#search))
     const shown = found.slice(0, MAX_ROWS)
     return html`${nodes.length > MAX_ROWS || this.#search !== '' ? this.#searching() : nothing}
       ${
@@ -182,38 +189,40 @@ export default class MeshRoom extends Room {
           ? html`<p class="quiet">${t('Showing {0} of {1}.', count(shown.length), count(found.length + unlisted))}</p>`
           : nothing
       }
-      <table class="nodes">
-        <thead>
-          <tr>
-            <th>${t('Node')}</th>
-            <th class="wide">${t('Operator')}</th>
-            <th>${t('Role')}</th>
-            <th class="number">T_sync</th>
-            <th>${t('State')}</th>
-            <th class="number wide">${t('Round trip')}</th>
-            <th class="wide">${t('Version')}</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${shown.map(
-            (node) =>
-              html`<tr class=${node.isConnected ? '' : 'away'}>
-                <th scope="row"><button class="link" @click=${() => this.#choose(node)}>${node.name}</button></th>
-                <td class="wide">${node.cell}</td>
-                <td>${node.role}</td>
-                <td class="number">${formatT(node.sync?.tSync, LANGUAGE)}</td>
-                <td>${stateOf(node)}</td>
-                <td class="number wide">${node.roundTripMs === null ? '' : milliseconds(node.roundTripMs)}</td>
-                <td class="wide">${node.version}</td>
-              </tr>`,
-          )}
-        </tbody>
-      </table>`
+      <div class="scrolls" tabindex="0">
+        <table class="nodes">
+          <thead>
+            <tr>
+              <th>${t('Node')}</th>
+              <th class="wide">${t('Operator')}</th>
+              <th>${t('Role')}</th>
+              <th class="number">T_sync</th>
+              <th>${t('State')}</th>
+              <th class="number wide">${t('Round trip')}</th>
+              <th class="wide">${t('Version')}</th>
+            </tr>
+          </thead>
+          <tbody>
+            ${shown.map(
+              (node) =>
+                html`<tr class=${node.isConnected ? '' : 'away'}>
+                  <th scope="row"><button class="link" @click=${() => this.#choose(node)}>${node.name}</button></th>
+                  <td class="wide">${node.cell}</td>
+                  <td>${node.role}</td>
+                  <td class="number">${formatT(node.sync?.tSync, LANGUAGE)}</td>
+                  <td>${stateOf(node, this.#peers.value?.isLarge)}</td>
+                  <td class="number wide">${node.roundTripMs === null ? '' : milliseconds(node.roundTripMs)}</td>
+                  <td class="wide">${node.version}</td>
+                </tr>`,
+            )}
+          </tbody>
+        </table>
+      </div>`
   }
 
   #searching(): TemplateResult {
     const search = (event: InputEvent) => {
-      this.#search = (event.target as HTMLInputElement).value.trim()
+      this.#search = (event.target as HTMLInputElement).value.trim().toLowerCase()
       this.#found.refresh()
       this.requestUpdate()
     }
@@ -226,14 +235,14 @@ export default class MeshRoom extends Room {
     />`
   }
 
-  #invite(): void {
-    void this.#inviting.run(() => showDialog(() => import('./invite.ts')))
-  }
-
-  #choose({ peerId }: MeshNode): void {
-    this.#chosen = peerId
-    this.requestUpdate()
-    void this.updateComplete.then(() => this.querySelector<NodeDialog>('node-dialog')!.open())
+  #choose({ peerId, name }: MeshNode): void {
+    void this.#opening.run(async () => {
+      const dialog = Object.assign(new (await import('./node.ts')).default(), { name })
+      this.#chosen = { peerId, dialog }
+      this.requestUpdate()
+      await this.updateComplete
+      await present(dialog, () => (this.#chosen = undefined))
+    })
   }
 }
 
@@ -274,10 +283,11 @@ function connectionOf({ isConnected, isSelf }: MeshNode): string {
   return isSelf ? t('this node') : isConnected ? t('connected') : t('not connected')
 }
 
-/** A node without a T_sync shows only whether it is connected. */
-function stateOf(node: MeshNode): TemplateResult | string {
+/** A node without a T_sync shows only whether it is connected. So does an absent one, whose last report is still fresh. */
+function stateOf(node: MeshNode, isLarge = false): TemplateResult | string {
   const { sync } = node
-  if (sync === undefined || sync.state === 'none') return connectionOf(node)
+  const isAbsent = !node.isConnected && !isLarge && node.role !== 'light'
+  if (sync === undefined || sync.state === 'none' || isAbsent) return connectionOf(node)
   return html`<span class=${toneOf(sync)}>${formatSyncState(sync, LANGUAGE)}</span>`
 }
 

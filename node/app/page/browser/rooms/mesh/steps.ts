@@ -8,7 +8,7 @@ import { showDialog } from '../../dialog.ts'
 import { icon, type Icon } from '../../icons.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { problem, Room } from '../../room.ts'
+import { Room } from '../../room.ts'
 import { t } from '../../words.ts'
 
 const HIDDEN = storedAs('first steps hidden')
@@ -62,7 +62,7 @@ class FirstSteps extends Room {
         ${step('signal', signal, t('Connect a sensor, and see whether your sites move together.'), hasSignal)}
         ${step('glyph', html`<a href="#/practice">${t('Practise')}</a>`, t('Breathe with a guide for a few minutes.'), false)}
       </ul>
-      ${problem(this.#opening.error)}
+      ${this.#opening.result}
     </section>`
   }
 

@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import { live } from 'lit/directives/live.js'
 import type { explainConfig, setLogLevel, showLog } from '../../../../../ops/admin/routes.ts'
 import type { Finding } from '../../../../../base/host/findings.ts'
 import type { RowOf } from '../../../../../base/http/route.ts'
@@ -36,13 +37,15 @@ export default class NodeRoom extends Room {
   )
   readonly #keys = new Live(this, (signal) => list<typeof explainConfig>('/api/v1/config/keys', {}, signal), {
     kept: 'keys',
+    everyMs: 10_000,
   })
   readonly #log = new Live(
     this,
-    async (signal) => (this.canChange ? (await get<typeof showLog>('/api/v1/log', {}, signal)).lines : []),
+    async (signal) => (this.canChange ? get<typeof showLog>('/api/v1/log', {}, signal) : undefined),
     { everyMs: 2000 },
   )
   readonly #setting = new Action(this)
+  readonly #opening = new Action(this)
   #search = ''
   #least: (typeof LEVELS)[number] = 'info'
 
@@ -63,10 +66,9 @@ export default class NodeRoom extends Room {
           ? html`<section>
               <header class="head">
                 <h2>HTTPS</h2>
-                <button @click=${() => this.#setting.run(() => showDialog(() => import('../mesh/https.ts')))}>
-                  ${t('Set up HTTPS')}
-                </button>
+                ${this.#opening.button(t('Set up HTTPS'), () => showDialog(() => import('../mesh/https.ts')))}
               </header>
+              ${this.#opening.result}
               <p class="quiet">
                 ${status.lines?.find(({ label }) => label === 'https')?.text ?? t('Phones and links to files need it on one node of the cell.')}
               </p>
@@ -123,7 +125,8 @@ export default class NodeRoom extends Room {
   #configuration(): TemplateResult {
     const { value, error } = this.#keys
     const wanted = value?.filter((key) => `${key.key} ${key.description}`.toLowerCase().includes(this.#search))
-    const isChanged = ({ value, default: initial }: Key) => JSON.stringify(value) !== JSON.stringify(initial)
+    const isChanged = ({ value, saved, default: initial }: Key) =>
+      saved !== undefined || JSON.stringify(value) !== JSON.stringify(initial)
     const shown = this.#search === '' ? wanted?.filter(isChanged) : wanted
     return html`<h2>${t('Configuration')}</h2>
       <p class="quiet">
@@ -145,7 +148,7 @@ export default class NodeRoom extends Room {
       return html`<h2>${t('Log')}</h2>
         <p class="quiet">${t('The log is not available on a read-only page.')}</p>`
     const { value, error } = this.#log
-    const lines = value?.filter(({ level }) => LEVELS.indexOf(level as 'info') >= LEVELS.indexOf(this.#least))
+    const lines = value?.lines.filter(({ level }) => LEVELS.indexOf(level as 'info') >= LEVELS.indexOf(this.#least))
     return html`<header class="head">
         <h2>${t('Log')}</h2>
         <div class="line">
@@ -158,12 +161,12 @@ export default class NodeRoom extends Room {
           <label
             >${t('Write from')}
             <select @change=${this.#setLevel}>
-              ${levels()}
+              ${levels(value?.level)}
             </select></label
           >
         </div>
       </header>
-      ${problem(this.#setting.error)} ${lines === undefined ? missing(error) : problem(error)}
+      ${this.#setting.result} ${lines === undefined ? missing(error) : problem(error)}
       ${lines?.length === 0 ? html`<p class="quiet">${t('There are no recent log lines at this level.')}</p>` : nothing}
       <ol class="log">
         ${lines?.slice(-MAX_LINES).toReversed().map(line)}
@@ -182,7 +185,10 @@ export default class NodeRoom extends Room {
 
   #setLevel(event: Event): void {
     const level = (event.target as HTMLSelectElement).value as 'info'
-    void this.#setting.run(() => post<typeof setLogLevel>('/api/v1/log/level', { level }))
+    void this.#setting.run(() => post<typeof setLogLevel>('/api/v1/log/level', { level }), {
+      name: t('Log'),
+      done: () => t('The node now writes its log from the level {0} on, until it stops.', level),
+    })
   }
 }
 
@@ -193,19 +199,21 @@ function finding({ check, message, remedy }: Finding, tone: string): TemplateRes
   </li>`
 }
 
-function explained({ key, value, allowed, description }: Key): TemplateResult {
+function explained({ key, value, saved, allowed, description }: Key): TemplateResult {
+  const text = (one: unknown) => (typeof one === 'string' ? one : JSON.stringify(one))
   return html`<dt><code>${key}</code></dt>
     <dd>
-      <code>${typeof value === 'string' ? value : JSON.stringify(value)}</code>
+      <code>${text(value)}</code>
+      ${saved === undefined ? nothing : html`<b class="watch">${t('It becomes {0} at the next start.', text(saved))}</b>`}
       <p class="quiet">${withCommands(description)} ${allowed === 'text' ? nothing : t('Takes {0}.', allowed)}</p>
     </dd>`
 }
 
-function levels(chosen?: string): TemplateResult[] {
-  return [
-    ...(chosen === undefined ? [html`<option hidden selected>${t('choose')}</option>`] : []),
-    ...LEVELS.map((level) => html`<option ?selected=${level === chosen}>${level}</option>`),
-  ]
+/** `live` puts the true level back after a change that has failed. */
+function levels(chosen = 'info'): TemplateResult[] {
+  return [...new Set([...LEVELS, chosen])].map(
+    (level) => html`<option .selected=${live(level === chosen)}>${level}</option>`,
+  )
 }
 
 function line({ level, time, component, msg, ...fields }: LogLine): TemplateResult {

@@ -8,11 +8,12 @@ import type {
   TokenRow,
 } from '../../../../../state/tokens/routes.ts'
 import { get, post } from '../../api.ts'
-import { Dialog } from '../../dialog.ts'
+import { Dialog, present } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
+import { guard } from '../../leaving.ts'
 import { Live } from '../../live.ts'
-import { missing, noneYet, problem, Room } from '../../room.ts'
+import { missing, problem, Room } from '../../room.ts'
 import '../../ticket.ts'
 import { t } from '../../words.ts'
 
@@ -28,26 +29,23 @@ const STATES: Record<TokenRow['state'], string> = {
 class TokenList extends Room {
   readonly #tokens = new Live(
     this,
-    async (signal) => (await get<typeof listTokens>('/api/v1/tokens', { stale: true }, signal)).tokens,
+    async (signal) => (await get<typeof listTokens>('/api/v1/tokens', {}, signal)).tokens,
     { everyMs: 5000 },
   )
   readonly #revoking = new Action(this)
-  /** The id of the token whose revocation waits for a second click. */
-  #asked: string | undefined
 
   override render(): TemplateResult {
     const { value, error } = this.#tokens
     return html`<header class="head">
         <h2>${t('Tokens')}</h2>
-        ${this.canChange ? html`<button @click=${this.#create}>${t('Create a token')}</button>` : nothing}
+        ${this.canChange ? html`<button @click=${() => present(new TokenDialog())}>${t('Create a token')}</button>` : nothing}
       </header>
       <p class="quiet">${t('A token gives a program limited access to the cell.')}</p>
-      ${value === undefined ? missing(error) : html`${problem(this.#revoking.error ?? error)} ${this.#list(value)}`}
-      <token-dialog @closed=${() => this.#tokens.refresh()}></token-dialog>`
+      ${this.#revoking.result} ${value === undefined ? missing(error) : html`${problem(error)} ${this.#list(value)}`}`
   }
 
   #list(tokens: readonly TokenRow[]): TemplateResult {
-    if (tokens.length === 0) return noneYet('kairos token create')
+    if (tokens.length === 0) return html`<p class="none">${t('There are no tokens.')}</p>`
     return html`<ul class="findings">
       ${tokens.map(
         (token) =>
@@ -62,41 +60,30 @@ class TokenList extends Room {
     </ul>`
   }
 
-  #revocation({ id }: TokenRow): TemplateResult {
-    const isAsked = this.#asked === id
-    const click = () => {
-      this.#asked = isAsked ? undefined : id
-      if (!isAsked) return this.requestUpdate()
-      void this.#revoking.run(async () => {
-        await post<typeof revokeToken>('/api/v1/tokens/revoke', { name: id })
-        this.#tokens.refresh()
-      })
-    }
-    return html`<button class=${isAsked ? 'danger' : 'link'} @click=${click}>
-      ${isAsked ? t('Revoke permanently') : t('Revoke…')}
-    </button>`
-  }
-
-  #create(): void {
-    void this.querySelector<TokenDialog>('token-dialog')!.open()
+  #revocation({ id, subject }: TokenRow): TemplateResult {
+    const loss = t('Every program that uses this token of {0} loses its access. This cannot be undone.', subject)
+    return this.#revoking.button(t('Revoke…'), () => post<typeof revokeToken>('/api/v1/tokens/revoke', { name: id }), {
+      ask: { loss, verb: t('Revoke permanently') },
+      done: () => t('The token of {0} is revoked.', subject),
+      class: 'link',
+    })
   }
 }
 
 class TokenDialog extends Dialog {
   readonly #asking = new Action(this)
-  #actions: string[] = []
+  readonly #actions = new Live(this, async (signal) => {
+    const { actions } = await get<typeof listActions>('/api/v1/tokens/actions', {}, signal)
+    return actions.map(({ action, takesPrefix }) => `${action}${takesPrefix ? '[:…]' : ''}`)
+  })
   #issued: IssuedToken | undefined
 
-  heading = (): string => t('Create a token')
-
-  override async open(): Promise<void> {
-    this.#issued = undefined
-    void this.#asking.run(async () => {
-      const { actions } = await get<typeof listActions>('/api/v1/tokens/actions', {})
-      this.#actions = actions.map(({ action, takesPrefix }) => `${action}${takesPrefix ? '[:…]' : ''}`)
-    })
-    await super.open()
+  constructor() {
+    super()
+    guard(this, () => this.#issued !== undefined)
   }
+
+  heading = (): string => t('Create a token')
 
   content(): TemplateResult {
     if (this.#issued === undefined) return this.#form()
@@ -115,7 +102,8 @@ class TokenDialog extends Dialog {
       <details>
         <summary>${t('All rights')}</summary>
         <p>${t('A right with [:…] can be limited to the names that begin with a prefix.')}</p>
-        <p class="quiet">${this.#actions.join(', ')}</p>
+        <p class="quiet">${this.#actions.value?.join(', ')}</p>
+        ${problem(this.#actions.error)}
       </details>
       <label>
         ${t('Valid for')}
@@ -126,8 +114,8 @@ class TokenDialog extends Dialog {
           <option value="31536000">${t('a year')}</option>
         </select>
       </label>
-      ${problem(this.#asking.error)}
-      <button class="main" ?disabled=${this.#asking.isBusy}>${t('Issue the token')}</button>
+      ${this.#asking.result}
+      <button class="main">${t('Issue the token')}</button>
     </form>`
   }
 

@@ -1,8 +1,9 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { hidePractice, Person, showPractice } from '../../../../../ops/practice/company/routes.ts'
 import type { queryMesh, QueryRow } from '../../../../../ops/query/routes.ts'
-import { post, queryOf, send } from '../../api.ts'
+import { post, queryOf, refusalOf, send, type ApiError } from '../../api.ts'
 import { decimal } from '../../format.ts'
+import { problemOfPart } from '../../room.ts'
 import { t } from '../../words.ts'
 import { PageElement } from '../../element.ts'
 import { inStep, type Phasor } from './in-step.ts'
@@ -44,6 +45,7 @@ class PracticeCompany extends PageElement {
   ).join('')
   readonly #others = new Map<string, Seen>()
   #timer = 0
+  #error: ApiError | undefined
 
   override connectedCallback(): void {
     super.connectedCallback()
@@ -66,7 +68,8 @@ class PracticeCompany extends PageElement {
     const heard = this.listening?.heard.length ?? 0
     const coherence = this.listening === undefined ? null : this.listening.coherence
     const self = { id: this.#id, name: this.name, glyph: this.glyph, coherence, breaths: heard, phasor: this.#phasor }
-    await post<typeof showPractice>('/api/v1/practice/show', self).catch(() => undefined)
+    this.#error = await post<typeof showPractice>('/api/v1/practice/show', self).then(() => undefined, refusalOf)
+    // The question ends by its time limit whenever one node is slow.
     await this.#ask().catch(() => undefined)
     for (const [id, { at }] of this.#others) if (at < Date.now() - GONE_MS) this.#others.delete(id)
     this.requestUpdate()
@@ -96,7 +99,7 @@ class PracticeCompany extends PageElement {
     const others = [...this.#others.values()].toSorted((a, b) => a.name.localeCompare(b.name))
     return html`<section class="company" aria-label=${t('Others who practise now')}>
       ${others.length === 0 ? html`<p class="quiet">${t('Nobody else is sharing a session now.')}</p>` : nothing}
-      ${this.#together(others)}
+      ${problemOfPart(this.#error)} ${this.#together(others)}
       <ul class="plain">
         ${others.slice(0, MAX_SHOWN).map(
           ({ name, node, glyph, coherence, breaths }) =>

@@ -25,7 +25,6 @@ class PracticePast extends PageElement {
   readonly #doing = new Action(this)
   #limit = SHOWN
   #open: { cid: string; heard: Heard[] } | undefined
-  #removing: string | undefined
 
   override render(): TemplateResult | typeof nothing {
     const { value = [], error } = this.#kept
@@ -36,7 +35,7 @@ class PracticePast extends PageElement {
     }
     return html`<section>
       <h2>${t('Sessions on this node')}</h2>
-      ${problem(error ?? this.#doing.error)}
+      ${problem(error)} ${this.#doing.result}
       <ul class="plain past">
         ${value.slice(0, this.#limit).map((pin) => this.#row(pin))}
       </ul>
@@ -64,33 +63,22 @@ class PracticePast extends PageElement {
                   ${t('Curve')}
                 </button>`
           }
-          ${this.canChange ? this.#removal(cid) : nothing}
+          ${this.canChange ? this.#removal(cid, `${name}, ${date(when)}`) : nothing}
         </span>
       </div>
       ${isOpen ? curve(this.#open!.heard, undefined) : nothing}
     </li>`
   }
 
-  #removal(cid: string): TemplateResult {
-    if (this.#removing === cid)
-      return html`<button class="danger" ?disabled=${this.#doing.isBusy} @click=${() => this.#remove(cid)}>
-        ${t('Remove permanently')}
-      </button>`
-    const ask = () => {
-      this.#removing = cid
-      this.requestUpdate()
-    }
-    return html`<button class="link" @click=${ask}>${t('Remove…')}</button>`
+  #removal(cid: string, what: string): TemplateResult {
+    const ask = { loss: t('The session {0} has no other copy, and will be lost.', what), verb: t('Remove permanently') }
+    return this.#doing.button(t('Remove…'), () => forget(cid), { ask, class: 'link' })
   }
 
   #show(cid: string): void {
     void this.#doing.run(async () => {
       this.#open = this.#open?.cid === cid ? undefined : { cid, heard: await recall(cid) }
     })
-  }
-
-  #remove(cid: string): void {
-    void this.#doing.run(() => forget(cid)).then(() => this.#kept.refresh())
   }
 }
 

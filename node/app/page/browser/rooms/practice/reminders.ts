@@ -11,7 +11,7 @@ import { events } from '../../events.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { problem, problemOfPart } from '../../room.ts'
+import { problemOfPart } from '../../room.ts'
 import { save } from '../../save.ts'
 import { t } from '../../words.ts'
 import { PageElement } from '../../element.ts'
@@ -56,27 +56,26 @@ class PracticeReminders extends PageElement {
         mayAdd
           ? html`<form class="line" @submit=${this.#add}>
               <label>${t('{0}, every day at', this.chosen!.name)} <input type="time" name="at" required /></label>
-              <button ?disabled=${this.#doing.isBusy}>${t('Remind me')}</button>
+              <button>${t('Remind me')}</button>
             </form>`
           : nothing
       }
-      ${problem(this.#doing.error)}
+      ${this.#doing.result}
     </section>`
   }
 
   #row({ id, glyph, at, zone, channel, next }: Reminder): TemplateResult {
     const facts = [`${at} ${zone}`, ...(channel === null ? [] : [channel]), t('next on {0}', date(next))]
-    const remove = () => this.#change(post<typeof removeReminder>('/api/v1/reminders/rm', { id }))
-    const download = () =>
-      this.#doing.run(async () => {
-        const file = await bytes<typeof exportReminders>('/api/v1/reminders/calendar', { id })
-        save('practice.ics', new Blob([file as Uint8Array<ArrayBuffer>], { type: 'text/calendar' }))
-      })
+    const remove = () => post<typeof removeReminder>('/api/v1/reminders/rm', { id })
+    const download = async () => {
+      const file = await bytes<typeof exportReminders>('/api/v1/reminders/calendar', { id })
+      save('practice.ics', new Blob([file as Uint8Array<ArrayBuffer>], { type: 'text/calendar' }))
+    }
     return html`<li class="head">
       <span><bdi>${glyph}</bdi> <span class="quiet">${facts.join(', ')}</span></span>
       <span class="line">
-        <button class="link" @click=${download}>${t('Calendar file')}</button>
-        ${this.canChange ? html`<button class="link" @click=${remove}>${t('Remove reminder')}</button>` : nothing}
+        ${this.#doing.button(t('Calendar file'), download, { class: 'link' })}
+        ${this.canChange ? this.#doing.button(t('Remove reminder'), remove, { class: 'link' }) : nothing}
       </span>
     </li>`
   }
@@ -85,11 +84,7 @@ class PracticeReminders extends PageElement {
     event.preventDefault()
     const at = String(new FormData(event.target as HTMLFormElement).get('at'))
     const { timeZone: zone } = new Intl.DateTimeFormat('en').resolvedOptions()
-    this.#change(post<typeof addReminder>('/api/v1/reminders/add', { glyph: this.chosen!.cid, at, zone }))
-  }
-
-  #change(request: Promise<unknown>): void {
-    void this.#doing.run(() => request).then(() => this.#all.refresh())
+    void this.#doing.run(() => post<typeof addReminder>('/api/v1/reminders/add', { glyph: this.chosen!.cid, at, zone }))
   }
 }
 

@@ -147,20 +147,13 @@ export default class PracticeRoom extends Room {
   }
 
   #empty(): TemplateResult {
-    const request = () => post<typeof addIncludedGlyphs>('/api/v1/glyphs/add-included', {})
-    const add = () => this.#adding.run(request).then(() => this.#glyphs.refresh())
+    const add = () => post<typeof addIncludedGlyphs>('/api/v1/glyphs/add-included', {})
     return html`<div class="empty">
       <p>
         ${t('There are no glyphs here yet.')} ${t('A glyph is a short breathing exercise. Twelve come with Kairos.')}
       </p>
-      ${
-        this.canChange
-          ? html`<button class="main" ?disabled=${this.#adding.isBusy} @click=${add}>
-              ${t('Add the included glyphs')}
-            </button>`
-          : html`<pre>kairos glyph add --included</pre>`
-      }
-      ${problem(this.#adding.error)}
+      ${this.canChange ? this.#adding.button(t('Add the included glyphs'), add, { class: 'main' }) : nothing}
+      ${this.#adding.result}
     </div>`
   }
 

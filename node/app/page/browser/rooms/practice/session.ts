@@ -4,6 +4,7 @@ import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
 import { isAway } from '../../api.ts'
 import { chance, decimal, duration } from '../../format.ts'
 import { Action } from '../../action.ts'
+import { guard, guardPage } from '../../leaving.ts'
 import { outbox } from '../../outbox.ts'
 import { problem } from '../../room.ts'
 import { stayAwake } from './awake.ts'
@@ -33,6 +34,7 @@ const SMALL_SWING_MS = 10
 
 /** Finished sessions wait here until the user saves or discards them, even while another room is open. */
 let unsaved: Practice[] = []
+guardPage(() => unsaved.some(({ source }) => source !== 'recording'))
 
 /** The name that the person has chosen. It is asked for again after the page is reloaded. */
 let calledBefore = ''
@@ -63,6 +65,11 @@ class PracticeSession extends PageElement {
   readonly #opening = new Action(this)
   readonly #keeping = new Action(this)
 
+  constructor() {
+    super()
+    guard(this, () => this.#since !== undefined)
+  }
+
   override disconnectedCallback(): void {
     super.disconnectedCallback()
     this.end()
@@ -87,7 +94,7 @@ class PracticeSession extends PageElement {
           <practice-sound .frequency=${glyph.frequency} .breath=${this.#breath} .since=${this.#since}></practice-sound>
           <practice-voice .glyph=${glyph} .breath=${this.#breath} .since=${this.#since}></practice-voice>
         </div>
-        ${problem(this.#opening.error)}
+        ${this.#opening.result} ${this.#keeping.result}
       </div>
       <div>
         ${isOn ? html`${this.#leader.note()} ${this.#live()} ${this.#company()}` : html`${unsaved.map((one) => this.#over(one))} ${this.about} ${this.#choices()}`}
@@ -207,15 +214,16 @@ class PracticeSession extends PageElement {
         : mean === undefined
           ? t('Too few breaths were detected to compute coherence: {0} of {1}.', coherence.length, LEAST_BREATHS)
           : t('Mean coherence {0}.', decimal(mean, 2))
+    const loss = t('The session {0} has no other copy, and will be lost.', glyph.name)
+    const ask = source === 'recording' ? undefined : { loss, verb: t('Forget it') }
     return html`<section class="over" aria-label=${t('The session that is over')}>
       <p><bdi>${glyph.name}</bdi>, ${duration(seconds)}. ${found}</p>
       ${swingOf(practice)} ${curve(coherence, undefined)}
       <div class="line">
-        ${this.canChange ? html`<button ?disabled=${this.#keeping.isBusy} @click=${() => this.#keep(practice)}>${t('Keep it')}</button>` : nothing}
-        <button @click=${() => this.#forget(practice)}>${t('Forget it')}</button>
+        ${this.canChange ? this.#keeping.button(t('Keep it'), () => this.#keep(practice)) : nothing}
+        ${this.#keeping.button(t('Forget it'), async () => this.#forget(practice), { ask })}
       </div>
       ${this.canChange ? html`<p class="quiet">${t('Saved sessions are stored on this node only. The other nodes of its cell can read them.')}</p>` : nothing}
-      ${problem(this.#keeping.error)}
     </section>`
   }
 
@@ -315,14 +323,12 @@ class PracticeSession extends PageElement {
     })
   }
 
-  #keep(practice: Practice): void {
-    void this.#keeping.run(async () => {
-      await keep(practice).catch((error: unknown) => {
-        if (!isAway(error)) throw error
-        return outbox.add('session', practice.glyph.name, new Blob([JSON.stringify(practice)]))
-      })
-      this.#forget(practice)
+  async #keep(practice: Practice): Promise<void> {
+    await keep(practice).catch((error: unknown) => {
+      if (!isAway(error)) throw error
+      return outbox.add('session', practice.glyph.name, new Blob([JSON.stringify(practice)]))
     })
+    this.#forget(practice)
   }
 
   #forget(practice: Practice): void {

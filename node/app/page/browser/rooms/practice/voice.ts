@@ -101,10 +101,13 @@ class PracticeVoice extends PageElement {
   #read(): void {
     const { speaker, glyph } = this
     const reading = (this.#reading = new Action(this))
-    void reading.run(async () => {
-      for (const sentence of sentencesOf(spokenText(glyph.guidance)))
-        if (this.#reading === reading) await speaker?.read(sentence, glyph.languages?.[0])
-    })
+    void reading.run(
+      async () => {
+        for (const sentence of sentencesOf(spokenText(glyph.guidance)))
+          if (this.#reading === reading) await speaker?.read(sentence, glyph.languages?.[0])
+      },
+      { name: '' },
+    )
   }
 }
 

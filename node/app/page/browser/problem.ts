@@ -1,0 +1,25 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { ApiError } from './api.ts'
+
+/** What is wrong, and what to do. */
+export function problem(error: ApiError | undefined): TemplateResult | typeof nothing {
+  if (error === undefined) return nothing
+  return html`<div class="problem" role="alert">
+    <p>${sentence(error.message)}</p>
+    ${error.hint === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(error.hint))}</p>`}
+  </div>`
+}
+
+/** Text of the node in which commands stand between backticks. */
+export function withCommands(text: string): (string | TemplateResult)[] {
+  return text.split('`').map((part, index) => (index % 2 === 1 ? html`<code>${part}</code>` : part))
+}
+
+/** Turns a message of the node into a sentence. The node words its messages to end a line. */
+export function sentence(text: string): string {
+  const first = text.charAt(0)
+  return ended(`${/^\S*[.:/_]\S/.test(text) ? first : first.toUpperCase()}${text.slice(1)}`)
+}
+
+/** Adds a full stop without capitalising, because the text may begin with a name. */
+export const ended = (text: string): string => `${text}${/[.!?:`]$/.test(text) ? '' : '.'}`
