@@ -65,7 +65,7 @@ describe('a link to one file, in a browser', () => {
     assert.ok(!(await Promise.all(sent)).join().includes(url.slice(-43)))
     visitor.page.removeAllListeners('request')
 
-    await revoke.click()
+    await owner.confirm(revoke)
     await owner.page.getByText('The folder has no links.').waitFor()
     await visit(url)
     await says(/expired or was revoked. Ask the sender/)

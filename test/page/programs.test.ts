@@ -55,13 +55,13 @@ describe('the programs on the page', () => {
     await looking.inspect('functions')
   })
 
-  it('show a job with the command that prints its output', async () => {
+  it('show a job with its output', async () => {
     const jobs = looking.page.locator('job-list')
     await jobs.getByText('kairos job new').waitFor()
     await writeFile(stage.path('answer.js'), 'export default () => 42')
     await stage.did('one', ['job', 'run', stage.path('answer.js')])
-    const command = await jobs.getByText('kairos job logs').innerText()
-    expect(await stage.did('one', command.split(' ').slice(1))).to.include('42')
+    await jobs.getByRole('button', { name: 'Show the output' }).click()
+    await looking.page.locator('job-dialog content-view').getByText('42').waitFor()
     await looking.inspect('jobs')
   })
 })

@@ -30,7 +30,7 @@ describe('what leaves the cell, on the page', () => {
     await rowOf('site').getByText('--no-public').scrollIntoViewIfNeeded()
     expect(await rowOf('diary').count()).to.equal(0)
     await looking.inspect('shares', ['phone', 'laptop'])
-    await rowOf('survey').getByRole('button', { name: 'End the share' }).click()
+    await looking.confirm(rowOf('survey').getByRole('button', { name: 'End the share' }))
     await rowOf('survey').waitFor({ state: 'detached' })
     expect(await stage.did('one', ['share', 'ls'])).to.not.include('survey')
   })

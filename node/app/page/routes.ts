@@ -51,7 +51,7 @@ export const showPreview = defineRoute({
   policy: 'read',
   summary: 'Serves a file with the content type that a browser needs; supports Range and If-Range.',
   params: z.strictObject({ path: cidPath }),
-  answers: { bytes: [BYTES_TYPE, 'text/plain; charset=utf-8', 'image/*', 'audio/*', 'video/*'] },
+  answers: { bytes: [BYTES_TYPE, 'text/plain; charset=utf-8', 'application/pdf', 'image/*', 'audio/*', 'video/*'] },
 })
 
 const session = z.object({ right }).meta({ id: 'PageSession' })

@@ -6,9 +6,11 @@ import type { Call } from './serve.ts'
 
 /** Enough to tell a kind of file by how it begins. */
 const HEAD_BYTES = 1024
+const PDF_TYPE = 'application/pdf'
 
 /** The signatures of files that a browser can show; `.` stands for any byte. */
 const BEGINNINGS: readonly [type: string, begins: RegExp][] = [
+  [PDF_TYPE, /^%PDF-/],
   ['image/png', /^\x89PNG/s],
   ['image/jpeg', /^\xff\xd8\xff/s],
   ['image/gif', /^GIF8/s],
@@ -32,7 +34,13 @@ const HEADERS = {
   'accept-ranges': 'bytes',
 }
 
-interface PreviewedFile {
+/** Browsers refuse to show a PDF in a sandbox. Their viewers keep it apart from the origin that has served it. */
+const PDF_HEADERS = {
+  ...HEADERS,
+  'content-security-policy': "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'; frame-ancestors 'none'",
+}
+
+export interface PreviewedFile {
   size: number
   /** Differs whenever the content does. */
   version: string
@@ -50,7 +58,8 @@ export async function preview(call: Call<object>, { size, version, read }: Previ
   const { offset, length } = range ?? { offset: 0, length: size }
   const { body, headers } = await bytes(call, read(offset, length), type)
   const isPlain = !('trailer' in headers) && !(FRAMES_HEADER in headers)
-  const all = { ...headers, ...HEADERS, etag, ...(isPlain && { 'content-length': String(length) }) }
+  const own = type === PDF_TYPE ? PDF_HEADERS : HEADERS
+  const all = { ...headers, ...own, etag, ...(isPlain && { 'content-length': String(length) }) }
   if (range === undefined) return new Reply(200, all, body)
   const part = { 'content-range': `bytes ${offset}-${offset + length - 1}/${size}` }
   return new Reply(206, { ...all, ...part }, body)

@@ -1,4 +1,4 @@
-import { isMemoryPin, pinOf, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { isMemoryPin, pinOf, storedClaims, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
@@ -77,10 +77,10 @@ export class AgreedPins {
   /** A file's name must not replace metadata that another member has just been given, so a follower catches up first. */
   async #metadataOf(
     cid: string,
-    { fileName, addedAt, metadata }: PinOptions,
+    { fileName, fileNames, addedAt, metadata }: PinOptions,
   ): Promise<AgreedPin['metadata'] | undefined> {
     const { cell } = this.#init
-    if ((fileName ?? addedAt) !== undefined && metadata === undefined && !cell.isLeader) await cell.read()
+    if ((fileName ?? fileNames ?? addedAt) !== undefined && metadata === undefined && !cell.isLeader) await cell.read()
     return pinOf(cell.tree, cid)?.metadata
   }
 
@@ -103,7 +103,9 @@ export class AgreedPins {
   }
 
   async get(path: string, signal: AbortSignal): Promise<PinDocument> {
-    return this.#document(await this.pin(path, signal))
+    const [pin, light] = [await this.pin(path, signal), lightClaimantOf(signal)]
+    const isForeign = light !== undefined && !storedClaims(this.#init.cell.tree, pin).some(({ by }) => by === light)
+    return { ...this.#document(pin), ...(isForeign && { isForeign }) }
   }
 
   /** Reads the pin after everything that was agreed before the call. @throws {CodedError} E_PIN_UNKNOWN, E_NO_QUORUM */

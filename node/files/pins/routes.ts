@@ -5,6 +5,7 @@ import { cidPath as path, peer, stale } from '../../base/http/shapes.ts'
 import { verifyRow } from '../content/index.ts'
 import { markRights } from './marks/mark-rights.ts'
 import {
+  fileNames,
   hostOptions,
   keepRecursive,
   markOptions,
@@ -110,6 +111,7 @@ export const addPin = defineRoute({
       ...hostOptions,
       ...shareOptions,
       keepRecursive,
+      fileNames,
       keepExpiry: z.boolean().exactOptional().describe('Without `expiresInSeconds`, leave an expiry as it is'),
       wait: pinWait.exactOptional(),
     })

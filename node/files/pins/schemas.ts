@@ -54,6 +54,11 @@ export const pinOptions = {
   origins: origins.exactOptional(),
   priority: priority.exactOptional(),
 }
+export const fileNames = z
+  .array(pinName.min(1))
+  .max(16)
+  .exactOptional()
+  .describe('Replaces the names under which the content of an existing pin was added')
 export const keepRecursive = z.boolean().exactOptional().describe('Refuse to make a recursive pin direct')
 /** Options that only a light node has. They concern only its own pins. */
 export const ownPinOptions = {
@@ -112,6 +117,7 @@ export type PinOptions = z.output<typeof pinOptionsSchema> & {
   /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
   follows?: string
   keepRecursive?: boolean
+  fileNames?: string[]
   /** The name of what `add` has stored. A light node turns it into metadata before it asks a full node. */
   fileName?: string
   /** When `add` has stored it, in Unix milliseconds. It orders the pin among the versions of `fileName`, or else of `name`. */
@@ -208,6 +214,10 @@ export const pinDocument = z
     stale: staleMark,
     public: publicMark,
     share: shareMark,
+    isForeign: z
+      .literal(true)
+      .exactOptional()
+      .describe('For a single pin: present if this light node may change only its own pins, and this is none'),
     claims: z.array(pinClaim).exactOptional().describe('Absent if only the owner claims it'),
   })
   .meta({ id: 'PinDocument' })

@@ -13,7 +13,7 @@ import { movePin } from './copies/until-held.ts'
 import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../../base/http/shapes.ts'
-import { keepRecursive, pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
+import { fileNames, keepRecursive, pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
@@ -24,7 +24,7 @@ const MAX_ROWS = 100
 const MEMBER_RIGHTS = ['name.read', 'glyph.write', 'share.write']
 const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => MEMBER_RIGHTS.includes(action) }
 
-const options = z.strictObject({ ...pinOptions, keepRecursive }).refine(...replicationOrder)
+const options = z.strictObject({ ...pinOptions, keepRecursive, fileNames }).refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
 const filter = z.strictObject(pinFilter)
 const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.length).exactOptional() })

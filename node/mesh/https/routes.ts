@@ -31,6 +31,16 @@ export const showHttps = defineRoute({
   answers: { document },
 })
 
+export const showCellOrigin = defineRoute({
+  method: 'GET',
+  path: '/api/v1/https/origin',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Returns the origin at which this cell serves phones and links to files, or refuses if it has none.',
+  params: nothing,
+  answers: { document: z.object({ origin: z.string() }) },
+})
+
 export const renewCertificates = defineRoute({
   method: 'POST',
   path: '/api/v1/https/renew',

@@ -10,8 +10,9 @@ import type { ManagedCertificate } from './certificate.ts'
 import { checkCertificate, checkHosts } from './checks.ts'
 import type { HttpsConfig } from './config.ts'
 import { isSecureAddress } from './feature.ts'
+import { requireOrigin } from './origins.ts'
 import { PublicPort } from './public-port.ts'
-import { renewCertificates, setUpHttps, showHttps, type HttpsDocument } from './routes.ts'
+import { renewCertificates, setUpHttps, showCellOrigin, showHttps, type HttpsDocument } from './routes.ts'
 import type { Https } from './types.ts'
 
 const TEND_MS = 5000
@@ -134,6 +135,7 @@ function handlersOf(node: NodeContext, ports: Ports): Handler[] {
   })
   return [
     serve(showHttps, show),
+    serve(showCellOrigin, async ({ signal }) => ({ origin: (await requireOrigin(node, signal)).origin })),
     serve(renewCertificates, async ({ params }) => {
       const { authority } = await ports.turn.run(async () => ports.current.certificates)
       if (authority === undefined)

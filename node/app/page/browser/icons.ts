@@ -21,6 +21,7 @@ const PATHS = {
   data: 'M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9',
   download: 'M12 4v11M7.5 10.5 12 15l4.5-4.5M5 19h14',
   upload: 'M12 15V4M7.5 8.5 12 4l4.5 4.5M5 19h14',
+  trash: 'M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13',
   back: 'M15 5l-7 7 7 7',
   phone: 'M8 3h8a1 1 0 0 1 1 1v16a1 1 0 0 1-1 1H8a1 1 0 0 1-1-1V4a1 1 0 0 1 1-1M11 18h2',
   machine: 'M5 6h14v9H5zM3 19h18',

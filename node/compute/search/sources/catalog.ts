@@ -6,7 +6,7 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
 import { agreedNames, listNames } from '../../../files/names/index.ts'
-import { readsOf, type PinDocument } from '../../../files/pins/index.ts'
+import { allNamesOf, readsOf, type PinDocument } from '../../../files/pins/index.ts'
 
 const PAGE = 500
 const PAGE_TIMEOUT_MS = 10_000
@@ -30,12 +30,13 @@ interface Named {
 }
 
 /** Encrypted folders and the copies of tenants are not this cell's to read, and readings have no text. */
-function pinnedOf({ name, created, metadata, mode, claims }: PinDocument): Pinned | undefined {
+function pinnedOf(pin: PinDocument): Pinned | undefined {
+  const { name, created, metadata, mode, claims } = pin
   if (claims?.every(({ kind }) => ['folder', 'host', 'readings'].includes(kind)) === true) return undefined
   if (isMemoryPin({ name, metadata })) return undefined
   const { type } = metadata
   const sort = type === 'glyph' || type === 'model' ? type : mode === 'direct' ? 'opaque' : 'content'
-  return { name, time: Date.parse(created), sort }
+  return { name: allNamesOf(pin).join(', '), time: Date.parse(created), sort }
 }
 
 /** The current pins and names of the cell. A search shows only what is listed here, whatever the index still holds. */

@@ -1,6 +1,6 @@
-/** Lists, reads and settles the files of a folder on this device. Only what the sync loop knows is reached. */
+/** Lists, reads, deletes and settles the files of a folder on this device. Only what the sync loop knows is reached. */
 import { lstat, open, realpath } from 'node:fs/promises'
-import { constants } from 'node:fs'
+import { constants, type Stats } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../base/http/answer.ts'
@@ -50,6 +50,20 @@ async function onDisk(folder: Browsed, path: string, mayBeLink = false) {
   throw unknown(folder, path)
 }
 
+const stampOf = ({ ino, size, mtimeMs }: Pick<Stats, 'ino' | 'size' | 'mtimeMs'>): string => `${ino}-${size}-${mtimeMs}`
+
+/** @param seen - the stamps of those of the files that existed when a person looked at them */
+async function requireUnchanged(path: string, files: readonly string[], seen: readonly string[] | undefined) {
+  if (seen === undefined) return
+  const stamps = (await Promise.all(files.map((file) => realDisk.stat(file)))).flatMap((one) =>
+    one ? stampOf(one) : [],
+  )
+  if (stamps.sort().join() === seen.toSorted().join()) return
+  throw new CodedError('E_FOLDER_CHANGED', `"${path}" has changed since it was shown, so nothing was done`, {
+    hint: 'look at it again, and decide anew',
+  })
+}
+
 function sizeOf(known: KnownFiles, path: string): number {
   const entry = known.get(path)
   if (entry?.kind === 'file') return entry.size
@@ -76,7 +90,9 @@ export async function listFiles(folder: Browsed, path: string): Promise<FolderLi
   const all = syncedIn(known, path).sort(([a], [b]) => (a < b ? -1 : 1))
   const entries: FolderEntry[] = []
   for (const [name, type] of all.slice(0, MAX_LISTED)) entries.push(await describe(childOf(path, name), type))
-  return { ...self, location: join(directory, path), entries, total: all.length }
+  const facts = await realDisk.stat(join(directory, path)).catch(() => undefined)
+  const stamp = facts && { stamp: stampOf(facts) }
+  return { ...self, ...stamp, location: join(directory, path), entries, total: all.length }
 }
 
 async function* read(whole: string, start: number, length: number): AsyncIterable<Uint8Array> {
@@ -109,16 +125,37 @@ export async function sendFiles(folder: Browsed, call: Call<{ path: string }>): 
       TAR_TYPE,
     )
   const { whole, stats } = await onDisk(folder, path)
-  const { size, ino, mtimeMs } = stats
   return preview(call, {
-    size,
-    version: `${ino}-${size}-${mtimeMs}`,
+    size: stats.size,
+    version: stampOf(stats),
     read: (offset, length) => read(whole, offset, length),
   })
 }
 
+async function requireClosed(files: string[]): Promise<void> {
+  for (const [place, program] of await findWriters(files))
+    throw new Error(`${program} has ${basename(place)} open for writing, and must close it first`)
+}
+
+export async function removeFile(folder: Browsed, path: string, seen?: readonly string[]): Promise<void> {
+  kindAt(folder, path)
+  const { whole } = await onDisk(folder, path)
+  await requireUnchanged(path, [whole], seen)
+  try {
+    await requireClosed([whole])
+    await folder.sync.trash.put(whole, path)
+  } catch (error) {
+    throw new CodedError('E_FOLDER_PATH', `"${path}" cannot be deleted: ${reasonOf(error)}`)
+  }
+}
+
 /** @returns the path of the file that has the copy's content afterwards, or null if the copy was deleted */
-export async function settle(folder: Browsed, path: string, keep: Settlement): Promise<string | null> {
+export async function settle(
+  folder: Browsed,
+  path: string,
+  keep: Settlement,
+  seen?: readonly string[],
+): Promise<string | null> {
   const conflict = conflictOf(path)
   if (conflict === undefined)
     throw new CodedError('E_INVALID_INPUT', `"${path}" is not a conflict copy`, {
@@ -128,10 +165,9 @@ export async function settle(folder: Browsed, path: string, keep: Settlement): P
   const { whole } = await onDisk(folder, path, true)
   const beside = (name: string): string => join(dirname(whole), name)
   const { stem, extension, device, isShortened } = conflict
+  await requireUnchanged(childOf(parentOf(path), stem + extension), [whole, beside(stem + extension)], seen)
   const moved = async (): Promise<string | null> => {
-    const places = keep === 'both' ? [] : keep === 'copy' ? [whole, beside(stem + extension)] : [whole]
-    for (const [place, program] of await findWriters(places))
-      throw new Error(`${program} has ${basename(place)} open for writing, and must close it first`)
+    await requireClosed(keep === 'both' ? [] : keep === 'copy' ? [whole, beside(stem + extension)] : [whole])
     if (keep === 'original') return folder.sync.trash.put(whole, path).then(() => null)
     if (keep === 'copy') {
       if (isShortened) throw new Error('its name may have been shortened, so the original is not known')

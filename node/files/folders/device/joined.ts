@@ -104,6 +104,11 @@ export class Joined {
     return this.#sync !== undefined
   }
 
+  /** Undefined until this device has read a version, and after it was taken off the folder. */
+  get role(): FolderRow['role'] {
+    return this.vault.opened && roleOf(this.vault.opened.version.access, this.#device.node.membership.self.peerId)
+  }
+
   get sync(): RunningSync {
     if (this.#sync !== undefined) return this.#sync
     throw new CodedError('E_FOLDER_PATH', this.#failure, { hint: 'check the disk, and restart the node' })
@@ -113,7 +118,7 @@ export class Joined {
   async start(neighbourhood: Neighbourhood): Promise<void> {
     const { node } = this.#device
     const { id, directory, marker } = this.record
-    const { peerId, name } = node.membership.self
+    const { name } = node.membership.self
     try {
       this.#sync = await startSync({
         directory,
@@ -124,8 +129,7 @@ export class Joined {
         ignoresLitter: existsSync(join(stateOf(node, id), IGNORES_LITTER)),
         store: this.vault,
         neighbours: neighbourhood.of(this.record),
-        readOnly: () =>
-          this.vault.opened !== undefined && roleOf(this.vault.opened.version.access, peerId) === 'reader',
+        readOnly: () => this.role === 'reader',
         now: () => node.clock.system(),
         clock: node.clock,
         onState: this.#announcer(),
@@ -209,6 +213,7 @@ export class Joined {
     const { state, reason, version, files, bytes, pending, conflicts } = status
     const { id, cell, name, directory, only } = this.record
     const counts = { files, bytes, pending, conflictCopies: conflicts.length, ...(only && { only }) }
+    const own = { name, id, cell, directory, ...(this.role && { role: this.role }) }
     const directStatus = reason === undefined ? undefined : this.directStatus()
     const waiting = waitingOf(this.#device.node, this, status, neighboursOf(directStatus))
     const isAway = waiting !== undefined || status.code === 'E_PEER_UNREACHABLE'
@@ -216,7 +221,7 @@ export class Joined {
     const causes = [...new Set([cause ?? [], status.skipCauses ?? []].flat())]
     const why = { reason: reason ?? null, ...((reason !== undefined || status.skipped.length > 0) && { causes }) }
     const direct = isAway && summariseDirect(directStatus)
-    return { name, id, cell, directory, state, ...why, version: version ?? null, ...counts, ...waiting, ...direct }
+    return { ...own, state, ...why, version: version ?? null, ...counts, ...waiting, ...direct }
   }
 
   directStatus(): DirectStatus | undefined {

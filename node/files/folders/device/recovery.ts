@@ -2,6 +2,7 @@
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { parseDuration } from '../../../base/config/units.ts'
+import type { PreviewedFile } from '../../../base/http/preview.ts'
 import type { Identity } from '../format/age-keys.ts'
 import {
   continuesAccess,
@@ -16,7 +17,7 @@ import {
   type Keyring,
   type Version,
 } from '../format/index.ts'
-import { extract } from '../sync/extract.ts'
+import { extract, storedAt } from '../sync/extract.ts'
 import type { VersionReader } from '../sync/ports.ts'
 import { holdsOf } from '../sync/selection.ts'
 import { readerOf } from './blocks.ts'
@@ -95,13 +96,45 @@ interface Restoring {
 }
 
 export function restore(folders: Folders, given: Restoring, signal: AbortSignal): Promise<Extracted> {
-  const write = (folder: StoredFolder) => restoreFrom(folder, folders, given, signal)
-  async function fromHome(): Promise<Extracted> {
-    const { name, id, vault } = await folders.find(given.name, signal)
+  return withStored(folders, given.name, signal, (folder) => restoreFrom(folder, folders, given, signal))
+}
+
+/** Opens one file of a version for reading. */
+export function openStoredFile(
+  folders: Folders,
+  { name, path, at }: { name: string; path: string; at: string },
+  signal: AbortSignal,
+): Promise<PreviewedFile> {
+  return withStored(folders, name, signal, async (folder) => {
+    const { reader } = folder
+    const file = await storedAt(reader, (await versionAt(folder, folders, at)).tree, path.split('/'), signal)
+    if (file?.kind !== 'file') throw new CodedError('E_FOLDER_UNKNOWN', `that version has no file "${path}"`)
+    const read = async function* (offset: number, length: number): AsyncIterable<Uint8Array> {
+      let position = 0
+      for await (const chunk of reader.read(file, signal)) {
+        const part = chunk.subarray(Math.max(0, offset - position), offset + length - position)
+        position += chunk.length
+        // The reader may use its buffer again.
+        if (part.length > 0) yield new Uint8Array(part)
+        if (position >= offset + length) return
+      }
+    }
+    return { size: file.size, version: file.hash, read }
+  })
+}
+
+function withStored<T extends object>(
+  folders: Folders,
+  given: string,
+  signal: AbortSignal,
+  use: (folder: StoredFolder) => Promise<T>,
+): Promise<T> {
+  async function fromHome(): Promise<T> {
+    const { name, id, vault } = await folders.find(given, signal)
     const { version: head } = await vault.open(signal)
     const history = (until = Number.MAX_SAFE_INTEGER) =>
       folders.device.home.history(vault.address, signal, { until, limit: 1 })
-    return write({
+    return use({
       name,
       id,
       head,
@@ -111,21 +144,16 @@ export function restore(folders: Folders, given: Restoring, signal: AbortSignal)
       isGuest: vault.answered!.isGuest === true,
     })
   }
-  return orFromStore(folders, given.name, fromHome, write)
+  return orFromStore(folders, given, fromHome, use)
 }
 
-async function restoreFrom(
-  { name, id, head, get, reader, history, isGuest }: StoredFolder,
-  folders: Folders,
-  given: Restoring,
-  signal: AbortSignal,
-): Promise<Extracted> {
-  const { node } = folders.device
-  const directory = await usableDirectory(node.paths, given.to ?? folders.require(given.name).record.directory, {
-    mustExist: given.to === undefined,
-  })
-  const until = timeOf(given.at, node.clock.now())
-  let chosen = given.at ?? head.cid
+async function versionAt(
+  { name, id, head, get, history, isGuest }: StoredFolder,
+  { device: { node } }: Folders,
+  at: string | undefined,
+): Promise<Version> {
+  const until = timeOf(at, node.clock.now())
+  let chosen = at ?? head.cid
   if (until !== undefined) {
     const [before] = await history(until)
     if (before === undefined)
@@ -144,10 +172,25 @@ async function restoreFrom(
       },
     )
   const version = await readVersion(get, chosen, id).catch((error: unknown) => {
-    throw isGuest && chosen === given.at && codeOf(error) === 'E_CONTENT_NOT_FOUND' ? earlier(error) : error
+    throw isGuest && chosen === at && codeOf(error) === 'E_CONTENT_NOT_FOUND' ? earlier(error) : error
   })
   if (isGuest && version.access.lists.length <= countListsBefore(head.access, node.membership.self.peerId))
     throw earlier()
+  return version
+}
+
+async function restoreFrom(
+  folder: StoredFolder,
+  folders: Folders,
+  given: Restoring,
+  signal: AbortSignal,
+): Promise<Extracted> {
+  const { name, id, reader } = folder
+  const { node } = folders.device
+  const directory = await usableDirectory(node.paths, given.to ?? folders.require(given.name).record.directory, {
+    mustExist: given.to === undefined,
+  })
+  const version = await versionAt(folder, folders, given.at)
   const record = folders.local(id)?.record
   const only = directory === record?.directory ? record.only : undefined
   const place = { subpath: await pathInFolder(record?.directory, given.subpath ?? ''), directory, only }

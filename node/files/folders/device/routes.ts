@@ -6,12 +6,14 @@ import { z } from 'zod'
 import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
 import { directStatus } from './direct-routes.ts'
+import { seen } from './file-routes.ts'
 import { retention } from './history-routes.ts'
 import { only } from './selection-routes.ts'
 import { FOR_OWNERS } from '../../../base/http/peer-route.ts'
 
 export { listFolderChanges } from './change-routes.ts'
 export { setFolderDirectSync } from './direct-routes.ts'
+export { addFolderFile, removeFolderFile } from './file-routes.ts'
 export { keepFolder, pruneFolder } from './history-routes.ts'
 export { addFolderKey, listFolderKeys, revokeFolderKey } from './key-routes.ts'
 export { addFolderLink, listFolderLinks, revokeFolderLink } from './link-routes.ts'
@@ -30,6 +32,7 @@ const folder = named
   .extend({
     cell: z.string().describe('The home cell'),
     directory: z.string(),
+    role: role.optional().describe('The role of this device; absent until it has read a version'),
     state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed']),
     reason: z.string().nullable(),
     causes: z
@@ -183,6 +186,7 @@ const entry = z.object({
 const listing = entry
   .extend({
     location: z.string().describe('The absolute path on the machine of the node'),
+    stamp: z.string().optional().describe('It differs after each change of a file'),
     entries: z.array(entry).describe('The first 10,000 entries of a directory'),
     total: z.number(),
   })
@@ -207,8 +211,14 @@ export const readFolderFiles = defineRoute({
   policy: 'admin',
   isUnnoted: true,
   summary: 'Returns a file of a folder on this device, or a directory as a tar archive. A file supports Range.',
-  params: z.strictObject({ name, path: inFolder.default('') }),
-  answers: { bytes: [BYTES_TYPE, TAR_TYPE, 'text/plain; charset=utf-8', 'image/*', 'audio/*', 'video/*'] },
+  params: z.strictObject({
+    name,
+    path: inFolder.default(''),
+    at: at.describe('Read the file as it was at this age, date or version'),
+  }),
+  answers: {
+    bytes: [BYTES_TYPE, TAR_TYPE, 'text/plain; charset=utf-8', 'application/pdf', 'image/*', 'audio/*', 'video/*'],
+  },
 })
 
 const keep = z.enum(['original', 'copy', 'both'])
@@ -224,6 +234,7 @@ export const settleConflict = defineRoute({
     name,
     path: inFolder.min(1).describe('The path of the conflict copy in the folder'),
     keep: keep.describe('Which file to keep'),
+    seen,
   }),
   answers: {
     document: z.object({ copy: z.string().nullable().describe('The new path of the copy; null if deleted') }),

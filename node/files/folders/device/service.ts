@@ -1,14 +1,17 @@
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
+import { preview } from '../../../base/http/preview.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { folderHome } from '../home/feature.ts'
 import { lendLastSeen } from '../peer-routes.ts'
 import { accessStatus, checkAccess } from './access-health.ts'
-import { listFiles, sendFiles, settle } from './browse.ts'
+import { addFile } from './add-file.ts'
+import { listFiles, removeFile, sendFiles, settle } from './browse.ts'
 import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
 import { replaceFormerKey } from './former-key.ts'
@@ -22,7 +25,7 @@ import { lendToOwner } from './move.ts'
 import { otherDevices } from './other-devices.ts'
 import { pathInFolder } from './paths.ts'
 import { inSeconds, pruningHandlers } from './pruning.ts'
-import { recover, restore, timeOf } from './recovery.ts'
+import { openStoredFile, recover, restore, timeOf } from './recovery.ts'
 import { orFromStore, type StoredFolder } from './without-quorum.ts'
 import * as routes from './routes.ts'
 import { membersOf, peerIdFor, requireOwner, setDirectSync, setRole, setSymlinks } from './sharing.ts'
@@ -107,18 +110,44 @@ function reading(folders: Folders): Handler[] {
 }
 
 function browsing(folders: Folders): Handler[] {
+  const writable = (name: string) => {
+    const folder = folders.require(name)
+    if (folder.role !== 'reader') return folder
+    throw new CodedError('E_FOLDER_DENIED', `this device may only read the folder ${folder.record.name}`, {
+      hint: 'ask an owner to share it with this device as a writer',
+    })
+  }
   return [
     serve(routes.listFolderFiles, ({ params, caller }) => {
       const folder = folders.require(params.name)
       demand(caller, 'folder.read', folder.record.name)
       return listFiles(folder, params.path)
     }),
-    serve(routes.readFolderFiles, (call) => sendFiles(folders.require(call.params.name), call)),
+    serve(routes.readFolderFiles, async (call) => {
+      const { name, path, at } = call.params
+      if (at === undefined) return sendFiles(folders.require(name), call)
+      return preview(call, await openStoredFile(folders, { name, path, at }, call.signal))
+    }),
+    serve(routes.addFolderFile, async ({ params, upload }) => ({
+      path: await addFile(writable(params.name).record, params.path, upload),
+    })),
+    serve(routes.removeFolderFile, async ({ params: { name, path, seen }, signal }) => {
+      const folder = writable(name)
+      await folder.scanned(briefly(signal))
+      await removeFile(folder, path, seen)
+      await folder.scanned(briefly(signal))
+      return { path }
+    }),
     serve(routes.settleConflict, async ({ params, signal }) => {
       const folder = folders.require(params.name)
       // Syncing first puts both files into a version, from which the one that is given up can be restored.
       await folder.scanned(briefly(signal))
-      const copy = await settle(folder, await pathInFolder(folder.record.directory, params.path), params.keep)
+      const copy = await settle(
+        folder,
+        await pathInFolder(folder.record.directory, params.path),
+        params.keep,
+        params.seen,
+      )
       await folder.scanned(briefly(signal))
       return { copy }
     }),

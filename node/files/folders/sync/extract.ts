@@ -37,14 +37,23 @@ export async function extract(
   { beside = false, holds = holdsOf([]) } = {},
 ): Promise<Extracted | undefined> {
   const names = subpath.split('/').filter((name) => name !== '' && name !== '.')
-  let entry: StoredEntry | undefined = root === undefined ? undefined : { kind: 'directory', ref: root }
-  for (const name of names)
-    entry = entry?.kind === 'directory' ? (await listChecked(reader, entry.ref, signal)).get(name) : undefined
-  if (entry === undefined && names.length > 0) return undefined
+  if ((await storedAt(reader, root, names, signal)) === undefined && names.length > 0) return undefined
   await mkdir(target, { recursive: true, mode: 0o700 })
   const extraction = new Extraction(reader, await realpath(target), { beside, holds }, signal)
   if (root !== undefined) await extraction.run(root, names)
   return extraction.result
+}
+
+export async function storedAt(
+  reader: VersionReader,
+  root: string | undefined,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<StoredEntry | undefined> {
+  let entry: StoredEntry | undefined = root === undefined ? undefined : { kind: 'directory', ref: root }
+  for (const name of names)
+    entry = entry?.kind === 'directory' ? (await listChecked(reader, entry.ref, signal)).get(name) : undefined
+  return entry
 }
 
 const MAX_NAME_ATTEMPTS = 100

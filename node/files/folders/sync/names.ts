@@ -5,6 +5,8 @@ import { isBadOnWindows } from '../../../base/system/names.ts'
 /** This directory holds the marker, the trash, and files that are being written or replaced. It is never synced. */
 export const OWN_DIRECTORY = '.kairos-folder'
 export const TRASH_DIRECTORY = 'trash'
+/** In the folder's own directory, the name of a file that is still being written begins so. */
+export const NEW = 'new-'
 export { IGNORE_FILE } from '../../../base/storage/ignore.ts'
 
 export const MAX_FILES = 250_000
@@ -58,10 +60,17 @@ export function conflictPath(path: string, device: string, hash: string, attempt
 
 /** Names a file that comes back, such as `report (restored 2).txt`. The first attempt keeps its own name. */
 export function restoredName(name: string, attempt: number): string {
-  if (attempt === 0) return name
+  return attempt === 0 ? name : withNote(name, attempt === 1 ? 'restored' : `restored ${attempt}`)
+}
+
+/** Names a new file whose name is taken, such as `report (2).txt`. The first attempt keeps its own name. */
+export function numberedName(name: string, attempt: number): string {
+  return attempt === 0 ? name : withNote(name, String(attempt + 1))
+}
+
+function withNote(name: string, note: string): string {
   const extension = /(?<=.)\.[^.]{0,31}$/.exec(name)?.[0] ?? ''
-  const ending = ` (restored${attempt === 1 ? '' : ` ${attempt}`})${extension}`
-  return fitted(name.slice(0, name.length - extension.length), ending)
+  return fitted(name.slice(0, name.length - extension.length), ` (${note})${extension}`)
 }
 
 /** Joins the two parts of a name, and shortens the first until the name fits on a disk. */

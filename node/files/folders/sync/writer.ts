@@ -3,7 +3,7 @@ import { Changed, contentOf, counted, hashOf, readUnchanged, stampOf, trustedSta
 import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken, unlessAbsent } from './disk.ts'
 import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'
-import { conflictPath, TRASH_DIRECTORY } from './names.ts'
+import { conflictPath, NEW, TRASH_DIRECTORY } from './names.ts'
 import { OpenFiles } from './open-files.ts'
 import { isExposed, isPrivate, permissionsFor, privacy } from './permissions.ts'
 import type { StoredFile, VersionReader } from './ports.ts'
@@ -11,7 +11,6 @@ import { createLink, kindOnDisk, linkageOf } from './symlinks.ts'
 import { childOf, directoryOf, nameOf, parentOf, same } from './tree.ts'
 import type { LocalDirectory, LocalFile } from './tree.ts'
 
-const NEW = 'new-'
 const OLD = 'old-'
 
 const keyOf = (path: string): string => createHash('sha256').update(path).digest('hex').slice(0, 32)

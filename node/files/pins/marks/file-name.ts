@@ -68,12 +68,21 @@ export function whenAddedAs({ added = {}, fileName, created }: PinDocument, name
   return fileName === name ? Date.parse(created) : undefined
 }
 
+/** A name that stays keeps its time, and so its place among the versions. */
+function renamed(before: Metadata, names: readonly string[], now: number, given = before): Metadata {
+  const [times, first] = [new Map(timesIn(before)), before[FILE_NAME]]
+  const timed = names.filter((name) => name !== first || times.has(name))
+  const kept = timed.map((name): [string, number] => [name, times.get(name) ?? now])
+  return withNotes(withoutNotes(given), names.find((name) => name === first) ?? names[0], kept)
+}
+
 /** Returns the metadata to ask for, so that a request loses neither a pin's metadata nor the names of its files. */
 export function askedMetadata(
-  { metadata, fileName, name, addedAt }: PinOptions,
+  { metadata, fileName, fileNames, name, addedAt }: PinOptions,
   before: Metadata | undefined,
   now: number,
 ): { metadata?: Metadata } {
+  if (fileNames !== undefined && before !== undefined) return { metadata: renamed(before, fileNames, now, metadata) }
   const addedAs = fileName ?? (addedAt === undefined ? undefined : name)
   // A feature must see a request that leaves the metadata of its pin alone.
   const isOfFeature = [KEPT_FOR, 'kind', 'type'].some((key) => before !== undefined && key in before)

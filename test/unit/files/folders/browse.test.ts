@@ -5,7 +5,8 @@ import { dirname, join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 import { readTar } from '../../../../node/files/content/tar/read.ts'
-import { listFiles, sendFiles, settle } from '../../../../node/files/folders/device/browse.ts'
+import { addFile } from '../../../../node/files/folders/device/add-file.ts'
+import { listFiles, removeFile, sendFiles, settle } from '../../../../node/files/folders/device/browse.ts'
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
 import { MemoryVersions } from '../../../helpers/content/folder-devices.ts'
@@ -32,17 +33,18 @@ describe('the files of a folder on a device', function () {
     root = fs.mkdtempSync(join(tmpdir(), 'k-browse-'))
     write({ 'a/note.txt': 'original', [COPY]: 'copy', empty: '', '.kairosignore': 'secret\n', secret: 'ignored' })
     const directory = at('')
+    const marker = await markFolder(directory)
     const sync = await startSync({
       directory,
       stateDirectory: join(root, 'state'),
-      marker: await markFolder(directory),
+      marker,
       device: 'desk',
       store: new MemoryVersions().storeFor('desk'),
       readOnly: () => false,
       now: Date.now,
       clock: steadyClock(),
     })
-    folder = { record: { name: 'notes', directory }, sync }
+    folder = { record: { name: 'notes', directory, marker }, sync }
     await sync.syncNow()
   })
   afterEach(async () => {
@@ -98,6 +100,44 @@ describe('the files of a folder on a device', function () {
       await assert.rejects(settle(folder, COPY, keep), /open for writing/).finally(() => fs.closeSync(descriptor))
     }
     assert.deepEqual([namesIn('a').length, fs.readFileSync(at('a/note.txt'), 'utf8')], [2, 'original'])
+  })
+
+  it('are neither settled nor deleted if they have changed since they were shown', async () => {
+    const stamps = () => Promise.all([COPY, 'a/note.txt'].map(async (path) => (await listFiles(folder, path)).stamp!))
+    const seen = await stamps()
+    write({ 'a/note.txt': 'an edit that was never shown' })
+    await assert.rejects(settle(folder, COPY, 'copy', seen), { code: 'E_FOLDER_CHANGED' })
+    await assert.rejects(removeFile(folder, 'a/note.txt', [seen[1]!]), { code: 'E_FOLDER_CHANGED' })
+    const again = await stamps()
+    await removeFile(folder, 'a/note.txt', [again[1]!])
+    await assert.rejects(settle(folder, COPY, 'original', again), { code: 'E_FOLDER_CHANGED' })
+    assert.equal(await settle(folder, COPY, 'copy', [again[0]!]), 'a/note.txt')
+  })
+
+  const add = (path: string, content = 'new') => addFile(folder.record, path, () => [Buffer.from(content)])
+
+  it('are added without replacing one, and once if an upload is repeated', async () => {
+    const paths = [await add('a/note.txt'), await add('a/note.txt'), await add('b/c/note.txt'), await add('b/d/')]
+    assert.deepEqual(paths, ['a/note (2).txt', 'a/note (2).txt', 'b/c/note.txt', 'b/d/'])
+    assert.deepEqual([fs.readFileSync(at('a/note.txt'), 'utf8'), namesIn('b')], ['original', ['c', 'd']])
+  })
+
+  it('are not added outside the folder, in part, or while its disk is missing', async function () {
+    needs(this, 'POSIX')
+    await folder.sync.stop()
+    fs.symlinkSync(root, at('out'))
+    const own = namesIn('.kairos-folder')
+    for (const path of ['../x', '/x', 'a//x', 'a/..', 'out/x', 'empty/x', '.kairos-folder/x'])
+      await assert.rejects(add(path), { code: 'E_FOLDER_PATH' }, path)
+    function* cut() {
+      yield Buffer.from('half')
+      throw new Error('the connection was lost')
+    }
+    await assert.rejects(addFile(folder.record, 'x', cut), /connection was lost/)
+    assert.deepEqual(namesIn('.kairos-folder'), own)
+    fs.rmSync(at('.kairos-folder/id'))
+    await assert.rejects(add('x'), /marker/)
+    assert.ok(!fs.existsSync(at('x')) && !fs.existsSync(join(root, 'x')))
   })
 
   it('are not deleted in place of a conflict copy', async () => {

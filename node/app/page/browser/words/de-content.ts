@@ -2,12 +2,10 @@
 export const deContent = {
   Copies: 'Kopien',
   'Try again now': 'Jetzt noch einmal versuchen',
-  'Every node may then delete its copy.': 'Jeder Knoten darf dann seine Kopie löschen.',
   Unpin: 'Nicht mehr halten',
   'Unpin…': 'Nicht mehr halten …',
   Change: 'Ändern',
   Name: 'Name',
-  'Copies: from': 'Kopien: von',
   '-1 means every node': '-1 heißt jeder Knoten',
   Save: 'Speichern',
   'has it': 'hat es',
@@ -30,8 +28,6 @@ export const deContent = {
   Sent: 'Gesendet',
   'Upload of {0}': 'Hochladen von {0}',
   'The connection to the node was lost.': 'Der Knoten hat abgebrochen.',
-  'Drop it again; files that have arrived are not sent twice':
-    'Noch einmal ablegen: was schon da ist, wird nicht zweimal gesendet',
   'Only the beginning is shown.': 'So fängt es an.',
   'A browser cannot show this kind of file.': 'Diese Art Datei kann ein Browser nicht zeigen.',
   'An empty folder.': 'Ein leerer Ordner.',
@@ -76,7 +72,6 @@ export const deContent = {
   'always shared': 'immer geteilt',
   unconfirmed: 'unbestätigt',
   'No files are pinned yet.': 'Noch sind keine Dateien gepinnt.',
-  'No pin has a name that begins like this.': 'Kein Pin hat einen Namen, der so beginnt.',
   'Also show the pins that Kairos manages, such as glyphs ({0})':
     'Auch die Pins zeigen, die Kairos verwaltet, etwa Glyphen ({0})',
   'Show only files': 'Nur Dateien zeigen',
@@ -86,4 +81,74 @@ export const deContent = {
   'Practise with this glyph': 'Mit dieser Glyphe üben',
   'This is structured data, and not a file. Its download is a CAR archive.':
     'Dies sind strukturierte Daten und keine Datei. Heruntergeladen werden sie als CAR-Archiv.',
+  'This page cannot show this kind of file. Download it to open it.':
+    'Diese Seite kann diese Art von Datei nicht zeigen. Zum Öffnen herunterladen.',
+  'Open the PDF in a new tab': 'Das PDF in einem neuen Tab öffnen',
+  'Release to put it into the private folder {0}.': 'Loslassen, um es in den privaten Ordner {0} zu legen.',
+  'Release to pin it, without encryption.': 'Loslassen, um es unverschlüsselt zu pinnen.',
+  'another node’s pin': 'den Pin eines anderen Knotens',
+  'the name {0}': 'den Namen {0}',
+  'a glyph': 'eine Glyphe',
+  'the token of {0}': 'das Token von {0}',
+  'a job': 'einen Job',
+  'an update': 'ein Update',
+  'the tenant {0}': 'den Mieter {0}',
+  'a private folder': 'einen privaten Ordner',
+  'the readings of {0}': 'die Messwerte von {0}',
+  '{0} (until {1})': '{0} (bis {1})',
+  'Kept for: {0}.': 'Gehalten für: {0}.',
+  'Pinned until {0}.': 'Gepinnt bis {0}.',
+  '“{0}” has changed since it was shown, so nothing was done.':
+    '„{0}“ hat sich geändert, seit es gezeigt wurde. Deshalb wurde nichts getan.',
+  'Others have pinned the same content, so this node cannot change its names.':
+    'Andere haben denselben Inhalt gepinnt. Deshalb kann dieser Knoten seine Namen nicht ändern.',
+  'A job that has yet to read {0} then fails, and every node may delete its copy.':
+    'Ein Job, der {0} noch lesen muss, schlägt dann fehl, und jeder Knoten darf seine Kopie löschen.',
+  'The name {0} is removed. The same content stays pinned as {1}.':
+    'Der Name {0} wird entfernt. Derselbe Inhalt bleibt als {1} gepinnt.',
+  'Every node may then delete its copy of {0}.': 'Jeder Knoten darf dann seine Kopie von {0} löschen.',
+  '{0} is unpinned.': '{0} ist nicht mehr gepinnt.',
+  '{0} stays pinned, because it is kept for: {1}.': '{0} bleibt gepinnt, denn es wird gehalten für: {1}.',
+  'Unpin {0}': '{0} nicht mehr halten',
+  '{0} is deleted on all devices. The folder’s trash and saved versions keep it for a while.':
+    '{0} wird auf allen Geräten gelöscht. Der Papierkorb und die gespeicherten Versionen des Ordners behalten die Datei eine Weile.',
+  Delete: 'Löschen',
+  'Delete {0}': '{0} löschen',
+  '{0} is deleted.': '{0} ist gelöscht.',
+  'Add it again when the node is back': 'Noch einmal hinzufügen, wenn der Knoten zurück ist',
+  'The upload was cancelled.': 'Das Hochladen wurde abgebrochen.',
+  'The files that had arrived by then are in the folder.':
+    'Die Dateien, die bis dahin angekommen waren, sind im Ordner.',
+  'Files that got a number, because their names were taken: {0}.':
+    'Dateien, die eine Nummer bekamen, weil ihr Name vergeben war: {0}.',
+  'Its name was taken, so it is called {0}.': 'Der Name war vergeben, deshalb heißt die Datei {0}.',
+  'Copy the public link': 'Den öffentlichen Link kopieren',
+  'Delete…': 'Löschen …',
+  'Drop files here to add them.': 'Dateien hierher ziehen, um sie hinzuzufügen.',
+  'No name contains this.': 'Kein Name enthält das.',
+  'Anybody can open it at:': 'Jeder kann es hier öffnen:',
+  'The address of this page works only for those who are signed in. To send a file to somebody else, put it into a private folder and choose “Send to somebody…”.':
+    'Die Adresse dieser Seite funktioniert nur für Angemeldete. Um eine Datei an andere zu senden, lege sie in einen privaten Ordner und wähle „An jemanden senden…“.',
+  'This drop is not on a private folder. {0} would be pinned without encryption.':
+    'Hier ist kein privater Ordner. {0} würde unverschlüsselt gepinnt.',
+  'Pin without encryption': 'Unverschlüsselt pinnen',
+  'Not kept: {0}.': 'Nicht behalten: {0}.',
+  'Put into private folders: {0}': 'In private Ordner gelegt: {0}',
+  'It is on this device, but is not synced. The folder has stopped, or leaves this path out.':
+    'Es ist auf diesem Gerät, wird aber nicht synchronisiert. Der Ordner steht still oder lässt diesen Pfad aus.',
+  'Only this node has it so far. The cell pins it as soon as it can.':
+    'Bisher hat es nur dieser Knoten. Die Zelle pinnt es, sobald sie kann.',
+  'In the private folder {0}': 'Im privaten Ordner {0}',
+  '{0} can then no longer be read by: {1}.': '{0} ist dann nicht mehr lesbar für: {1}.',
+  'The share has ended.': 'Die Freigabe ist beendet.',
+  'This is no longer pinned.': 'Das ist nicht mehr gepinnt.',
+  'The same content is also called {0}, and shares these copies.':
+    'Derselbe Inhalt heißt auch {0} und teilt sich diese Kopien.',
+  'The nodes try again.': 'Die Knoten versuchen es noch einmal.',
+  'This node may change only the pins that it has made.':
+    'Dieser Knoten darf nur die Pins ändern, die er selbst angelegt hat.',
+  'Unpin it anyway…': 'Trotzdem nicht mehr halten …',
+  'Fewest copies': 'Kopien mindestens',
+  'Most copies': 'Kopien höchstens',
+  'Saved.': 'Gespeichert.',
 } as const

@@ -62,7 +62,6 @@ export const deFolders = {
   'Put back {0}': '{0} zurücklegen',
   'No saved version has this file.': 'Keine gespeicherte Version enthält diese Datei.',
   'Saved versions': 'Gespeicherte Versionen',
-  'To get files back, run `{0}`.': '`{0}` holt Dateien zurück.',
   '{0}/s, about {1} min left': '{0}/s, noch etwa {1} Min.',
   'Still to sync: {0} ({1})': 'Noch abzugleichen: {0} ({1})',
   'Files: {0} ({1})': 'Dateien: {0} ({1})',
@@ -77,8 +76,6 @@ export const deFolders = {
   'Accept a shared folder': 'Einen geteilten Ordner annehmen',
   'No answer came from {0}.': 'Von {0} kam keine Antwort.',
   'No new folder is shared with this node.': 'Mit diesem Knoten ist kein neuer Ordner geteilt.',
-  'The owner of a folder shares it with `kairos folder share`.':
-    'Wem ein Ordner gehört, der teilt ihn mit `kairos folder share`.',
   'at the operator {0}': 'beim Betreiber {0}',
   'Where to keep it': 'Wo er liegen soll',
   'Files that are already in this directory are sent to everybody who has the folder.':
@@ -124,4 +121,51 @@ export const deFolders = {
   'Check that `kairos id` on that machine prints `{0}`.': '`kairos id` muss auf jenem Rechner `{0}` ausgeben.',
   'A node of the mesh': 'Ein Knoten des Mesh',
   'Share the folder': 'Den Ordner teilen',
+  'A link needs a full node of this cell that serves HTTPS, and none does so now.':
+    'Ein Link braucht einen vollen Knoten dieser Zelle, der HTTPS anbietet, und das tut gerade keiner.',
+  'The link to {0} stops working for everybody who has it. Copies that were downloaded stay.':
+    'Der Link zu {0} funktioniert dann für niemanden mehr. Heruntergeladene Kopien bleiben.',
+  'The link is revoked.': 'Der Link ist widerrufen.',
+  'This conflict no longer exists.': 'Diesen Konflikt gibt es nicht mehr.',
+  'The other version is now called {0}.': 'Die andere Version heißt jetzt {0}.',
+  'The conflict is settled.': 'Der Konflikt ist gelöst.',
+  'Look at {0} from {1}': '{0} vom {1} ansehen',
+  'Look at it': 'Ansehen',
+  'Download this version': 'Diese Version herunterladen',
+  'This device may change the files, but only an owner can share them.':
+    'Dieses Gerät darf die Dateien ändern, aber nur ein Eigentümer kann sie teilen.',
+  'This device may only read this folder.': 'Dieses Gerät darf diesen Ordner nur lesen.',
+  'To get a file back, open it and choose “Earlier versions”, or open its directory and choose “Deleted files”.':
+    'Um eine Datei zurückzuholen, öffne sie und wähle „Frühere Versionen“, oder öffne ihr Verzeichnis und wähle „Gelöschte Dateien“.',
+  'The changes that have paused {0} are then applied, including their deletions.':
+    'Die Änderungen, die {0} angehalten haben, werden dann übernommen, auch ihre Löschungen.',
+  'All saved versions, links and encrypted copies of {0} are deleted for good, and no device syncs it any more. Only the files on the devices stay.':
+    'Alle gespeicherten Versionen, Links und verschlüsselten Kopien von {0} werden endgültig gelöscht, und kein Gerät synchronisiert den Ordner mehr. Nur die Dateien auf den Geräten bleiben.',
+  'This device stops syncing {0}. Its files stay in {1}, and the other devices and the saved versions stay too.':
+    'Dieses Gerät synchronisiert {0} nicht mehr. Die Dateien bleiben in {1}, und auch die anderen Geräte und die gespeicherten Versionen bleiben.',
+  'Remove {0}': '{0} entfernen',
+  '{0} is no longer synced. Its files are still in {1}.':
+    '{0} wird nicht mehr synchronisiert. Die Dateien sind noch in {1}.',
+  'Remove everywhere…': 'Überall entfernen …',
+  'The owner of a folder shares it with the button “Share…” on its card.':
+    'Der Eigentümer eines Ordners teilt ihn mit der Schaltfläche „Teilen …“ auf dessen Karte.',
+  'reads, changes and shares': 'liest, ändert und teilt',
+  'reads and changes': 'liest und ändert',
+  'only reads': 'liest nur',
+  'This takes away writing: {0} can then only read the folder, and its changes are no longer synced.':
+    'Das entzieht das Schreibrecht: {0} kann den Ordner dann nur noch lesen, und seine Änderungen werden nicht mehr synchronisiert.',
+  'This takes away sharing: {0} can then no longer decide who has the folder.':
+    'Das entzieht das Recht zu teilen: {0} kann dann nicht mehr bestimmen, wer den Ordner hat.',
+  'Members of {0}': 'Mitglieder von {0}',
+  Device: 'Gerät',
+  Access: 'Zugriff',
+  'this device': 'dieses Gerät',
+  '{0} gets no later changes of {1}, and can make none. It keeps the files that it has.':
+    '{0} bekommt keine späteren Änderungen von {1} und kann keine machen. Das Gerät behält die Dateien, die es hat.',
+  'The folder is no longer shared with {0}.': 'Der Ordner wird nicht mehr mit {0} geteilt.',
+  Unshare: 'Nicht mehr teilen',
+  'Unshare with {0}': 'Nicht mehr mit {0} teilen',
+  'Unshare…': 'Nicht mehr teilen …',
+  'Change the role': 'Die Rolle ändern',
+  '{0} now {1}.': 'Ab jetzt gilt: {0} {1}.',
 }

@@ -141,6 +141,8 @@ export const deJournal = {
   'Pausing a folder': 'Anhalten eines Ordners',
   'Restoring a version of a folder': 'Wiederherstellen einer Version eines Ordners',
   'Resuming a folder': 'Fortsetzen eines Ordners',
+  'Adding a file to a folder': 'Ablegen einer Datei in einem Ordner',
+  'Deleting a file of a folder': 'Löschen einer Datei eines Ordners',
   'Settling a conflict': 'Lösen eines Konflikts',
   'Restoring files from the trash': 'Zurücklegen von Dateien aus dem Papierkorb',
   'Adding a glyph': 'Hinzufügen einer Glyphe',

@@ -44,4 +44,15 @@ export const dePrograms = {
   '{0} of {1} answered, and {2} gave the most frequent answer.':
     '{0} von {1} haben geantwortet, davon {2} mit der häufigsten Antwort.',
   'Answers by member ({0} of {1})': 'Antworten der Mitglieder ({0} von {1})',
+  'The job {0} ends without a result.': 'Der Job {0} endet ohne Ergebnis.',
+  'Cancel the job': 'Den Job abbrechen',
+  'The job had already ended.': 'Der Job war schon zu Ende.',
+  'Show the output of {0}': 'Die Ausgabe von {0} zeigen',
+  'Show the output': 'Die Ausgabe zeigen',
+  'Cancel the job…': 'Den Job abbrechen …',
+  'Output of {0}': 'Ausgabe von {0}',
+  'Exit code {0}': 'Exit-Code {0}',
+  'The job has printed no result.': 'Der Job hat kein Ergebnis ausgegeben.',
+  'Its log': 'Sein Protokoll',
+  'Open the files of the result': 'Die Dateien des Ergebnisses öffnen',
 } as const

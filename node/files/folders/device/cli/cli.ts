@@ -73,7 +73,9 @@ function moveVerb(folder: Command, io: Io): void {
 }
 
 function settleVerb(folder: Command, io: Io): void {
-  routeVerb(folder, io, routes.settleConflict, {
+  // A terminal shows no versions, so it has no stamps to give.
+  const route = { ...routes.settleConflict, params: routes.settleConflict.params.omit({ seen: true }) }
+  routeVerb(folder, io, route, {
     name: 'settle',
     arguments: ['name', 'path'],
     description: 'settle a conflict by keeping the original, the conflict copy, or both',

@@ -6,7 +6,7 @@ import { Dialog } from '../../dialog.ts'
 import { list } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, withCommands } from '../../room.ts'
+import { missing } from '../../room.ts'
 import { t } from '../../words.ts'
 import { hrefOf } from './places.ts'
 
@@ -26,15 +26,15 @@ export default class AcceptFolderDialog extends Dialog {
       silent.length === 0 ? nothing : html`<p class="watch">${t('No answer came from {0}.', list(silent))}</p>`
     if (offers.length === 0)
       return html`<p>${t('No new folder is shared with this node.')}</p>
-        <p class="quiet">${withCommands(t('The owner of a folder shares it with `kairos folder share`.'))}</p>
+        <p class="quiet">${t('The owner of a folder shares it with the button “Share…” on its card.')}</p>
         ${unheard}`
     return html`<form @submit=${this.#join}>
       <fieldset>
         <legend>${t('Folder')}</legend>
         ${offers.map(
-          ({ name, cell }, at) =>
+          ({ id, name, cell }) =>
             html`<label class="choice">
-              <input type="radio" name="offer" value=${at} required ?checked=${offers.length === 1} />
+              <input type="radio" name="offer" value=${id} required ?checked=${offers.length === 1} />
               <span
                 ><bdi><b>${name}</b></bdi> <span class="quiet">${t('at the operator {0}', cell)}</span></span
               >
@@ -43,15 +43,15 @@ export default class AcceptFolderDialog extends Dialog {
       </fieldset>
       ${unheard} ${directoryField(t('Where to keep it'), this.#joining)}
       <p>${t('Files that are already in this directory are sent to everybody who has the folder.')}</p>
-      ${problem(this.#joining.error)}
-      <button class="main" ?disabled=${this.#joining.isBusy}>${t('Accept the folder')}</button>
+      ${this.#joining.result}
+      <button class="main">${t('Accept the folder')}</button>
     </form>`
   }
 
   #join(event: SubmitEvent): void {
     event.preventDefault()
     const form = new FormData(event.target as HTMLFormElement)
-    const { id, cell } = this.#found.value!.offers[Number(form.get('offer'))]!
+    const { id, cell } = this.#found.value!.offers.find((offer) => offer.id === form.get('offer'))!
     const params = { directory: String(form.get('directory')), cell }
     void this.#joining.run(async () => {
       const { name } = await post<typeof joinFolder>(`/api/v1/folders/${id}/join` as never, params as never)

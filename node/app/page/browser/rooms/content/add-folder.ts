@@ -8,7 +8,7 @@ import { directoryField } from '../../desktop.ts'
 import { Dialog } from '../../dialog.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { problem, sentence, withCommands } from '../../room.ts'
+import { sentence, withCommands } from '../../room.ts'
 import { save } from '../../save.ts'
 import '../../ticket.ts'
 import { t } from '../../words.ts'
@@ -55,8 +55,8 @@ export default class AddFolderDialog extends Dialog {
               </select>
             </label>`
       }
-      ${problem(this.#adding.error)}
-      <button class="main" ?disabled=${this.#adding.isBusy}>${t('Add the folder')}</button>
+      ${this.#adding.result}
+      <button class="main">${t('Add the folder')}</button>
     </form>`
   }
 

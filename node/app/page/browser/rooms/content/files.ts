@@ -9,8 +9,10 @@ import { locale, t } from '../../words.ts'
 import { KIND_WORDS } from './kind-words.ts'
 import { downloadOf, isDirectory, type Entry } from './listing.ts'
 import { hrefOf } from './places.ts'
+import { isOwned, keepersOf } from './removal.ts'
 
 const PAGE = 100
+const MIN_FILTERED = 10
 const names = new Intl.Collator(locale, { numeric: true })
 
 /** Sizes and dates begin with the largest and the newest. */
@@ -29,12 +31,17 @@ export function factsOf({ kind, size, time }: Pick<Entry, 'kind' | 'size' | 'tim
   return facts.map((fact) => fact.replaceAll(' ', '\u00a0')).join(' · ')
 }
 
-/** A table of entries, with the directories first. It sends `copies` with a CID, and `more` at the end of the entries. */
+/** A table of entries, with the directories first. It sends `copies` and `remove` with an entry, and `more` at its end. */
 class FileList extends Room {
-  static override properties = { entries: { attribute: false }, hasMore: { attribute: false } }
+  static override properties = {
+    entries: { attribute: false },
+    hasMore: { attribute: false },
+    canRemove: { attribute: false },
+  }
   declare entries: readonly Entry[]
   /** Whether the event `more` brings further entries. */
   declare hasMore: boolean
+  declare canRemove: boolean
   #by: Column = 'name'
   #direction = 1
   #shown = PAGE
@@ -51,6 +58,7 @@ class FileList extends Room {
             ${(Object.keys(COLUMNS) as Column[]).map((column) => this.#title(column))}
             ${hasCopies ? html`<th scope="col">${t('Copies')}</th>` : nothing}
             <th scope="col"><span class="unseen">${t('Download')}</span></th>
+            ${this.canRemove ? html`<th scope="col"><span class="unseen">${t('Remove')}</span></th>` : nothing}
           </tr>
         </thead>
         <tbody>
@@ -79,40 +87,51 @@ class FileList extends Room {
   }
 
   #row(entry: Entry, hasCopies: boolean): TemplateResult {
-    const { place, name, kind, size, time, status } = entry
+    const { place, name, kind, size, time, status, pin } = entry
+    const keepers = pin && keepersOf(pin)
     const download = downloadOf(entry)
     const label = t('Download {0}', name)
     const isReadable = size !== null && kind !== 'link' && (place.source === 'pin' || this.canChange)
-    return html`<tr>
+    return html`<tr data-drop=${place.source === 'folder' && isDirectory(entry) ? hrefOf(place) : nothing}>
       <th scope="row">
         <div class="named">
           ${icon(kind)}
           <div>
             <a href=${hrefOf(place)}><bdi>${name}</bdi></a>
             <p class="quiet narrow">${factsOf(entry)}</p>
+            ${keepers ? html`<p class="quiet">${keepers}</p>` : nothing}
           </div>
         </div>
       </th>
       <td class="wide">${KIND_WORDS[kind]}</td>
       <td class="wide number">${size === null ? '' : bytes(size)}</td>
       <td class="wide">${time === null ? '' : date(time)}</td>
-      ${hasCopies ? html`<td>${status && this.#copies(status, name)}</td>` : nothing}
+      ${hasCopies ? html`<td>${status && this.#copies(status, entry)}</td>` : nothing}
       <td class="action">
         ${isReadable ? html`<a href=${download.href} download=${download.name} aria-label=${label} title=${label}>${icon('download')}</a>` : nothing}
       </td>
+      ${this.canRemove ? html`<td class="action">${this.#remove(entry)}</td>` : nothing}
     </tr>`
   }
 
-  #copies(status: PinStatusDocument, name: string): TemplateResult {
-    const [{ cid, copies }, { held, planned, at }] = [status, totalOf(status)]
+  #remove(entry: Entry): TemplateResult | typeof nothing {
+    const { pin, place, name } = entry
+    if (pin === undefined ? place.source === 'pin' || isDirectory(entry) : !isOwned(pin)) return nothing
+    const label = pin === undefined ? t('Delete {0}', name) : t('Unpin {0}', name)
+    const remove = () => this.dispatchEvent(new CustomEvent('remove', { detail: entry, bubbles: true }))
+    return html`<button class="link" aria-label=${label} title=${label} @click=${remove}>${icon('trash')}</button>`
+  }
+
+  #copies(status: PinStatusDocument, entry: Entry): TemplateResult {
+    const [{ copies }, { held, planned, at }] = [status, totalOf(status)]
     const hasFailed = copies.some(({ status }) => status.endsWith('_error'))
     const tone = held === planned ? 'good' : hasFailed ? 'bad' : 'watch'
     const text = t('{0} of {1}', held, planned)
     return html`<button
       class="link"
-      aria-label=${t('{0} copies of {1}', text, name)}
+      aria-label=${t('{0} copies of {1}', text, entry.name)}
       title=${at.join(', ')}
-      @click=${() => this.dispatchEvent(new CustomEvent('copies', { detail: cid, bubbles: true }))}
+      @click=${() => this.dispatchEvent(new CustomEvent('copies', { detail: entry, bubbles: true }))}
     >
       <span class=${tone}>${text}</span>
     </button>`
@@ -125,13 +144,13 @@ class FileList extends Room {
   }
 }
 
-/** Only a long list has a filter. */
+/** A short list has no filter. @param text - undefined until somebody has typed */
 export function filterFor(
   length: number,
-  text: string,
+  text: string | undefined,
   change: (text: string) => void,
 ): TemplateResult | typeof nothing {
-  if (length <= PAGE && text === '') return nothing
+  if (length < MIN_FILTERED && text === undefined) return nothing
   return html`<input
     type="search"
     class="search"

@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { keyed } from 'lit/directives/keyed.js'
 import { repeat } from 'lit/directives/repeat.js'
+import type { GivenParams } from '../../../../../base/http/route.ts'
 import type {
   folderHistory,
   FolderRow,
@@ -8,11 +9,12 @@ import type {
   listFolderOffers,
   listFolders,
   listFolderTrash,
+  removeFolder,
   restoreFolderTrash,
   showFolder,
   TrashedFile,
 } from '../../../../../files/folders/device/routes.ts'
-import { get, post } from '../../api.ts'
+import { ApiError, get, post, queryOf, send } from '../../api.ts'
 import { revealButton } from '../../desktop.ts'
 import { present, showDialog } from '../../dialog.ts'
 import { bytes, count, date, list, shortCid } from '../../format.ts'
@@ -22,7 +24,8 @@ import { Live } from '../../live.ts'
 import { problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
 import { ConflictDialog, conflictIn } from './conflict.ts'
-import { hrefOf } from './places.ts'
+import { folderPath } from './listing.ts'
+import { hrefOf, TOP } from './places.ts'
 
 const MOST_SHOWN = 20
 
@@ -38,6 +41,12 @@ const COPIES: Record<string, [tone: string, text: string]> = {
   held: ['good', t('has an encrypted copy')],
   fetching: ['watch', t('is fetching its copy')],
   unreachable: ['watch', t('cannot be reached')],
+}
+
+const ROLE_NOTES = {
+  owner: '',
+  writer: t('This device may change the files, but only an owner can share them.'),
+  reader: t('This device may only read this folder.'),
 }
 
 const isPausedByHand = ({ causes = [] }: FolderRow): boolean => causes.includes('paused-by-hand')
@@ -87,38 +96,46 @@ function holdersOf({ cell, members, copies, devices: others }: FolderStatus): un
 /** The details of one folder. Reading its status scans the disk, so they are read rarely, and again when it changes. */
 class FolderDetails extends Room {
   folder!: FolderRow
-  readonly #status = new Live(this, (signal) => get<typeof showFolder>(this.#path(''), {} as never, signal), {
-    everyMs: 15_000,
-  })
-  readonly #history = new Live(this, (signal) =>
-    get<typeof folderHistory>(this.#path('/versions'), {} as never, signal),
+  /** It is the card's, because a new version replaces this element. */
+  action!: Action
+  readonly #status = new Live(
+    this,
+    (signal) => get<typeof showFolder>(folderPath(this.folder.name), {} as never, signal),
+    {
+      everyMs: 15_000,
+    },
+  )
+  readonly #history = new Live(
+    this,
+    (signal) => get<typeof folderHistory>(folderPath(this.folder.name, 'versions'), {} as never, signal),
+    { on: [] },
   )
 
-  readonly #trash = new Live(this, (signal) => get<typeof listFolderTrash>(this.#path('/trash'), {} as never, signal))
-  readonly #action = new Action(this)
+  readonly #trash = new Live(
+    this,
+    (signal) => get<typeof listFolderTrash>(folderPath(this.folder.name, 'trash'), {} as never, signal),
+    { on: [] },
+  )
 
   #trashed({ id, path, at, stored, litter, superseded }: TrashedFile): TemplateResult {
-    const restore = async (): Promise<void> => {
-      const { skipped } = await post<typeof restoreFolderTrash>(this.#path('/trash/restore'), { file: id } as never)
+    const restore = async (): Promise<string | undefined> => {
+      const route = folderPath(this.folder.name, 'trash', 'restore')
+      const { restored, skipped } = await post<typeof restoreFolderTrash>(route, { file: id } as never)
       if (skipped[0] !== undefined) throw new Error(skipped[0].reason)
-      this.#trash.refresh()
+      return restored[0]
     }
+    const done = (now: string | undefined) => t('It is now at {0}.', now ?? path)
     return html`<bdi>${path}</bdi>
       <span class="quiet">${date(at)}</span>
       ${stored || litter || superseded ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
-      ${this.canChange ? html`<button class="link" aria-label=${t('Put back {0}', path)} @click=${() => this.#action.run(restore)}>${t('Put back')}</button>` : nothing}`
-  }
-
-  #path(end: string): never {
-    return `/api/v1/folders/${encodeURIComponent(this.folder.name)}${end}` as never
+      ${this.canChange ? html`<button class="link" aria-label=${t('Put back {0}', path)} @click=${() => this.action.run(restore, { done })}>${t('Put back')}</button>` : nothing}`
   }
 
   override render(): TemplateResult {
     const status = this.#status.value
     const versions = this.#history.value?.versions ?? []
     const trashed = (this.#trash.value?.files ?? []).toSorted((a, b) => Number(a.stored) - Number(b.stored))
-    const restore = `kairos folder restore ${this.folder.name} --at VERSION --to DIRECTORY`
-    return html`${problem(this.#status.error ?? this.#history.error ?? this.#trash.error ?? this.#action.error)}
+    return html`${problem(this.#status.error ?? this.#history.error ?? this.#trash.error)}
     ${listOf(t('Who has a copy'), status === undefined ? [] : holdersOf(status))}
     ${listOf(
       t('Trash'),
@@ -128,24 +145,21 @@ class FolderDetails extends Room {
       t('Saved versions'),
       versions.map(({ version, at }) => html`${date(at)} <code class="quiet">${version}</code>`),
     )}
-    ${versions.length === 0 ? nothing : html`<p>${withCommands(t('To get files back, run `{0}`.', restore))}</p>`}`
+    ${versions.length === 0 ? nothing : html`<p>${t('To get a file back, open it and choose “Earlier versions”, or open its directory and choose “Deleted files”.')}</p>`}`
   }
 }
 
 /** The conflicts, the skipped files and the changes that wait of one folder. It is on the page only while there are some. */
 class FolderConflicts extends Room {
   name!: string
-  readonly #status = new Live(
-    this,
-    (signal) =>
-      get<typeof showFolder>(`/api/v1/folders/${encodeURIComponent(this.name)}` as never, {} as never, signal),
-    { everyMs: 15_000 },
-  )
+  readonly #status = new Live(this, (signal) => get<typeof showFolder>(folderPath(this.name), {} as never, signal), {
+    everyMs: 15_000,
+  })
 
   override render(): TemplateResult {
     const item = (path: string) => {
       const { original, device } = conflictIn(path)
-      const settle = () => present(new ConflictDialog(this.name, path), () => this.#status.refresh())
+      const settle = () => present(new ConflictDialog(this.name, path))
       return html`<bdi>${original}</bdi>
         <span class="quiet">${t('was also changed on {0}.', device)}</span>
         ${this.canChange ? html`<button class="link" aria-label=${t('Settle the conflict of {0}', original)} @click=${settle}>${t('Settle…')}</button>` : nothing}`
@@ -182,7 +196,7 @@ class SyncedFolders extends Room {
     const { value, error } = this.#folders
     if (value === undefined || (value.folders.length === 0 && !this.canChange)) return problemOfPart(error)
     const folders = value.folders.filter(({ name }) => this.only === undefined || name === this.only)
-    const problems = html`${problemOfPart(error)} ${problem(this.#action.error)}`
+    const problems = html`${problemOfPart(error)} ${this.#action.result}`
     const cards = html`<ul class="cards">
       ${repeat(
         folders,
@@ -192,7 +206,8 @@ class SyncedFolders extends Room {
     </ul>`
     if (this.only !== undefined) return html`${problems} ${cards}`
     const offers = this.#offers.value ?? []
-    return html`<section>
+    // A drop beside the cards was probably meant for one of them.
+    return html`<section data-drop="">
       <header class="head">
         <h2>${t('Private folders')}</h2>
         ${this.canChange ? this.#adding(offers.length > 0) : nothing}
@@ -234,11 +249,15 @@ class SyncedFolders extends Room {
     const done = Math.max(0, folder.bytes - pending.bytes)
     const details = keyed(
       `${version} ${state === 'paused'}`,
-      html`<folder-details .folder=${folder} .canChange=${this.canChange}></folder-details>`,
+      html`<folder-details .folder=${folder} .action=${this.#action} .canChange=${this.canChange}></folder-details>`,
     )
-    const conflicts = html`<folder-conflicts .name=${name} .canChange=${this.canChange}></folder-conflicts>`
+    const conflicts = html`<folder-conflicts
+      .name=${name}
+      .canChange=${this.canChange && folder.role !== 'reader'}
+    ></folder-conflicts>`
     const files = t('Files: {0} ({1})', count(folder.files), bytes(folder.bytes))
-    return html`<li>
+    const href = hrefOf({ source: 'folder', root: name, path: [] })
+    return html`<li data-drop=${href}>
       <div class="head">
         ${
           this.only === undefined
@@ -246,7 +265,7 @@ class SyncedFolders extends Room {
                 ${icon('private')}
                 <div>
                   <h3>
-                    <a href=${hrefOf({ source: 'folder', root: name, path: [] })}>${name}</a>
+                    <a href=${href}>${name}</a>
                     <span class=${tone}>${text}</span>
                   </h3>
                   <p class="quiet"><code>${directory}</code> · ${files}</p>
@@ -255,8 +274,7 @@ class SyncedFolders extends Room {
             : html`<h2 class=${tone}>${sentence(text).slice(0, -1)}</h2>`
         }
         <div class="actions">
-          ${this.only === undefined ? revealButton(directory, this.#action) : nothing}
-          ${this.canChange ? this.#changes(folder) : nothing}
+          ${this.only === undefined ? revealButton(directory, this.#action) : nothing} ${this.#changes(folder)}
         </div>
       </div>
       ${
@@ -268,27 +286,61 @@ class SyncedFolders extends Room {
             </p>`
       }
       ${folder.only === undefined ? nothing : html`<p class="quiet">${t('This device holds only {0}.', list(folder.only))}</p>`}
+      ${ROLE_NOTES[folder.role ?? 'owner'] && html`<p class="quiet">${ROLE_NOTES[folder.role!]}</p>`}
       ${reasonOf(folder)}
       ${conflictCopies + waitingChanges === 0 && !this.#incomplete.has(id) ? nothing : keyed(`${conflictCopies} ${waitingChanges}`, conflicts)}
       <details @toggle=${(event: ToggleEvent) => this.#toggled(id, event.newState === 'open')}>
         <summary>${t('Copies and history')}</summary>
         ${this.#opened.has(id) ? details : nothing}
+        ${this.canChange && folder.role === 'owner' ? html`<p>${this.#removal(folder, true)}</p>` : nothing}
       </details>
     </li>`
   }
 
   #changes(folder: FolderRow): TemplateResult {
-    const { name, state } = folder
-    const resume = isPausedByHand(folder) ? t('Resume syncing') : t('Accept the changes and resume')
-    const [verb, label] = state === 'paused' ? ['resume', resume] : ['pause', t('Pause syncing')]
-    const run = async (): Promise<void> => {
-      await this.#action.run(() => post(`/api/v1/folders/${encodeURIComponent(name)}/${verb}`, {}))
-      this.#folders.refresh()
+    const canShare = this.canChange && folder.role === 'owner'
+    const members = async () =>
+      present(new (await import('./share-folder.ts')).ShareFolderDialog(folder.name, canShare))
+    return html`${this.#action.button(canShare ? t('Share…') : t('Members'), members)}
+    ${this.canChange ? html`${this.#switch(folder)} ${this.#removal(folder, false)}` : nothing}`
+  }
+
+  #switch(folder: FolderRow): TemplateResult {
+    const { name, state, reason } = folder
+    if (state !== 'paused') return this.#action.button(t('Pause syncing'), () => post(folderPath(name, 'pause'), {}))
+    const resume = async (): Promise<void> => {
+      // Resuming accepts whatever has paused the folder, so that must be what the person has read.
+      const { folders } = await get<typeof listFolders>('/api/v1/folders', {})
+      if (folders.some((now) => now.name === name && now.state === 'paused' && now.reason !== reason))
+        throw new ApiError('E_CHANGED', t('“{0}” has changed since it was shown, so nothing was done.', name))
+      await post(folderPath(name, 'resume'), {})
     }
-    const share = () =>
-      this.#action.run(async () => present(new (await import('./share-folder.ts')).ShareFolderDialog(name)))
-    return html`<button @click=${share}>${t('Share…')}</button>
-      <button ?disabled=${this.#action.isBusy} @click=${run}>${label}</button>`
+    if (isPausedByHand(folder)) return this.#action.button(t('Resume syncing'), resume)
+    const verb = t('Accept the changes and resume')
+    const loss = t('The changes that have paused {0} are then applied, including their deletions.', name)
+    return this.#action.button(verb, resume, { ask: { loss, verb } })
+  }
+
+  #removal({ id, name, directory }: FolderRow, everywhere: boolean): TemplateResult {
+    const remove = async (): Promise<void> => {
+      await send(folderPath(id) + queryOf({ everywhere } satisfies Partial<GivenParams<typeof removeFolder>>), {
+        method: 'DELETE',
+      })
+      if (this.only !== undefined && this.isConnected) location.hash = TOP
+    }
+    const loss = everywhere
+      ? t(
+          'All saved versions, links and encrypted copies of {0} are deleted for good, and no device syncs it any more. Only the files on the devices stay.',
+          name,
+        )
+      : t(
+          'This device stops syncing {0}. Its files stay in {1}, and the other devices and the saved versions stay too.',
+          name,
+          directory,
+        )
+    const ask = { loss, verb: t('Remove {0}', name) }
+    const done = () => t('{0} is no longer synced. Its files are still in {1}.', name, directory)
+    return this.#action.button(everywhere ? t('Remove everywhere…') : t('Remove…'), remove, { ask, done })
   }
 
   #toggled(id: string, isOpen: boolean): void {

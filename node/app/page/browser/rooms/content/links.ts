@@ -1,13 +1,22 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { LinkRow } from '../../../../../files/folders/device/link-routes.ts'
-import type { addFolderLink, listFolderLinks, revokeFolderLink } from '../../../../../files/folders/device/routes.ts'
-import { get, post } from '../../api.ts'
-import { Dialog } from '../../dialog.ts'
+import type {
+  addFolderLink,
+  FolderRow,
+  listFolderLinks,
+  revokeFolderLink,
+} from '../../../../../files/folders/device/routes.ts'
+import type { showCellOrigin } from '../../../../../mesh/https/routes.ts'
+import { get, post, type ApiError } from '../../api.ts'
+import { Dialog, showDialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
+import { guard } from '../../leaving.ts'
 import { Live } from '../../live.ts'
-import { missing, problem } from '../../room.ts'
+import { missing } from '../../room.ts'
 import { t } from '../../words.ts'
+import { folderPath } from './listing.ts'
+import { readSelf } from './rights.ts'
 
 const [HOUR_S, DAY_S] = [3600, 86_400]
 const LIFETIMES: [seconds: number, text: string][] = [
@@ -19,16 +28,35 @@ const LIFETIMES: [seconds: number, text: string][] = [
 /** Lists and revokes the links of a folder. With a file, it also makes a link to that file. */
 export class LinksDialog extends Dialog {
   readonly #folder: string
+  readonly #home: string
   readonly #file: string | undefined
   readonly #action = new Action(this)
-  readonly #links = new Live(this, (signal) => get<typeof listFolderLinks>(this.#path(), {} as never, signal))
+  readonly #links = new Live(
+    this,
+    (signal) => get<typeof listFolderLinks>(folderPath(this.#folder, 'links'), {} as never, signal),
+    { on: [] },
+  )
+  readonly #self = readSelf(this)
+  /** Any other failure is left to the attempt, which reports it. */
+  readonly #hasHttps = new Live(
+    this,
+    async (signal) =>
+      this.#file === undefined ||
+      get<typeof showCellOrigin>('/api/v1/https/origin', {}, signal).then(
+        () => true,
+        ({ code }: ApiError) => code !== 'E_NO_HTTPS',
+      ),
+    { on: [] },
+  )
   #made: { cid: string; url: string } | undefined
   #isCopied = false
 
-  constructor(folder: string, file?: string) {
+  constructor({ name, cell }: FolderRow, file?: string) {
     super()
-    this.#folder = folder
+    this.#folder = name
+    this.#home = cell
     this.#file = file
+    guard(this, () => this.#made !== undefined && !this.#isCopied)
   }
 
   heading = (): string =>
@@ -42,12 +70,21 @@ export class LinksDialog extends Dialog {
         : html`<ul>
             ${links!.map((link) => this.#row(link))}
           </ul>`
-    return html`${this.#file === undefined ? nothing : this.#sending()} ${problem(this.#action.error)}
+    return html`${this.#file === undefined ? nothing : this.#sending()} ${this.#action.result}
     ${this.#file === undefined ? nothing : html`<h3>${t('Links to files in {0}', this.#folder)}</h3>`}
     ${links === undefined ? missing(this.#links.error) : list()}`
   }
 
   #sending(): TemplateResult {
+    const [self, hasHttps] = [this.#self.value, this.#hasHttps.value]
+    if (self === undefined || hasHttps === undefined) return html`${missing(this.#self.error)}`
+    const setUp = () => showDialog(() => import('../mesh/https.ts'))
+    // The folder's home cell serves its links, and this node can ask only its own cell.
+    if (this.#made === undefined && !hasHttps && self.cell === this.#home)
+      return html`<p class="watch">
+          ${t('A link needs a full node of this cell that serves HTTPS, and none does so now.')}
+        </p>
+        ${self.role === 'full' ? html`<p>${this.#action.button(t('Set up HTTPS'), setUp)}</p>` : nothing}`
     if (this.#made === undefined)
       return html`<form @submit=${this.#make}>
         <p>${t('Anybody who has the link can download this version of the file, without Kairos.')}</p>
@@ -57,7 +94,7 @@ export class LinksDialog extends Dialog {
             ${LIFETIMES.map(([seconds, text]) => html`<option value=${seconds} ?selected=${seconds === 7 * DAY_S}>${text}</option>`)}
           </select>
         </label>
-        <button class="main" ?disabled=${this.#action.isBusy}>${t('Make the link')}</button>
+        <button class="main">${t('Make the link')}</button>
       </form>`
     const { url } = this.#made
     const copy = async (): Promise<void> => {
@@ -71,19 +108,22 @@ export class LinksDialog extends Dialog {
 
   #row({ cid, link, path, expires }: LinkRow): TemplateResult {
     const revoke = async (): Promise<void> => {
-      const asked = post<typeof revokeFolderLink>(this.#path(`/${link}`), {} as never, 'DELETE')
-      await asked.finally(() => this.#links.refresh())
+      await post<typeof revokeFolderLink>(folderPath(this.#folder, 'links', link), {} as never, 'DELETE')
       if (this.#made?.cid === cid) this.#made = undefined
     }
+    const loss = t(
+      'The link to {0} stops working for everybody who has it. Copies that were downloaded stay.',
+      path ?? link,
+    )
+    const options = { ask: { loss, verb: t('Revoke') }, done: () => t('The link is revoked.') }
     return html`<li>
       <bdi>${path ?? link}</bdi> <span class="quiet">${t('until {0}', date(expires))}</span>
       <button
         class="link"
         aria-label=${t('Revoke the link to {0}', path ?? link)}
-        ?disabled=${this.#action.isBusy}
-        @click=${() => this.#action.run(revoke)}
+        @click=${() => this.#action.run(revoke, options)}
       >
-        ${t('Revoke')}
+        ${t('Revoke…')}
       </button>
     </li>`
   }
@@ -92,14 +132,12 @@ export class LinksDialog extends Dialog {
     event.preventDefault()
     const expiresInSeconds = Number(new FormData(event.target as HTMLFormElement).get('seconds'))
     void this.#action.run(async () => {
-      this.#made = await post<typeof addFolderLink>(this.#path(), { path: this.#file, expiresInSeconds } as never)
+      this.#made = await post<typeof addFolderLink>(folderPath(this.#folder, 'links'), {
+        path: this.#file,
+        expiresInSeconds,
+      } as never)
       this.#isCopied = false
-      this.#links.refresh()
     })
-  }
-
-  #path(end = ''): never {
-    return `/api/v1/folders/${encodeURIComponent(this.#folder)}/links${end}` as never
   }
 }
 

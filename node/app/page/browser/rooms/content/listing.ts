@@ -2,14 +2,18 @@
 import type { listDirectory, statContent } from '../../../../../files/content/routes.ts'
 import type { StatDocument } from '../../../../../files/content/schemas.ts'
 import type { listFolderFiles } from '../../../../../files/folders/device/routes.ts'
-import type { getPin, listPins, listPinStatuses } from '../../../../../files/pins/routes.ts'
+import type { getPin, listPins, listPinStatuses, showPinStatus } from '../../../../../files/pins/routes.ts'
+import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
 import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import { addressOf } from '../../address.ts'
 import { ApiError, get, list, queryOf, send } from '../../api.ts'
 import { shortCid } from '../../format.ts'
 import { textOf } from '../../text.ts'
 import { kindOf, kindOfFile, type Kind } from './kinds.ts'
+import { matches } from './names.ts'
 import { below, cidPathOf, type Place } from './places.ts'
+
+export type Pin = Pick<PinDocument, 'cid' | 'name' | 'fileName' | 'added' | 'claims' | 'expires'>
 
 export interface Entry {
   place: Place
@@ -23,6 +27,9 @@ export interface Entry {
   cid?: string
   /** Only at the top of a pin. */
   status?: PinStatusDocument | undefined
+  pin?: Pin
+  /** The version of a private folder, if the file is not meant as it is now. */
+  version?: string
 }
 
 export interface Listing {
@@ -38,9 +45,12 @@ export interface Opened extends Listing {
   self: Entry
   /** The path on the node's machine, for a place in a private folder. */
   location?: string
+  /** It differs after each change of a file in a private folder. */
+  stamp?: string | undefined
 }
 
-const PAGE = 200
+const [PAGE, FILTERED_PAGE] = [200, 1000]
+const MAX_ASKED_SINGLY = 10
 const MAX_PAGES = 25
 const MAX_TEXT_BYTES = 65_536
 /** A browser has six connections to a node, and content that no node holds keeps one of them until the timeout. */
@@ -97,17 +107,27 @@ function isManaged({ metadata, claims }: PinDocument): boolean {
   return claims?.every(({ kind }) => kind === 'glyph' || kind === 'folder' || kind === 'host') === true
 }
 
-function entryOfPin(pin: PinDocument, status: PinStatusDocument | undefined): Entry {
-  const { cid, created, metadata } = pin
-  const name = pin.name || (pin.fileName ?? '')
-  const guess = kindOfFile(name)
-  const kind = metadata['type'] === 'glyph' ? 'glyph' : guess === 'file' ? 'data' : guess
-  const place: Place = { source: 'pin', root: cid, path: [] }
-  return { place, name: name || shortCid(cid), kind, size: null, time: created, cid, status }
+export function entriesOfPin(pin: PinDocument): Entry[] {
+  const { cid, created, metadata, added = {} } = pin
+  const names = allNamesOf(pin)
+  return (names.length === 0 ? [shortCid(cid)] : names).map((name) => {
+    const guess = kindOfFile(name)
+    const kind = metadata['type'] === 'glyph' ? 'glyph' : guess === 'file' ? 'data' : guess
+    const place: Place = { source: 'pin', root: cid, path: [], ...(names.length > 1 && { name }) }
+    return { place, name, kind, size: null, time: Object.hasOwn(added, name) ? added[name]! : created, cid, pin }
+  })
+}
+
+/** Asking a page for its statuses asks every holder about all of it, which a few hits of a filter are not worth. */
+async function statusesOf(cids: string[], page: object, isFiltered: boolean, signal: AbortSignal) {
+  if (cids.length > (isFiltered ? MAX_ASKED_SINGLY : 0))
+    return (await get<typeof listPinStatuses>('/api/v1/pins/statuses', page, signal)).statuses
+  const asked = cids.map((path) => get<typeof showPinStatus>('/api/v1/pins/status', { path }, signal))
+  return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
 }
 
 export interface PinsWanted {
-  /** The beginning of the names. */
+  /** A filter for the names. */
   name: string
   limit: number
   withManaged: boolean
@@ -119,18 +139,19 @@ export async function listTop({ name, limit, withManaged }: PinsWanted, signal: 
   let managed = 0
   let after: string | null | undefined
   for (let page = 0; after !== null && entries.length < limit && page < MAX_PAGES; page++) {
-    const params = { limit: PAGE, order: 'name' as const, after, ...(name === '' ? {} : { name }) }
+    const params = { limit: name === '' ? PAGE : FILTERED_PAGE, order: 'name' as const, after }
     const { pins, next }: { pins: PinDocument[]; next: string | null } = await get<typeof listPins>(
       '/api/v1/pins',
       params,
       signal,
     )
-    const shown = pins.filter((pin) => withManaged || !isManaged(pin))
-    const statuses =
-      shown.length === 0 ? [] : (await get<typeof listPinStatuses>('/api/v1/pins/statuses', params, signal)).statuses
+    const found = pins.flatMap(entriesOfPin).filter((entry) => matches(entry.name, name))
+    const hidden = new Set(withManaged ? [] : pins.filter(isManaged).map(({ cid }) => cid))
+    const shown = found.filter(({ cid }) => !hidden.has(cid!))
+    const statuses = await statusesOf([...new Set(shown.map(({ cid }) => cid!))], params, name !== '', signal)
     const byCid = new Map(statuses.map((status) => [status.cid, status]))
-    entries.push(...shown.map((pin) => entryOfPin(pin, byCid.get(pin.cid))))
-    managed += pins.length - shown.length
+    entries.push(...shown.map((entry) => ({ ...entry, status: byCid.get(entry.cid!) })))
+    managed += found.length - shown.length
     after = next
   }
   return { ...(await measure(entries, after === null)), managed }
@@ -142,7 +163,13 @@ export function open(place: Place, signal: AbortSignal): Promise<Opened> {
 
 /** Content that is not pinned has no name and no date, but opens all the same. */
 export function pinAt({ root }: Place, signal: AbortSignal): Promise<PinDocument | undefined> {
-  return get<typeof getPin>('/api/v1/pins/get', { path: root, stale: true }, signal).catch(() => undefined)
+  return get<typeof getPin>('/api/v1/pins/get', { path: root }, signal).catch(() => undefined)
+}
+
+/** The name of the pin that holds a place. */
+export function nameAt(place: Place, pin: Pin | undefined): string | undefined {
+  const names = pin === undefined ? [] : allNamesOf(pin)
+  return names.find((name) => name === place.name) ?? names[0]
 }
 
 async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
@@ -152,7 +179,7 @@ async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
     throw error
   })
   const [stat, pin] = await Promise.all([ifFile, pinAt(place, signal)])
-  const [name, time] = [place.path.at(-1) ?? (pin?.name || pin?.fileName || place.root), pin?.created ?? null]
+  const [name, time] = [place.path.at(-1) ?? nameAt(place, pin) ?? place.root, pin?.created ?? null]
   if (stat === undefined) {
     const kind = pin?.metadata['type'] === 'glyph' ? 'glyph' : 'data'
     return {
@@ -177,28 +204,32 @@ async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
   return { ...(await measure(entries, true)), self }
 }
 
-const folderPath = ({ root }: Place, end: string): string => `/api/v1/folders/${encodeURIComponent(root)}/${end}`
+/** The path of one of a folder's routes. Its type fits every route, because it has the name in place of `{name}`. */
+export function folderPath(folder: Place | string, ...end: string[]): never {
+  const name = typeof folder === 'string' ? folder : folder.root
+  return ['/api/v1/folders', encodeURIComponent(name), ...end].join('/') as never
+}
 
 async function openInFolder(place: Place, signal: AbortSignal): Promise<Opened> {
   const params = { path: place.path.join('/') } as never
-  const found = await get<typeof listFolderFiles>(folderPath(place, 'files') as never, params, signal)
+  const found = await get<typeof listFolderFiles>(folderPath(place, 'files'), params, signal)
   const entryOf = (at: Place, { type, size, modified }: (typeof found.entries)[number]): Entry => {
     const name = at.path.at(-1) ?? at.root
     return { place: at, name, kind: at.path.length === 0 ? 'private' : kindOf(type, name), size, time: modified }
   }
   const entries = found.entries.map((entry) => entryOf(below(place, entry.name), entry))
   const listing = { entries, isAll: entries.length === found.total, isMeasured: true }
-  return { ...listing, self: entryOf(place, found), location: found.location }
+  return { ...listing, self: entryOf(place, found), location: found.location, stamp: found.stamp }
 }
 
 export const isDirectory = ({ kind }: Pick<Entry, 'kind'>): boolean => kind === 'folder' || kind === 'private'
 
 export const isData = ({ kind }: Entry): boolean => kind === 'data' || kind === 'glyph'
 
-function bytesPath(place: Place): string {
+function bytesPath({ place, version }: Entry): string {
   return place.source === 'pin'
     ? `/api/v1/page/preview${queryOf({ path: cidPathOf(place) })}`
-    : `${folderPath(place, 'content')}${queryOf({ path: place.path.join('/') })}`
+    : `${folderPath(place, 'content')}${queryOf({ path: place.path.join('/'), at: version })}`
 }
 
 /** The link that saves a file, a directory as a tar archive, or other content as a CAR archive. */
@@ -208,27 +239,29 @@ export function downloadOf(entry: Entry): { href: string; name: string } {
   const name = entry.name.replaceAll(/[/\\]|^\.+$/g, '_')
   if (isData(entry))
     return { href: addressOf(`/api/v1/get${queryOf({ path: place.root, car: true })}`), name: `${name}.car` }
-  if (!isDirectory(entry)) return { href: addressOf(bytesPath(place)), name }
-  const path = place.source === 'pin' ? `/api/v1/get${queryOf({ path: cidPathOf(place), name })}` : bytesPath(place)
+  if (!isDirectory(entry)) return { href: addressOf(bytesPath(entry)), name }
+  const path = place.source === 'pin' ? `/api/v1/get${queryOf({ path: cidPathOf(place), name })}` : bytesPath(entry)
   return { href: addressOf(path), name: `${name}.tar` }
 }
 
 export type Preview =
   | { kind: 'text'; text: string; isCut: boolean }
-  | { kind: 'image' | 'audio' | 'video'; url: string }
+  | { kind: 'image' | 'audio' | 'video' | 'pdf'; url: string }
   | { kind: 'other' }
 
 /** The node tells the kind from the first bytes, so the name of the file does not matter. */
-export async function previewOf({ place, size }: Entry, signal: AbortSignal): Promise<Preview> {
+export async function previewOf(entry: Entry, signal: AbortSignal): Promise<Preview> {
+  const { size } = entry
   if (size === 0) return { kind: 'text', text: '', isCut: false }
-  const path = bytesPath(place)
+  const path = bytesPath(entry)
   const part = await send(path, { headers: { range: `bytes=0-${MAX_TEXT_BYTES - 1}` }, signal })
-  const [kind] = (part.headers.get('content-type') ?? '').split('/')
+  const [kind, subtype] = (part.headers.get('content-type') ?? '').split('/')
   if (kind === 'text') {
     const isCut = (size ?? 0) > MAX_TEXT_BYTES
     const text = textOf(new Uint8Array(await part.arrayBuffer()), isCut)
     return text === undefined ? { kind: 'other' } : { kind, text, isCut }
   }
   await part.body?.cancel()
+  if (subtype === 'pdf') return { kind: 'pdf', url: addressOf(path) }
   return kind === 'image' || kind === 'audio' || kind === 'video' ? { kind, url: addressOf(path) } : { kind: 'other' }
 }

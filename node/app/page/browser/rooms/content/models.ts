@@ -50,9 +50,9 @@ class ModelList extends Room {
           ${chats.map(({ name }) => html`<option value=${name}>${name}</option>`)}
         </select>
         <input name="prompt" aria-label=${t('Question')} placeholder=${t('Question')} required />
-        <button ?disabled=${this.#asking.isBusy}>${t('Ask the model')}</button>
+        <button>${t('Ask the model')}</button>
       </form>
-      ${problem(this.#asking.error)}
+      ${this.#asking.result}
       <div role="status">
         ${
           answer === undefined
@@ -73,7 +73,6 @@ class ModelList extends Room {
     this.#answer = undefined
     void this.#asking.run(async () => {
       this.#answer = await post<typeof chatWithModel>('/api/v1/models/chat', params)
-      this.#found.refresh()
     })
   }
 }

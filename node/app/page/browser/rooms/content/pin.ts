@@ -1,93 +1,111 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { addPin, recoverPins, removePin, showPinStatus } from '../../../../../files/pins/routes.ts'
-import type { PinCopy, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import type { addPin, getPin, recoverPins, showPinStatus } from '../../../../../files/pins/routes.ts'
+import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
+import type { PinCopy, PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import { Action } from '../../action.ts'
 import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { bytes, date, shortCid } from '../../format.ts'
-import { Action } from '../../action.ts'
+import { bytes, date, list, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, sentence } from '../../room.ts'
-import { TOP } from './places.ts'
 import { t } from '../../words.ts'
+import { nameAt } from './listing.ts'
+import type { Place } from './places.ts'
+import { isOwned, keepersOf, rename, unchanged, unpin } from './removal.ts'
+import { may, readSelf } from './rights.ts'
 
 /** Shows one pin's holders and why a copy is missing, and changes or removes the pin. */
 export class PinDialog extends Dialog {
-  readonly #cid: string
+  #place: Place
   readonly #canChange: boolean
-  readonly #status = new Live(
+  readonly #self = readSelf(this)
+  readonly #shown = new Live(
     this,
-    (signal) => get<typeof showPinStatus>('/api/v1/pins/status', { path: this.#cid }, signal),
+    (signal) => {
+      const params = { path: this.#place.root }
+      return Promise.all([
+        get<typeof getPin>('/api/v1/pins/get', params, signal),
+        get<typeof showPinStatus>('/api/v1/pins/status', params, signal),
+      ])
+    },
     { on: ['pin'], restMs: 1000, everyMs: 5000 },
   )
   readonly #doing = new Action(this)
-  #isRemoving = false
 
-  constructor(cid: string, canChange: boolean) {
+  constructor(place: Place, canChange: boolean) {
     super()
-    this.#cid = cid
+    this.#place = place
     this.#canChange = canChange
   }
 
-  heading = (): string => this.#status.value?.name || this.#status.value?.fileName || shortCid(this.#cid)
+  heading = (): string => nameAt(this.#place, this.#shown.value?.[0]) ?? shortCid(this.#place.root)
 
   content(): TemplateResult {
-    const { value: pin, error } = this.#status
-    if (pin === undefined) return html`${missing(error)}`
-    const hosts = pin.total?.at.filter((holder) => !pin.copies.some(({ name }) => name === holder)) ?? []
+    const { value, error } = this.#shown
+    if (error?.code === 'E_PIN_UNKNOWN') return html`<p role="status">${t('This is no longer pinned.')}</p>`
+    if (value === undefined) return html`${missing(error)}`
+    const [pin, status] = value
+    const hosts = status.total?.at.filter((holder) => !status.copies.some(({ name }) => name === holder)) ?? []
+    const others = allNamesOf(pin).filter((name) => name !== this.heading())
+    const canChange = this.#canChange && may(this.#self.value, 'pin.write', 'pin.own')
+    const hasFailed = status.copies.some((copy) => copy.status.endsWith('_error'))
+    const again = () => post<typeof recoverPins>('/api/v1/pins/recover', { path: pin.cid })
     return html`<p><code>${pin.cid}</code></p>
-      ${problem(error)}
+      ${others.length === 0 ? nothing : html`<p>${t('The same content is also called {0}, and shares these copies.', list(others))}</p>`}
+      ${keepersOf(pin) && html`<p>${keepersOf(pin)}</p>`} ${problem(error)}
       <h3>${t('Copies')}</h3>
       <ul class="copies">
-        ${copiesOf(pin)} ${hosts.map((host) => html`<li class="good">${host} ${t('has it')}</li>`)}
+        ${copiesOf(status)} ${hosts.map((host) => html`<li class="good">${host} ${t('has it')}</li>`)}
       </ul>
-      ${this.#canChange ? this.#changes(pin) : nothing} ${problem(this.#doing.error)}`
+      ${canChange && hasFailed ? this.#doing.button(t('Try again now'), again, { done: () => t('The nodes try again.') }) : nothing}
+      ${canChange ? this.#changes(pin) : nothing} ${this.#doing.result}`
   }
 
-  #changes({ cid, name, replicationMin, replicationMax, copies }: PinStatusDocument): TemplateResult {
-    const hasFailed = copies.some(({ status }) => status.endsWith('_error'))
-    const again = () => this.#do(() => post<typeof recoverPins>('/api/v1/pins/recover', { path: cid }))
-    const remove = () =>
-      this.#do(async () => {
-        await post<typeof removePin>('/api/v1/pins/rm', { path: cid })
-        this.close()
-        if (location.hash.includes(cid)) location.hash = TOP
-      })
-    const ask = () => {
-      this.#isRemoving = true
-      this.requestUpdate()
+  #changes(pin: PinDocument): TemplateResult | typeof nothing {
+    if (pin.isForeign) return html`<p class="quiet">${t('This node may change only the pins that it has made.')}</p>`
+    const remove = (label: string, allClaims: boolean) => {
+      const click = () => unpin(this.#doing, pin, this.heading(), allClaims, () => this.close())
+      return html`<button class="danger" @click=${click}>${label}</button>`
     }
-    return html`${hasFailed ? html`<button ?disabled=${this.#doing.isBusy} @click=${again}>${t('Try again now')}</button>` : nothing}
-      <h3>${t('Change')}</h3>
-      <form @submit=${this.#change}>
-        <label class="line name">${t('Name')} <input name="name" .value=${name} maxlength="255" /></label>
-        <label>
-          ${t('Copies: from')}
-          <input name="min" type="number" min="-1" max="64" .value=${String(replicationMin)} required /> ${t('to')}
-          <input name="max" type="number" min="-1" max="64" .value=${String(replicationMax)} required />
-          <span class="quiet">${t('-1 means every node')}</span>
+    if (!isOwned(pin)) {
+      const isForJobs = this.#self.value?.role === 'full' && pin.claims!.every(({ kind }) => kind === 'job')
+      return isForJobs ? remove(t('Unpin it anyway…'), true) : nothing
+    }
+    const name = nameAt(this.#place, pin) ?? ''
+    const copies = (field: string, label: string, value: number) =>
+      html`<label class="field">
+        ${label} <input name=${field} type="number" min="-1" max="64" .value=${String(value)} required />
+      </label>`
+    return html`<h3>${t('Change')}</h3>
+      <form @submit=${(event: SubmitEvent) => this.#save(event, pin, name)}>
+        <label class="field">
+          ${t('Name')} <input name="name" .value=${name} maxlength="255" ?required=${name !== ''} />
         </label>
-        <button ?disabled=${this.#doing.isBusy}>${t('Save')}</button>
+        <div class="line">
+          ${copies('replicationMin', t('Fewest copies'), pin.replicationMin)}
+          ${copies('replicationMax', t('Most copies'), pin.replicationMax)}
+        </div>
+        <p class="quiet">${t('-1 means every node')}</p>
+        <button>${t('Save')}</button>
       </form>
-      ${
-        this.#isRemoving
-          ? html`<div class="problem">
-              <p>${t('Every node may then delete its copy.')}</p>
-              <button class="danger" ?disabled=${this.#doing.isBusy} @click=${remove}>${t('Unpin')}</button>
-            </div>`
-          : html`<button class="danger" @click=${ask}>${t('Unpin…')}</button>`
-      }`
+      ${remove(t('Unpin…'), false)}`
   }
 
-  #change(event: SubmitEvent): void {
+  #save(event: SubmitEvent, seen: PinDocument, name: string): void {
     event.preventDefault()
     const form = new FormData(event.target as HTMLFormElement)
-    const [replicationMin, replicationMax] = [Number(form.get('min')), Number(form.get('max'))]
-    const options = { path: this.#cid, name: String(form.get('name')), replicationMin, replicationMax }
-    this.#do(() => post<typeof addPin>('/api/v1/pins/add', { ...options, keepExpiry: true }))
-  }
-
-  #do(work: () => Promise<unknown>): void {
-    void this.#doing.run(work).then(() => this.#status.refresh())
+    const [replicationMin, replicationMax] = [Number(form.get('replicationMin')), Number(form.get('replicationMax'))]
+    const to = String(form.get('name'))
+    const save = async (): Promise<void> => {
+      await unchanged(seen, name)
+      const copies = { path: seen.cid, replicationMin, replicationMax, keepExpiry: true }
+      if (replicationMin !== seen.replicationMin || replicationMax !== seen.replicationMax)
+        await post<typeof addPin>('/api/v1/pins/add', copies)
+      if (to === name) return
+      await rename(seen, name, to)
+      this.#place = { ...this.#place, name: to }
+    }
+    void this.#doing.run(save, { done: () => t('Saved.') })
   }
 }
 

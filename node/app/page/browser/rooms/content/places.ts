@@ -6,14 +6,17 @@ export interface Place {
   /** The CID or @NAME of a pin, or the name of a folder. */
   root: string
   path: readonly string[]
+  /** Which name of a pin is meant, if it has several. */
+  name?: string
 }
 
 export const TOP = '#/content'
 /** The top, together with the pins that Kairos manages. */
 export const ALL_PINS = `${TOP}/all`
 
-export function hrefOf({ source, root, path }: Place): string {
-  return [TOP, source, ...[root, ...path].map((name) => encodeURIComponent(name.toWellFormed()))].join('/')
+export function hrefOf({ source, root, path, name }: Place): string {
+  const href = [TOP, source, ...[root, ...path].map((part) => encodeURIComponent(part.toWellFormed()))].join('/')
+  return name === undefined ? href : `${href}?${new URLSearchParams({ name })}`
 }
 
 /** @param subpath - what follows `#/content` @returns undefined for the top, and for an address that makes no sense */
@@ -23,7 +26,9 @@ export function placeOf(subpath: string): Place | undefined {
     .split('/')
     .filter((part) => part !== '')
     .map(decoded)
-  return (source === 'pin' || source === 'folder') && root !== undefined ? { source, root, path } : undefined
+  if ((source !== 'pin' && source !== 'folder') || root === undefined) return undefined
+  const name = new URLSearchParams(subpath.split('?')[1]).get('name')
+  return { source, root, path, ...(name !== null && { name }) }
 }
 
 /** A person may type a percent sign as it is. */

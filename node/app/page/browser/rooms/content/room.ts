@@ -1,21 +1,24 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { keyed } from 'lit/directives/keyed.js'
 import type { listPublic } from '../../../../../files/gateway/routes.ts'
-import { list } from '../../api.ts'
+import { Action } from '../../action.ts'
+import { ApiError, list } from '../../api.ts'
 import { present } from '../../dialog.ts'
 import { count, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, problemOfPart, Room } from '../../room.ts'
+import { addButtons, Drops, PINS, type Adding } from './drop.ts'
 import { filterFor } from './files.ts'
 import './folders.ts'
-import { listTop } from './listing.ts'
+import { listTop, type Entry } from './listing.ts'
 import './models.ts'
 import { PinDialog } from './pin.ts'
 import './place.ts'
-import { ALL_PINS, placeOf, TOP } from './places.ts'
+import { ALL_PINS, hrefOf, placeOf, TOP } from './places.ts'
 import './plans.ts'
+import { remove } from './removal.ts'
+import { may, mayPin, readSelf } from './rights.ts'
 import './shares.ts'
-import { chosenIn, droppedIn, type Dropped } from './upload.ts'
 import './uploads.ts'
 import type { ContentUploads } from './uploads.ts'
 import { t } from '../../words.ts'
@@ -24,29 +27,27 @@ const PAGE = 200
 const MOST = 1000
 const MAX_SITES = 50
 
-/** The top of the file browser: this device's private folders, and the cell's pins. */
+/** The cell's pins. */
 class ContentTop extends Room {
+  static override properties = { ...Room.properties, canRemove: { attribute: false } }
+  declare canRemove: boolean
   withManaged = false
-  #name = ''
+  #name: string | undefined
   #limit = PAGE
   readonly #found: Live<Awaited<ReturnType<typeof listTop>>> = new Live(
     this,
     async (signal) => {
-      const found = await listTop({ name: this.#name, limit: this.#limit, withManaged: this.withManaged }, signal)
+      const found = await listTop({ name: this.#name ?? '', limit: this.#limit, withManaged: this.withManaged }, signal)
       if (!found.isMeasured) this.#found.refresh()
       return found
     },
-    { kept: () => (this.#name === '' ? `files ${this.withManaged}` : undefined), on: ['pin'], restMs: 1000 },
+    { kept: () => (this.#name ? undefined : `files ${this.withManaged}`), on: ['pin'], restMs: 1000 },
   )
   readonly #sites = new Live(this, (signal) => list<typeof listPublic>('/api/v1/gateway/pins', {}, signal), {
     on: ['pin'],
     restMs: 1000,
     everyMs: 15_000,
   })
-
-  refresh(): void {
-    this.#found.refresh()
-  }
 
   override render(): TemplateResult {
     const { value, error } = this.#found
@@ -68,19 +69,22 @@ class ContentTop extends Room {
   }
 
   #pins({ entries, isAll, managed }: Awaited<ReturnType<typeof listTop>>): TemplateResult {
-    const change = (name: string, limit: number) => {
+    const change = (name: string | undefined, limit: number) => {
       this.#name = name
       this.#limit = Math.min(MOST, limit)
-      this.refresh()
+      this.#found.refresh()
     }
     const hasMore = !isAll && this.#limit < MOST
-    const none = this.#name === '' ? t('No files are pinned yet.') : t('No pin has a name that begins like this.')
+    const none = this.#name ? t('No name contains this.') : t('No files are pinned yet.')
     return html`${filterFor(isAll ? entries.length : Infinity, this.#name, (name) => change(name, PAGE))}
     ${
       entries.length === 0 && !hasMore
-        ? html`<p class="empty">${none} ${this.canChange ? t('Drop files or folders here to pin them.') : nothing}</p>`
+        ? html`<p class="empty">
+            ${none} ${this.canChange && !this.#name ? t('Drop files or folders here to pin them.') : nothing}
+          </p>`
         : html`<file-list
             .entries=${entries}
+            .canRemove=${this.canRemove}
             .hasMore=${hasMore}
             @more=${() => change(this.#name, this.#limit * 2)}
           ></file-list>`
@@ -91,84 +95,74 @@ class ContentTop extends Room {
   }
 }
 
-/** A file browser for pins and private folders. Files that are dropped on its top are added and pinned. */
+/** A file browser for pins and private folders. Its parts send `add`, `remove` and `copies`, and may vanish meanwhile. */
 export default class ContentRoom extends Room {
-  #isOver = false
+  readonly #self = readSelf(this)
+  readonly #drops = new Drops(this, (adding) => this.#add(adding))
+  readonly #adding = new Action(this)
+  readonly #removing = new Action(this)
 
   override render(): TemplateResult {
     const place = placeOf(this.subpath)
     const inside = html`<content-place .place=${place} .canChange=${this.canChange}></content-place>`
-    // The top stays on the page, because it holds the uploads that are under way.
-    return html`<div @copies=${this.#showCopies}>
-      ${place === undefined ? nothing : keyed(this.subpath, inside)} ${this.#top(place === undefined)}
+    return html`<div
+        class="drop"
+        @copies=${({ detail }: CustomEvent<Entry>) => present(new PinDialog(detail.place, this.canChange))}
+        @remove=${({ detail }: CustomEvent<Entry>) => remove(this.#removing, detail)}
+        @add=${({ detail }: CustomEvent<Adding>) => this.#add(detail)}
+      >
+        ${place === undefined ? this.#top() : keyed(hrefOf(place), inside)}
+      </div>
+      <div class="results">
+        ${[this.#adding, this.#removing].map((action) => this.#result(action))}
+        <content-uploads></content-uploads>
+      </div>
+      ${this.canChange ? this.#drops.hint : nothing}`
+  }
+
+  #result(action: Action): TemplateResult | typeof nothing {
+    if (action.isBusy) return html`<p class="upload" aria-busy="true">${action.name} ${t('Under way…')}</p>`
+    if (action.result === nothing) return nothing
+    return html`<div class="upload head">
+      ${action.result} <button class="link" @click=${() => action.clear()}>${t('Dismiss')}</button>
     </div>`
   }
 
-  #top(isShown: boolean): TemplateResult {
+  #top(): TemplateResult {
     const withManaged = TOP + this.subpath === ALL_PINS
     const { canChange } = this
-    const pins = html`<content-top .withManaged=${withManaged} .canChange=${canChange}></content-top>`
-    return html`<div
-      class="drop ${this.#isOver ? 'over' : ''}"
-      ?hidden=${!isShown}
-      @dragover=${this.#over}
-      @dragleave=${this.#leave}
-      @drop=${this.#drop}
-    >
+    const self = this.#self.value
+    const canPin = canChange && mayPin(self)
+    const pins = html`<content-top
+      .withManaged=${withManaged}
+      .canChange=${canPin}
+      .canRemove=${canChange && may(self, 'pin.write')}
+    ></content-top>`
+    const canShare = canChange && may(self, 'share.write')
+    return html`<div data-drop=${PINS}>
       <h1>${t('Content')}</h1>
-      ${isShown ? html`<synced-folders .canChange=${canChange}></synced-folders>` : nothing}
+      <synced-folders .canChange=${canChange && may(self, 'folder.sync')}></synced-folders>
       <section>
         <header class="head">
           <h2>${t('Pinned files')}</h2>
-          ${canChange ? this.#adding() : nothing}
+          ${canPin ? html`<div class="actions">${addButtons(undefined)}</div>` : nothing}
         </header>
-        <content-uploads></content-uploads>
-        ${isShown ? keyed(withManaged, pins) : nothing}
+        ${keyed(withManaged, pins)}
       </section>
-      ${isShown ? html`<section><shares-part .canChange=${canChange}></shares-part></section>` : nothing}
-      ${isShown ? html`<kairos-models .canChange=${canChange}></kairos-models> <learning-plans></learning-plans>` : nothing}
+      ${may(self, 'share.read') ? html`<section><shares-part .canChange=${canShare}></shares-part></section>` : nothing}
+      <kairos-models .canChange=${canChange}></kairos-models> <learning-plans></learning-plans>
     </div>`
   }
 
-  #adding(): TemplateResult {
-    return html`<div class="actions">
-      <label class="button">${t('Add files')} <input type="file" multiple @change=${this.#choose} /></label>
-      <label class="button"
-        >${t('Upload a folder')} <input type="file" webkitdirectory @change=${this.#choose}
-      /></label>
-    </div>`
-  }
-
-  #showCopies({ detail }: CustomEvent<string>): void {
-    void present(new PinDialog(detail, this.canChange), () => this.querySelector<ContentTop>('content-top')?.refresh())
-  }
-
-  #over(event: DragEvent): void {
-    if (!this.canChange || event.dataTransfer?.types.includes('Files') !== true) return
-    event.preventDefault()
-    this.#isOver = true
-    this.requestUpdate()
-  }
-
-  #leave(): void {
-    this.#isOver = false
-    this.requestUpdate()
-  }
-
-  #drop(event: DragEvent): void {
-    event.preventDefault()
-    this.#leave()
-    if (this.canChange && event.dataTransfer !== null) void droppedIn(event.dataTransfer).then((all) => this.#add(all))
-  }
-
-  #choose(event: Event): void {
-    const input = event.target as HTMLInputElement
-    this.#add(chosenIn([...(input.files ?? [])]))
-    input.value = ''
-  }
-
-  #add(dropped: readonly Dropped[]): void {
-    void this.querySelector<ContentUploads>('content-uploads')!.add(dropped)
+  #add(adding: Adding): void {
+    const uploads = this.querySelector<ContentUploads>('content-uploads')!
+    const begin = async (): Promise<void> => {
+      const dropped = await adding.dropped
+      if (!this.canChange) throw new ApiError('E_FORBIDDEN', t('This page is read-only.'))
+      void uploads.add(dropped, adding)
+    }
+    // A second drop must not be ignored while a large directory is still being listed.
+    void (this.#adding.isBusy ? new Action(this) : this.#adding).run(begin, { name: t('Add files') })
   }
 }
 

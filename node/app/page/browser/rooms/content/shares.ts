@@ -42,8 +42,8 @@ class ShareList extends Room {
     const shown = [...waiting, ...value.filter((one) => !one.isUnconfirmed)].slice(0, MAX_ROWS)
     const advice = t('Unconfirmed rows come from a backup, and give no access until you run `kairos share confirm`.')
     return html`<p class="quiet">${t('When a share ends, other cells keep what they have already got.')}</p>
-      ${waiting.length === 0 ? nothing : html`<p class="watch">${withCommands(advice)}</p>`}
-      ${problem(this.#ending.error ?? error)}
+      ${waiting.length === 0 ? nothing : html`<p class="watch">${withCommands(advice)}</p>`} ${problem(error)}
+      ${this.#ending.result}
       ${tableOf(
         [t('Name'), t('Kind'), t('Shared with'), t('To end it')],
         shown.map((one) => [nameOf(one), one.kind, readersOf(one), this.#end(one)]),
@@ -51,14 +51,13 @@ class ShareList extends Room {
       ${value.length > MAX_ROWS ? html`<p class="quiet">${t('{0} more', count(value.length - MAX_ROWS))}</p>` : nothing}`
   }
 
-  #end({ kind, name, end, isRemovable }: ShareRow): TemplateResult {
+  #end({ kind, name, label, audience, end, isRemovable }: ShareRow): TemplateResult {
     if (end === null) return html`<span class="quiet">${t('always shared')}</span>`
     if (!this.canChange || !isRemovable) return html`<code>${end}</code>`
-    const click = () =>
-      this.#ending.run(async () => {
-        await post<typeof endShare>('/api/v1/shares/rm', { kind, name }).finally(() => this.#shares.refresh())
-      })
-    return html`<button class="link" ?disabled=${this.#ending.isBusy} @click=${click}>${t('End the share')}</button>`
+    const work = () => post<typeof endShare>('/api/v1/shares/rm', { kind, name })
+    const loss = t('{0} can then no longer be read by: {1}.', label ?? name, audience.join(', '))
+    const options = { ask: { loss, verb: t('End the share') }, done: () => t('The share has ended.'), class: 'link' }
+    return this.#ending.button(t('End the share'), work, options)
   }
 }
 

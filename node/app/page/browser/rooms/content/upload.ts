@@ -1,152 +1,175 @@
-import { addressOf } from '../../address.ts'
+/** Sends files to the node. The uploads belong to the page, so they go on when their room is left. */
 import type { AddRow } from '../../../../../files/content/schemas.ts'
 import { BLOCK_BYTES, encodeHeader, paddingOf } from '../../../../../files/content/tar/header.ts'
 import type { AddPinRow, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
-import { ApiError, queryOf, rowsIn, send as ask } from '../../api.ts'
+import { addressOf } from '../../address.ts'
+import { ApiError, isAway, queryOf, refusalOf, rowsIn, send } from '../../api.ts'
 import { events } from '../../events.ts'
+import { guardPage } from '../../leaving.ts'
 import { outbox } from '../../outbox.ts'
 import { t } from '../../words.ts'
+import type { Dropped } from './dropped.ts'
+import { folderPath } from './listing.ts'
+import type { Place } from './places.ts'
 
-/** Something that is dropped in: one file, or a folder with all that it holds. */
-export interface Dropped {
-  name: string
-  /** The files by their paths within the folder. A single file has its own name. */
-  files: [path: string, file: File][]
-  isFolder: boolean
-}
+const [BYTES_TYPE, TAR_TYPE] = ['application/octet-stream', 'application/x-tar']
 
-/** An upload and its progress. */
 export interface Upload extends Dropped {
+  /** A directory of a private folder. Without one, the upload is pinned. */
+  into: Place | undefined
   size: number
+  /** From 0 to 1. */
   sent: number
-  /** Set once the cell has agreed on the pin. */
-  cid: string | undefined
-  /** Its copies, as they were seen last. */
-  status: PinStatusDocument | undefined
-  error: ApiError | undefined
-  /** Whether the browser keeps it until the node answers. */
-  waits: boolean
+  /** `pending` waits on the node for a quorum, and `queued` waits in this browser for the node. */
+  state: 'sending' | 'kept' | 'pending' | 'queued' | 'failed'
+  cancelling: AbortController
+  cid?: string
+  /** The copies of its pin, as they were seen last. */
+  status?: PinStatusDocument
+  /** Its name in the folder. */
+  savedAs?: string
+  /** What else the person should know about the result. */
+  note?: string
+  error?: ApiError
 }
 
-/** Lists the dropped items. Browsers expose folders only this way, a hundred entries at a time. */
-export async function droppedIn({ items }: DataTransfer): Promise<Dropped[]> {
-  const entries = [...items].flatMap((item) => item.webkitGetAsEntry() ?? [])
-  return Promise.all(
-    entries.map(async (entry) => ({
-      name: entry.name,
-      files: await filesIn(entry, entry.isDirectory ? '' : entry.name),
-      isFolder: entry.isDirectory,
-    })),
-  )
-}
+class Uploads extends EventTarget {
+  all: Upload[] = []
+  /** The size chooses the lane. Equal content is thus never pinned twice at once, which would lose one of its names. */
+  readonly #lanes = [Promise.resolve(), Promise.resolve()]
 
-async function filesIn(entry: FileSystemEntry, path: string): Promise<[string, File][]> {
-  if (entry.isFile) {
-    const file = new Promise<File>((resolve, reject) => (entry as FileSystemFileEntry).file(resolve, reject))
-    return [[path, await file]]
+  /** Resolves when each upload has ended, in whatever way. */
+  async add(dropped: readonly Dropped[], into: Place | undefined): Promise<Upload[]> {
+    const added = dropped.map((one): Upload => {
+      const size = one.files.reduce((sum, [, file]) => sum + (file?.size ?? 0), 0)
+      return { ...one, into, size, sent: 0, state: 'sending', cancelling: new AbortController() }
+    })
+    this.all = [...added, ...this.all]
+    this.changed()
+    const ended = added.map((upload) => {
+      const lane = upload.size % this.#lanes.length
+      return (this.#lanes[lane] = this.#lanes[lane]!.then(() => this.#send(upload)))
+    })
+    await Promise.all(ended)
+    return added
   }
-  const reader = (entry as FileSystemDirectoryEntry).createReader()
-  const found: [string, File][] = []
-  for (;;) {
-    const some = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject))
-    if (some.length === 0) return found
-    for (const inner of some) found.push(...(await filesIn(inner, path === '' ? inner.name : `${path}/${inner.name}`)))
-  }
-}
 
-/** Groups the files from a file dialog. A file in a folder has a path that begins with that folder. */
-export function chosenIn(files: readonly File[]): Dropped[] {
-  const folder = files[0]?.webkitRelativePath.split('/')[0]
-  if (!folder) return files.map((file) => ({ name: file.name, files: [[file.name, file]], isFolder: false }))
-  const below = files.map((file): [string, File] => [file.webkitRelativePath.slice(folder.length + 1), file])
-  return [{ name: folder, files: below, isFolder: true }]
-}
-
-/**
- * Uploads the content and has the cell pin it. Copies are made after that.
- *
- * @param changed - called after each change of `upload`
- */
-export function send(upload: Upload, changed: () => void): Promise<void> {
-  const { name, files, isFolder } = upload
-  const { promise, resolve } = Promise.withResolvers<void>()
-  // `fetch` does not report upload progress.
-  const request = new XMLHttpRequest()
-  const read = () => {
+  async #send(upload: Upload): Promise<void> {
     try {
-      take(
-        upload,
-        rowsIn<AddRow | AddPinRow>(request.responseText.slice(0, request.responseText.lastIndexOf('\n') + 1)),
-      )
+      upload.state = await (upload.into === undefined ? pin(upload) : write(upload, upload.into))
     } catch (error) {
-      upload.error = error as ApiError
+      Object.assign(upload, { state: 'failed', error: refusalOf(error) })
     }
-    changed()
+    this.changed()
   }
-  const type = isFolder ? 'application/x-tar' : 'application/octet-stream'
-  const body = () => (isFolder ? archiveOf(name, files) : files[0]![1])
-  request.open('POST', addressOf(pathOf(name)))
-  request.setRequestHeader('content-type', type)
-  request.upload.addEventListener('progress', ({ loaded, total }) => {
-    upload.sent = total === 0 ? 1 : loaded / total
-    changed()
-  })
-  request.addEventListener('progress', read)
-  request.addEventListener('load', () => {
-    // A proxy may refuse the upload in its own words, or pass on an answer that was cut.
-    const isJson = request.getResponseHeader('content-type')?.includes('json') === true
-    if (isJson) read()
-    else
-      upload.error = new ApiError(
-        'E_NOT_A_NODE',
-        t('The node answered with status {0} and gave no reason.', request.status),
-      )
-    if (upload.cid === undefined) upload.error ??= broken()
-    changed()
-  })
-  request.addEventListener('error', () => {
-    if (events.lostSince === undefined) upload.error = broken()
-    else
-      void outbox
-        .add('file', name, body(), { 'content-type': type })
-        .then(
-          () => (upload.waits = true),
-          (error: ApiError) => (upload.error = error),
-        )
-        .then(changed)
-    changed()
-  })
-  request.addEventListener('loadend', () => resolve())
-  request.send(body())
-  return promise
+
+  forget(isMeant: (upload: Upload) => boolean): void {
+    this.all = this.all.filter((upload) => !isMeant(upload))
+    this.changed()
+  }
+
+  changed(): void {
+    this.dispatchEvent(new Event('change'))
+  }
 }
+
+export const uploads = new Uploads()
+guardPage(() => uploads.all.some(({ state }) => state === 'sending'))
 
 const broken = (): ApiError =>
-  new ApiError(
-    'E_NODE_UNREACHABLE',
-    t('The connection to the node was lost.'),
-    t('Drop it again; files that have arrived are not sent twice'),
-  )
+  new ApiError('E_NODE_UNREACHABLE', t('The connection to the node was lost.'), t('Add it again when the node is back'))
 
-const pathOf = (name: string): string => `/api/v1/add${queryOf({ name, pin: true, pinName: name })}`
+/** `fetch` does not report the progress of an upload. @returns the rows of the answer, or its one document */
+function post<T>(path: string, type: string, body: Blob, { signal }: AbortController, sent: (share: number) => void) {
+  const request = new XMLHttpRequest()
+  return new Promise<void>((resolve, reject) => {
+    const cancel = () => (request.abort(), reject(new ApiError('E_CANCELLED', t('The upload was cancelled.'))))
+    if (signal.aborted) return cancel()
+    signal.onabort = cancel
+    request.open('POST', addressOf(path))
+    request.setRequestHeader('content-type', type)
+    request.upload.addEventListener('progress', ({ loaded, total }) => {
+      sent(total === 0 ? 1 : loaded / total)
+      uploads.changed()
+    })
+    request.addEventListener('load', () => resolve())
+    request.addEventListener('error', () => reject(broken()))
+    request.send(body)
+  }).then((): T[] => {
+    // A proxy may refuse the upload in its own words, or pass on an answer that was cut.
+    if (request.getResponseHeader('content-type')?.includes('json') !== true)
+      throw new ApiError('E_NOT_A_NODE', t('The node answered with status {0} and gave no reason.', request.status))
+    try {
+      return rowsIn<T>(request.responseText)
+    } catch (error) {
+      throw error instanceof SyntaxError ? broken() : error
+    }
+  })
+}
+
+/** The node notes the name beside those that the content has already. It takes `file` and `stdin` for no names. */
+const pathOf = (name: string): string =>
+  `/api/v1/add${queryOf({ name, pin: true, pinName: /^(file|stdin)$/.test(name) ? name : undefined })}`
+
+async function pin(upload: Upload): Promise<Upload['state']> {
+  const { name, files, isFolder, cancelling } = upload
+  const [type, body] = isFolder ? [TAR_TYPE, archiveOf(files)] : [BYTES_TYPE, files[0]![1]!]
+  try {
+    for (const row of await post<AddRow | AddPinRow>(
+      pathOf(name),
+      type,
+      body,
+      cancelling,
+      (to) => (upload.sent = to),
+    )) {
+      if (!('pin' in row || 'pending' in row)) continue
+      upload.cid = ('pin' in row ? row.pin : row.pending).cid
+      return 'pin' in row ? 'kept' : 'pending'
+    }
+  } catch (error) {
+    if (!isAway(error) || events.lostSince === undefined) throw error
+    await outbox.add('file', name, body, { 'content-type': type })
+    return 'queued'
+  }
+  throw broken()
+}
+
+/** What is meant for a private folder never waits in the browser's store, which is not encrypted. */
+async function write(upload: Upload, into: Place): Promise<Upload['state']> {
+  let [bytes, renamed] = [0, 0]
+  for (const [below, file = new Blob()] of upload.files) {
+    const path = [...into.path, below].join('/')
+    const sent = (share: number) => (upload.sent = (bytes + share * file.size) / (upload.size || 1))
+    const address = folderPath(into, 'content') + queryOf({ path })
+    const [answer] = await post<{ path: string }>(address, BYTES_TYPE, file, upload.cancelling, sent).catch((error) => {
+      if (upload.savedAs !== undefined) upload.note = t('The files that had arrived by then are in the folder.')
+      throw error
+    })
+    if (answer === undefined) throw broken()
+    upload.savedAs = answer.path.split('/')[into.path.length]!
+    renamed += Number(answer.path !== path)
+    bytes += file.size
+  }
+  if (renamed > 0)
+    upload.note = upload.isFolder
+      ? t('Files that got a number, because their names were taken: {0}.', renamed)
+      : t('Its name was taken, so it is called {0}.', upload.savedAs)
+  return 'kept'
+}
 
 /** Sends content that was dropped while the node did not answer. */
 export async function sendKept(kept: Response, name: string): Promise<void> {
   const headers = { 'content-type': kept.headers.get('content-type')! }
-  const answer = await ask(pathOf(name), { method: 'POST', headers, body: await kept.blob() })
+  const answer = await send(pathOf(name), { method: 'POST', headers, body: await kept.blob() })
   rowsIn(await answer.text())
 }
 
-function take(upload: Upload, rows: readonly (AddRow | AddPinRow)[]): void {
-  for (const row of rows) if ('pin' in row) upload.cid = row.pin.cid
-}
-
 /** The files stay on the disk until the browser sends them. */
-function archiveOf(name: string, files: Dropped['files']): Blob {
-  const parts = files.flatMap(([path, file]): BlobPart[] => [
-    ...(encodeHeader({ path: `${name}/${path}`, type: '0', size: file.size, link: '' }) as Uint8Array<ArrayBuffer>[]),
-    file,
-    new Uint8Array(paddingOf(file.size)),
-  ])
+function archiveOf(files: Dropped['files']): Blob {
+  const parts = files.flatMap(([path, file]): BlobPart[] => {
+    const entry = { path: path.replace(/\/$/, ''), type: file ? '0' : '5', size: file?.size ?? 0, link: '' }
+    const header = encodeHeader(entry) as Uint8Array<ArrayBuffer>[]
+    return file ? [...header, file, new Uint8Array(paddingOf(file.size))] : header
+  })
   return new Blob([...parts, new Uint8Array(2 * BLOCK_BYTES)])
 }

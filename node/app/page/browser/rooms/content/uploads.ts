@@ -1,111 +1,166 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import type { showFolder } from '../../../../../files/folders/device/routes.ts'
 import type { showPinStatus } from '../../../../../files/pins/routes.ts'
-import { get } from '../../api.ts'
-import { bytes, count } from '../../format.ts'
-import { Live } from '../../live.ts'
-import { problem } from '../../room.ts'
-import { copiesOf } from './pin.ts'
-import { send, type Dropped, type Upload } from './upload.ts'
-import { t } from '../../words.ts'
+import { Action } from '../../action.ts'
+import { ApiError, get } from '../../api.ts'
+import { confirmed } from '../../confirm.ts'
 import { PageElement } from '../../element.ts'
+import { bytes, count, list } from '../../format.ts'
+import { Live } from '../../live.ts'
+import { problem, sentence } from '../../room.ts'
+import { t } from '../../words.ts'
+import { directoryText, type Adding } from './drop.ts'
+import type { Dropped } from './dropped.ts'
+import { folderPath, open } from './listing.ts'
+import { copiesOf } from './pin.ts'
+import type { Place } from './places.ts'
+import { uploads, type Upload } from './upload.ts'
 
-/** The number of concurrent uploads. */
-const AT_ONCE = 2
 /** If more uploads than this are finished, they are summarised in one line. */
 const MAX_DONE = 3
 const MAX_SHOWN = 20
+const MAX_NAMED = 3
 /** The number of uploads whose copies are polled at a time. */
 const MAX_ASKED = 10
 
 /** Shows the progress of the uploads. */
 class ContentUploads extends PageElement {
-  #uploads: Upload[] = []
   /** Uploads are polled in turn, so that a copy that cannot be made does not block the others. */
   #turn = 0
+  readonly #shownFailures: Upload[] = []
+  readonly #update = (): void => this.requestUpdate()
 
   constructor() {
     super()
     void new Live(this, (signal) => this.#look(signal), { on: ['pin'], everyMs: 1000 })
   }
 
-  async add(dropped: readonly Dropped[]): Promise<void> {
-    const uploads = dropped.map((one): Upload => {
-      const size = one.files.reduce((sum, [, file]) => sum + file.size, 0)
-      return { ...one, size, sent: 0, cid: undefined, status: undefined, error: undefined, waits: false }
-    })
-    this.#uploads.unshift(...uploads)
-    this.requestUpdate()
-    const waiting = uploads.values()
-    const work = async () => {
-      for (const upload of waiting) await send(upload, () => this.requestUpdate())
+  override connectedCallback(): void {
+    super.connectedCallback()
+    uploads.addEventListener('change', this.#update)
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    uploads.removeEventListener('change', this.#update)
+    // A failure may have come just as the person was leaving.
+    const failed = this.#shownFailures.filter((upload) => uploads.all.includes(upload))
+    if (failed.length > 0) this.#report(failed, async () => throwFor(failed))
+  }
+
+  /** The cards show the results here. Each drop is also an action, which the frame reports once this room is left. */
+  async add(dropped: readonly Dropped[], { into, isDoubtful }: Adding): Promise<void> {
+    const loss = t('This drop is not on a private folder. {0} would be pinned without encryption.', namesOf(dropped))
+    if (dropped.length === 0 || (isDoubtful && !(await confirmed({ loss, verb: t('Pin without encryption') })))) return
+    const work = async (): Promise<void> => {
+      const added = await uploads.add(dropped, into)
+      // Without an answer, the folder's own card says what is wrong.
+      if (into !== undefined) await noteUnsynced(added, into).catch(() => undefined)
+      const failed = added.filter(({ error }) => error !== undefined)
+      if (this.isConnected) this.#shownFailures.push(...failed)
+      throwFor(failed)
     }
-    await Promise.all(Array.from({ length: AT_ONCE }, work))
+    this.#report(dropped, work)
+  }
+
+  #report(all: readonly Dropped[], work: () => Promise<void>): void {
+    void new Action(this).run(work, { name: t('Upload of {0}', namesOf(all)) })
   }
 
   override render(): TemplateResult {
-    const all = this.#uploads.filter(({ waits }) => !waits)
-    const done = all.filter(isHeld)
-    const single = done.length > MAX_DONE ? all.filter((upload) => !isHeld(upload)) : all
-    return html`${
-      done.length > MAX_DONE
-        ? html`<section class="upload">
-            <div class="head">
-              <span role="status">${t('Held by all: {0}', count(done.length))}</span> ${this.#close(done)}
-            </div>
+    const all = uploads.all.filter(({ state }) => state !== 'queued')
+    const [held, saved] = [all.filter(isHeld), all.filter(isSaved)].map((done) => (done.length > MAX_DONE ? done : []))
+    const single = all.filter((upload) => !(isHeld(upload) ? held : isSaved(upload) ? saved : undefined)?.length)
+    const summary = (done: Upload[], text: string) =>
+      done.length === 0
+        ? nothing
+        : html`<section class="upload">
+            <div class="head"><span role="status">${text}</span> ${closeButton(done)}</div>
           </section>`
-        : nothing
-    }
-    ${single.slice(0, MAX_SHOWN).map((upload) => this.#upload(upload))}
-    ${single.length > MAX_SHOWN ? html`<p class="quiet">${t('{0} more', count(single.length - MAX_SHOWN))}</p>` : nothing}`
-  }
-
-  #upload(upload: Upload): TemplateResult {
-    const { name, size, sent, cid, status, error } = upload
-    const state = isHeld(upload)
-      ? t('Held by all')
-      : sent < 1
-        ? t('{0} % sent', Math.floor(sent * 100))
-        : t('Being kept')
-    return html`<section class="upload" aria-label=${t('Upload of {0}', name)}>
-      <div class="head">
-        <b>${name}</b> <span class="quiet">${bytes(size)}</span>
-        <span role="status">${error === undefined ? state : t('Not kept')}</span>
-        ${cid !== undefined || error !== undefined ? this.#close([upload]) : nothing}
-      </div>
-      ${sent < 1 && error === undefined ? html`<progress aria-label=${t('Sent')} .value=${sent}></progress>` : nothing}
-      ${
-        status === undefined
-          ? nothing
-          : html`<ul class="copies">
-              ${copiesOf(status)}
-            </ul>`
-      }
-      ${problem(error)}
-    </section>`
-  }
-
-  #close(uploads: readonly Upload[]): TemplateResult {
-    const close = () => {
-      this.#uploads = this.#uploads.filter((upload) => !uploads.includes(upload))
-      this.requestUpdate()
-    }
-    return html`<button class="link" @click=${close}>${t('Close')}</button>`
+    // A failure must not be among those that are left out.
+    single.sort((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'))
+    return html`${summary(held!, t('Held by all: {0}', count(held!.length)))}
+    ${summary(saved!, t('Put into private folders: {0}', count(saved!.length)))}
+    ${single.slice(0, MAX_SHOWN).map(cardOf)}
+    ${single.length > MAX_SHOWN ? html`<p class="upload quiet">${t('{0} more', count(single.length - MAX_SHOWN))}</p>` : nothing}`
   }
 
   async #look(signal: AbortSignal): Promise<void> {
-    const open = this.#uploads.filter((upload) => upload.cid !== undefined && !isHeld(upload))
+    const open = uploads.all.filter((upload) => upload.cid !== undefined && !isHeld(upload))
     const from = open.length > MAX_ASKED ? (this.#turn += MAX_ASKED) % open.length : 0
     const asked = [...open.slice(from), ...open.slice(0, from)].slice(0, MAX_ASKED)
     const statuses = asked.map(async (upload) => {
       upload.status = await get<typeof showPinStatus>('/api/v1/pins/status', { path: upload.cid! }, signal)
+      upload.state = 'kept'
     })
-    // An upload that was unpinned meanwhile has no status.
+    // An upload that is not pinned yet, or no longer, has no status.
     await Promise.allSettled(statuses)
   }
 }
 
+function namesOf(all: readonly Dropped[]): string {
+  const more = all.length > MAX_NAMED ? [t('{0} more', count(all.length - MAX_NAMED))] : []
+  return list([...all.slice(0, MAX_NAMED).map(({ name }) => name), ...more])
+}
+
+function throwFor(failed: readonly Upload[]): void {
+  const error = failed[0]?.error
+  if (error !== undefined)
+    throw new ApiError(error.code, `${t('Not kept: {0}.', namesOf(failed))} ${sentence(error.message)}`, error.hint)
+}
+
+/** Has the folder scanned, and marks what its listing still lacks. */
+async function noteUnsynced(added: readonly Upload[], into: Place): Promise<void> {
+  const { state } = await get<typeof showFolder>(folderPath(into), {} as never)
+  const { entries, isAll } = await open(into, new AbortController().signal)
+  if (state === 'syncing' || !isAll) return
+  const names = new Set(entries.map(({ name }) => name.normalize()))
+  for (const upload of added)
+    if (upload.state === 'kept' && !names.has(upload.savedAs!.normalize()))
+      upload.note = t('It is on this device, but is not synced. The folder has stopped, or leaves this path out.')
+  uploads.changed()
+}
+
 function isHeld({ status }: Upload): boolean {
   return status !== undefined && status.copies.length > 0 && status.copies.every(({ status }) => status === 'pinned')
+}
+
+const isSaved = ({ into, state, note }: Upload): boolean => into !== undefined && state === 'kept' && note === undefined
+
+function stateOf(upload: Upload): string {
+  const { state, sent, into } = upload
+  if (state === 'failed') return t('Not kept')
+  if (state === 'sending' && sent < 1) return t('{0} % sent', Math.floor(sent * 100))
+  if (state === 'pending') return t('Only this node has it so far. The cell pins it as soon as it can.')
+  if (state === 'kept' && into !== undefined) return t('In the private folder {0}', directoryText(into))
+  return isHeld(upload) ? t('Held by all') : t('Being kept')
+}
+
+function cardOf(upload: Upload): TemplateResult {
+  const { name, size, sent, state, status, note, error, cancelling } = upload
+  const isSending = state === 'sending' && sent < 1
+  return html`<section class="upload" aria-label=${t('Upload of {0}', name)}>
+    <div class="head">
+      <bdi><b>${name}</b></bdi> <span class="quiet">${bytes(size)}</span>
+      <span role="status">${stateOf(upload)}</span>
+      ${isSending ? html`<button class="link" @click=${() => cancelling.abort()}>${t('Cancel')}</button>` : nothing}
+      ${state === 'sending' ? nothing : closeButton([upload])}
+    </div>
+    ${isSending ? html`<progress aria-label=${t('Sent')} .value=${sent}></progress>` : nothing}
+    ${
+      status === undefined
+        ? nothing
+        : html`<ul class="copies">
+            ${copiesOf(status)}
+          </ul>`
+    }
+    ${problem(error)} ${note === undefined ? nothing : html`<p class="watch">${note}</p>`}
+  </section>`
+}
+
+function closeButton(closed: readonly Upload[]): TemplateResult {
+  const close = () => uploads.forget((upload) => closed.includes(upload))
+  return html`<button class="link" @click=${close}>${t('Close')}</button>`
 }
 
 customElements.define('content-uploads', ContentUploads)

@@ -14,13 +14,15 @@ class ContentView extends Room {
     const seen = this.#preview.value
     if (seen === undefined) return html`${missing(this.#preview.error)}`
     if (seen.kind === 'other' || this.#hasFailed)
-      return html`<p class="empty">${t('A browser cannot show this kind of file.')}</p>`
+      return html`<p class="empty">${t('This page cannot show this kind of file. Download it to open it.')}</p>`
     if (seen.kind === 'text') {
       if (seen.text === '') return html`<p class="empty">${t('The file is empty.')}</p>`
       return html`<pre tabindex="0" dir="auto">${seen.text}</pre>
         ${seen.isCut ? html`<p class="quiet">${t('Only the beginning is shown.')}</p>` : nothing}`
     }
     const { kind, url } = seen
+    if (kind === 'pdf')
+      return html`<p class="empty"><a href=${url} target="_blank">${t('Open the PDF in a new tab')}</a></p>`
     if (kind === 'image') return html`<img src=${url} alt=${this.entry.name} @error=${this.#fail} />`
     if (kind === 'audio') return html`<audio src=${url} controls preload="metadata" @error=${this.#fail}></audio>`
     return html`<video src=${url} controls preload="metadata" @error=${this.#fail}></video>`

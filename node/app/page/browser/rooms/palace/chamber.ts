@@ -44,7 +44,7 @@ export interface Chamber {
 
 export type Found = Awaited<ReturnType<typeof findInPalace>>
 
-const hrefIn = (place: Place): string => HALL + hrefOf(place).slice(TOP.length)
+const hrefIn = ({ source, root, path }: Place): string => HALL + hrefOf({ source, root, path }).slice(TOP.length)
 const trailOf = ({ source, root, path }: Place, cid = root): string => [source, cid, ...path].join('/')
 const FROM_HALL = [{ name: t('Palace'), href: HALL }]
 const WHOLE = { isAll: true, isMeasured: true }
@@ -87,7 +87,9 @@ async function courtyard(signal: AbortSignal): Promise<Chamber> {
   const folders = (synced?.folders ?? []).map(({ name }): Entry => {
     return { place: { source: 'folder', root: name, path: [] }, name, kind: 'private', size: null, time: null }
   })
-  const own = [...folders, ...(pins?.entries ?? [])].map((entry) => thingOf(entry))
+  // Content with several names stands only once.
+  const pinned = new Map(pins?.entries.map((entry) => [entry.cid, entry]))
+  const own = [...folders, ...pinned.values()].map((entry) => thingOf(entry))
   const things = [...LANDMARKS, ...placed('', own, [[0, 0], ...LANDMARKS.map(({ plot }) => plot)])]
   const { isAll, isMeasured } = pins ?? WHOLE
   return { style: 'courtyard', name: t('Palace'), way: [], things, isAll, isMeasured }

@@ -24,8 +24,8 @@ class AgentDetails extends Room {
   async #load(signal: AbortSignal) {
     const { name } = this
     const [shown, { failed }] = await Promise.all([
-      get<typeof showAgent>('/api/v1/agents/get', { name, stale: true }, signal),
-      get<typeof listFailed>('/api/v1/agents/failed', { name, stale: true }, signal),
+      get<typeof showAgent>('/api/v1/agents/get', { name }, signal),
+      get<typeof listFailed>('/api/v1/agents/failed', { name }, signal),
     ])
     const isAway = shown.agent.state === 'unreachable'
     const { lines } = isAway ? { lines: [] } : await get<typeof readAgentLogs>('/api/v1/agents/logs', { name }, signal)
@@ -44,9 +44,7 @@ class AgentDetails extends Room {
     const { allow = [] } = agent.settings
     const log = lines.map(({ time, text }) => `${clock(Date.parse(time))} ${text}`).join('\n')
     const button = (label: string, work: () => Promise<unknown>) =>
-      this.canChange
-        ? html`<button ?disabled=${this.#changing.isBusy} @click=${() => this.#changing.run(work)}>${label}</button>`
-        : nothing
+      this.canChange ? this.#changing.button(label, work, { done: () => t('Done.') }) : nothing
     const values = Object.entries(state).map(([key, item]) => [key, html`<code>${JSON.stringify(item)}</code>`])
     const aside = failed.map(({ method, reason }) => [method, reason])
     return html`<header class="head">
@@ -54,7 +52,7 @@ class AgentDetails extends Room {
         ${failed.length === 0 ? nothing : button(t('Try the failed messages again'), () => post<typeof retryFailed>('/api/v1/agents/retry', { name }))}
         ${button(t('Move to another node'), () => post<typeof moveAgent>('/api/v1/agents/move', { name }))}
       </header>
-      ${problem(this.#changing.error ?? error)}
+      ${problem(error)} ${this.#changing.result}
       <p class="quiet">
         ${allow.length === 0 ? t('It has no rights outside its own state.') : t('Rights: {0}', allow.join(', '))}
       </p>

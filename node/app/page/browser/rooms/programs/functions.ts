@@ -13,13 +13,13 @@ class FunctionList extends Room {
   readonly #all = new Live(this, (signal) => this.#load(signal), { everyMs: 2000, restMs: 100 })
 
   async #load(signal: AbortSignal) {
-    const { functions } = await get<typeof listFunctions>('/api/v1/functions', { stale: true }, signal)
+    const { functions } = await get<typeof listFunctions>('/api/v1/functions', {}, signal)
     const name = functions.find((one) => one.name === this.#open)?.name
     if (name === undefined) return { functions, details: undefined }
     const [{ lines }, address] = await Promise.all([
       get<typeof readFunctionLogs>('/api/v1/functions/logs', { name }, signal),
       // A node that serves no functions has no address for them.
-      get<typeof showFunctionUrl>('/api/v1/functions/url', { name, stale: true }, signal).catch(() => undefined),
+      get<typeof showFunctionUrl>('/api/v1/functions/url', { name }, signal).catch(() => undefined),
     ])
     return { functions, details: { name, lines, url: address?.url } }
   }

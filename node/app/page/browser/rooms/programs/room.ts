@@ -27,11 +27,11 @@ export default class ProgramsRoom extends Room {
 
   async #load(signal: AbortSignal) {
     const list = async (collective?: string) =>
-      (await get<typeof listAgents>('/api/v1/agents', { collective, stale: true }, signal)).agents
+      (await get<typeof listAgents>('/api/v1/agents', { collective }, signal)).agents
     const [agents, members, { collectives }] = await Promise.all([
       list(),
       this.#collective === undefined ? [] : list(this.#collective),
-      get<typeof listCollectives>('/api/v1/collectives', { stale: true }, signal),
+      get<typeof listCollectives>('/api/v1/collectives', {}, signal),
     ])
     return { agents, members, collectives }
   }
@@ -47,7 +47,7 @@ export default class ProgramsRoom extends Room {
       <section>
         <h2>${t('Jobs')}</h2>
         <p class="quiet">${t('A job runs a program once, in a sandbox on a node of the cell.')}</p>
-        <job-list></job-list>
+        <job-list .canChange=${this.canChange}></job-list>
       </section>
       <section>
         <h2>${t('Functions')}</h2>

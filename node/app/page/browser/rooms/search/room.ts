@@ -13,13 +13,29 @@ const MOST = 500
 /** The results of the search box. */
 export default class SearchRoom extends Room {
   #limit = PAGE
-  readonly #found: Live<SearchDocument & { subpath: string }> = new Live(this, async (signal) => {
-    const { subpath } = this
-    const found = await find(searchOf(subpath), this.#limit, signal)
-    // The node waits a few seconds for its index before it answers, so this does not ask in a tight loop.
-    if (!found.complete) this.#found.refresh()
-    return { ...found, subpath }
-  })
+  readonly #found: Live<SearchDocument & { subpath: string }> = new Live(
+    this,
+    async (signal) => {
+      const { subpath } = this
+      const found = await find(searchOf(subpath), this.#limit, signal)
+      // The node waits a few seconds for its index before it answers, so this does not ask in a tight loop.
+      if (!found.complete) this.#found.refresh()
+      return { ...found, subpath }
+    },
+    { on: ['pin', 'name', 'folder'] },
+  )
+  /** A search that is repeated leaves the address as it is. */
+  readonly #repeat = (): void => this.#found.refresh()
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    addEventListener('submit', this.#repeat)
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    removeEventListener('submit', this.#repeat)
+  }
 
   override willUpdate(changed: PropertyValues<this>): void {
     if (!this.hasUpdated || !changed.has('subpath')) return

@@ -1,0 +1,113 @@
+/** Unpins a file or deletes it from its folder, if it is still what the person saw. */
+import type { listFolderFiles, removeFolderFile } from '../../../../../files/folders/device/routes.ts'
+import type { addPin, getPin, removePin } from '../../../../../files/pins/routes.ts'
+import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
+import type { PinClaim, PinDocument } from '../../../../../files/pins/schemas.ts'
+import type { Action } from '../../action.ts'
+import { ApiError, get, post } from '../../api.ts'
+import { date, list } from '../../format.ts'
+import { t } from '../../words.ts'
+import { folderPath, type Entry, type Pin } from './listing.ts'
+import { renaming } from './names.ts'
+import { hrefOf, placeOf, TOP, type Place } from './places.ts'
+import { uploads } from './upload.ts'
+
+const isOwners = ({ kind }: PinClaim): boolean => kind === 'owner' || kind === 'glyph'
+
+/** False if only jobs, names or other features keep the content. */
+export const isOwned = ({ claims }: Pin): boolean => claims?.some(isOwners) ?? true
+
+function claimText({ kind, id = '', expires }: PinClaim): string {
+  const [first] = id.split('/')
+  const who = {
+    owner: t('another node’s pin'),
+    name: t('the name {0}', id.startsWith('ipns/') ? `/${id}` : `@${id}`),
+    glyph: t('a glyph'),
+    token: t('the token of {0}', id),
+    job: t('a job'),
+    update: t('an update'),
+    host: t('the tenant {0}', first),
+    folder: t('a private folder'),
+    readings: t('the readings of {0}', first),
+  }[kind]
+  return expires === null ? who : t('{0} (until {1})', who, date(expires))
+}
+
+/** Says what keeps a pin besides its owner, and when it ends by itself. It is empty for an ordinary pin. */
+export function keepersOf({ claims = [], expires }: Pin): string {
+  const others = claims.filter((claim) => !isOwners(claim))
+  if (others.length > 0) return t('Kept for: {0}.', list(others.map(claimText)))
+  return expires === null ? '' : t('Pinned until {0}.', date(expires))
+}
+
+const changed = (name: string): ApiError =>
+  new ApiError('E_CHANGED', t('“{0}” has changed since it was shown, so nothing was done.', name))
+
+/** @throws {ApiError} if the pin is gone, or has other names than those that were shown */
+export async function unchanged(seen: Pin, name: string): Promise<PinDocument> {
+  const pin = await get<typeof getPin>('/api/v1/pins/get', { path: seen.cid })
+  if (allNamesOf(pin).toSorted().join('\n') !== allNamesOf(seen).toSorted().join('\n')) throw changed(name)
+  return pin
+}
+
+/** An empty `to` removes the name. */
+export async function rename(seen: Pin, from: string, to: string): Promise<void> {
+  const asked = { path: seen.cid, ...renaming(await unchanged(seen, from), from, to), keepExpiry: true }
+  const names = allNamesOf((await post<typeof addPin>('/api/v1/pins/add', asked)) as PinDocument)
+  if (to === '' ? !names.includes(from) : names.includes(to)) return
+  throw new ApiError('E_FORBIDDEN', t('Others have pinned the same content, so this node cannot change its names.'))
+}
+
+/** Leaves the place of something that is gone. */
+function leave({ source, root, path }: Place, to: string): void {
+  const here = location.hash.startsWith(TOP) ? placeOf(location.hash.slice(TOP.length)) : undefined
+  if (here?.source === source && here.root === root && path.every((name, at) => here.path[at] === name))
+    location.hash = to
+}
+
+/**
+ * @param allClaims - also ends the claims of jobs
+ * @param ended - is called before the result is shown
+ */
+export function unpin(
+  action: Action,
+  seen: Pin,
+  name: string,
+  allClaims = false,
+  ended?: () => void,
+): Promise<boolean> {
+  const others = allClaims ? [] : allNamesOf(seen).filter((other) => other !== name)
+  const loss = allClaims
+    ? t('A job that has yet to read {0} then fails, and every node may delete its copy.', name)
+    : others.length > 0
+      ? t('The name {0} is removed. The same content stays pinned as {1}.', name, list(others))
+      : t('Every node may then delete its copy of {0}.', name)
+  const work = async (): Promise<PinClaim[]> => {
+    const remove = () => post<typeof removePin>('/api/v1/pins/rm', { path: seen.cid, ...(allClaims && { allClaims }) })
+    const answer = await (others.length > 0 ? rename(seen, name, '') : unchanged(seen, name).then(remove))
+    uploads.forget((upload) => upload.cid === seen.cid && (others.length === 0 || upload.name === name))
+    ended?.()
+    leave({ source: 'pin', root: seen.cid, path: [] }, TOP)
+    return answer?.remaining ?? []
+  }
+  const done = (remaining: PinClaim[]) =>
+    remaining.length === 0
+      ? t('{0} is unpinned.', name)
+      : t('{0} stays pinned, because it is kept for: {1}.', name, list(remaining.map(claimText)))
+  return action.run(work, { ask: { loss, verb: t('Unpin') }, name: t('Unpin {0}', name), done })
+}
+
+/** Unpins an entry at the top, or deletes a file of a folder. */
+export function remove(action: Action, { place, name, time, pin }: Entry): Promise<boolean> {
+  if (pin !== undefined) return unpin(action, pin, name)
+  const path = place.path.join('/')
+  const work = async (): Promise<void> => {
+    const { modified, stamp } = await get<typeof listFolderFiles>(folderPath(place, 'files'), { path } as never)
+    if (modified !== time || stamp === undefined) throw changed(name)
+    await post<typeof removeFolderFile>(folderPath(place, 'trash'), { path, seen: [stamp] } as never)
+    leave(place, hrefOf({ ...place, path: place.path.slice(0, -1) }))
+  }
+  const loss = t('{0} is deleted on all devices. The folder’s trash and saved versions keep it for a while.', name)
+  const ask = { loss, verb: t('Delete') }
+  return action.run(work, { ask, name: t('Delete {0}', name), done: () => t('{0} is deleted.', name) })
+}
