@@ -120,7 +120,7 @@ describe('files on the page (short)', function () {
   it('show their earlier versions, and say at once that a link needs HTTPS', async () => {
     await link('list.txt').click()
     await button('Earlier versions').click()
-    await button(/^Look at list\.txt from .* \d\d:\d\d:\d\d$/)
+    await button(/^Preview list\.txt from .* \d\d:\d\d:\d\d$/)
       .last()
       .click()
     await looking.page.locator('changes-dialog content-view').getByText('milk').waitFor()

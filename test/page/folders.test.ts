@@ -96,6 +96,7 @@ describe('the folders on the page', () => {
   it('offer a writer only what it may do, and warn the owner before a role is taken away', async () => {
     const { page } = looking
     const button = (name: string) => page.getByRole('button', { name, exact: true })
+    await page.keyboard.press('Escape')
     await page.goto(page.url().replace(/#.*/, '#/content/folder/photos'))
     await button('Members').click()
     await page.getByRole('row', { name: 'beta reads and changes' }).waitFor()

@@ -129,8 +129,8 @@ export const deFolders = {
   'This conflict no longer exists.': 'Diesen Konflikt gibt es nicht mehr.',
   'The other version is now called {0}.': 'Die andere Version heißt jetzt {0}.',
   'The conflict is settled.': 'Der Konflikt ist gelöst.',
-  'Look at {0} from {1}': '{0} vom {1} ansehen',
-  'Look at it': 'Ansehen',
+  'Preview {0} from {1}': '{0} vom {1} ansehen',
+  Preview: 'Ansehen',
   'Download this version': 'Diese Version herunterladen',
   'This device may change the files, but only an owner can share them.':
     'Dieses Gerät darf die Dateien ändern, aber nur ein Eigentümer kann sie teilen.',

@@ -85,11 +85,11 @@ export class ChangesDialog extends Dialog {
     }
     const look = html`<button
       class="link"
-      aria-label=${t('Look at {0} from {1}', path, when)}
+      aria-label=${t('Preview {0} from {1}', path, when)}
       aria-expanded=${isOpen}
       @click=${toggle}
     >
-      ${t('Look at it')}
+      ${t('Preview')}
     </button>`
     const restoredAs = this.#restored.get(change)
     const button = html`<button
