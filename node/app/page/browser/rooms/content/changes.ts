@@ -7,14 +7,13 @@ import { bytes, shortCid } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { missing, sentence } from '../../room.ts'
-import { locale, t } from '../../words.ts'
+import { t } from '../../words.ts'
+import { exactDate } from './files.ts'
 import { kindOfFile } from './kinds.ts'
 import { downloadOf, folderPath, type Entry } from './listing.ts'
 import './view.ts'
 
 const PAGE_ROWS = 50
-/** Several versions may be from one minute. */
-const exact = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' })
 
 interface Rights {
   canRead: boolean
@@ -77,7 +76,7 @@ export class ChangesDialog extends Dialog {
 
   #row(change: FolderChange): TemplateResult {
     const { path, at, size } = change
-    const when = exact.format(new Date(at))
+    const when = exactDate(at)
     const isOpen = this.#previewed === change
     const toggle = () => {
       this.#previewed = isOpen ? undefined : change

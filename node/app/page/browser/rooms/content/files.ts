@@ -24,6 +24,10 @@ const COLUMNS = {
 } satisfies Record<string, [title: string, classes: string, compare: (a: Entry, b: Entry) => number]>
 type Column = keyof typeof COLUMNS
 
+const exact = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' })
+/** With seconds, because several versions may be from one minute. */
+export const exactDate = (when: string): string => exact.format(new Date(when))
+
 /** One line about an entry. */
 export function factsOf({ kind, size, time }: Pick<Entry, 'kind' | 'size' | 'time'>): string {
   const facts = [KIND_WORDS[kind], size === null ? [] : bytes(size), time === null ? [] : date(time)].flat()

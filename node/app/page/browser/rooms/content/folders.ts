@@ -17,13 +17,14 @@ import type {
 import { ApiError, get, post, queryOf, send } from '../../api.ts'
 import { revealButton } from '../../desktop.ts'
 import { present, showDialog } from '../../dialog.ts'
-import { bytes, count, date, list, shortCid } from '../../format.ts'
+import { bytes, count, list, shortCid } from '../../format.ts'
 import { icon } from '../../icons.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
 import { ConflictDialog, conflictIn } from './conflict.ts'
+import { exactDate } from './files.ts'
 import { folderPath } from './listing.ts'
 import { hrefOf, TOP } from './places.ts'
 
@@ -126,7 +127,7 @@ class FolderDetails extends Room {
     }
     const done = (now: string | undefined) => t('It is now at {0}.', now ?? path)
     return html`<bdi>${path}</bdi>
-      <span class="quiet">${date(at)}</span>
+      <span class="quiet">${exactDate(at)}</span>
       ${stored || litter || superseded ? nothing : html`<span class="bad">${t('No saved version has this file.')}</span>`}
       ${this.canChange ? html`<button class="link" aria-label=${t('Put back {0}', path)} @click=${() => this.action.run(restore, { done })}>${t('Put back')}</button>` : nothing}`
   }
@@ -143,7 +144,7 @@ class FolderDetails extends Room {
     )}
     ${listOf(
       t('Saved versions'),
-      versions.map(({ version, at }) => html`${date(at)} <code class="quiet">${version}</code>`),
+      versions.map(({ version, at }) => html`${exactDate(at)} <code class="quiet">${version}</code>`),
     )}
     ${versions.length === 0 ? nothing : html`<p>${t('To get a file back, open it and choose “Earlier versions”, or open its directory and choose “Deleted files”.')}</p>`}`
   }
