@@ -24,7 +24,12 @@ describe('files on the pages of a cell with a light node', function () {
     await stage.run('one')
     two = await join('two', 'full')
     await join('laptop', 'light')
-    await writeTree(stage.path(), { 'desk.txt': 'desk', 'a.txt': 'same', 'b.txt': 'same', 'tree/deep/leaf.txt': 'leaf' })
+    await writeTree(stage.path(), {
+      'desk.txt': 'desk',
+      'a.txt': 'same',
+      'b.txt': 'same',
+      'tree/deep/leaf.txt': 'leaf',
+    })
     await stage.did('one', ['add', stage.path('desk.txt')])
     await eventually('the laptop lists pins', async () => (await stage.kairos('laptop', ['pin', 'ls'])).code === 0)
     looking = await Looking.at('about:blank')

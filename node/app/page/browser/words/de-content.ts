@@ -126,6 +126,8 @@ export const deContent = {
   'Delete…': 'Löschen …',
   'Drop files here to add them.': 'Dateien hierher ziehen, um sie hinzuzufügen.',
   'No name contains this.': 'Kein Name enthält das.',
+  'The gateway serves it only to the node’s own machine, at:':
+    'Das Gateway liefert es nur an den Rechner des Knotens, unter:',
   'Anybody can open it at:': 'Jeder kann es hier öffnen:',
   'The address of this page works only for those who are signed in. To send a file to somebody else, put it into a private folder and choose “Send to somebody…”.':
     'Die Adresse dieser Seite funktioniert nur für Angemeldete. Um eine Datei an andere zu senden, lege sie in einen privaten Ordner und wähle „An jemanden senden…“.',

@@ -33,6 +33,8 @@ import './view.ts'
 
 const FOLDER_EVERY_MS = 5000
 
+const isLocal = (url: string): boolean => /(^|\.)localhost$|^127\.|^\[::1]$/.test(new URL(url).hostname)
+
 /** One file or directory, with the way to it. Another place needs another element. */
 class ContentPlace extends Room {
   place!: Place
@@ -111,7 +113,7 @@ class ContentPlace extends Room {
     const entry = path.length === 0 && pin && entriesOfPin(pin).find(({ name }) => name === shownName)
     const canUnpin = this.canChange && may(this.#self.value, 'pin.write', 'pin.own') && !pin?.isForeign
     const copy = () => navigator.clipboard.writeText(url!)
-    return html`${url && 'clipboard' in navigator ? this.#doing.button(t('Copy the public link'), copy, { done: () => t('Copied') }) : nothing}
+    return html`${url && !isLocal(url) && 'clipboard' in navigator ? this.#doing.button(t('Copy the public link'), copy, { done: () => t('Copied') }) : nothing}
     ${entry ? html`<button @click=${this.#send('copies', entry)}>${t('Copies and settings')}</button>` : nothing}
     ${entry && canUnpin && isOwned(pin) ? html`<button class="danger" @click=${this.#send('remove', entry)}>${t('Unpin…')}</button>` : nothing}
     ${
@@ -174,7 +176,8 @@ class ContentPlace extends Room {
     const [title, address] = location === undefined ? ['CID', self.cid] : [t('On the node’s machine'), location]
     const { pin, url } = this.#root.value ?? {}
     const link = url
-      ? html`${t('Anybody can open it at:')} <a href=${url} target="_blank" rel="noreferrer">${url}</a>`
+      ? html`${isLocal(url) ? t('The gateway serves it only to the node’s own machine, at:') : t('Anybody can open it at:')}
+          <a href=${url} target="_blank" rel="noreferrer">${url}</a>`
       : t(
           'The address of this page works only for those who are signed in. To send a file to somebody else, put it into a private folder and choose “Send to somebody…”.',
         )
