@@ -68,6 +68,21 @@ function reasonOf(folder: FolderRow): TemplateResult | typeof nothing {
   </p>`
 }
 
+function progressOf(folder: FolderRow): TemplateResult {
+  const { pending } = folder
+  const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
+  const { bytesPerSecond = 0, secondsLeft } = pending
+  const pace =
+    secondsLeft === undefined
+      ? ''
+      : t('{0}/s, about {1} min left', bytes(bytesPerSecond), count(Math.ceil(secondsLeft / 60)))
+  const done = Math.max(0, folder.bytes - pending.bytes)
+  return html`<p>
+    <progress aria-label=${left} max=${done + pending.bytes || 1} value=${done}></progress>
+    ${left}${pace && ` · ${pace}`}
+  </p>`
+}
+
 function listOf(title: string, items: readonly unknown[]): TemplateResult | typeof nothing {
   if (items.length === 0) return nothing
   return html`<h3>${title}</h3>
@@ -241,13 +256,6 @@ class SyncedFolders extends Room {
     if (state === 'in sync') this.#incomplete.delete(id)
     const away = folder.waitingFor === undefined ? t('offline') : t('waiting for {0}', list(folder.waitingFor))
     const [tone, text] = isCutOff(folder) ? ['watch', away] : STATES[state]
-    const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
-    const { bytesPerSecond = 0, secondsLeft } = pending
-    const pace =
-      secondsLeft === undefined
-        ? ''
-        : t('{0}/s, about {1} min left', bytes(bytesPerSecond), count(Math.ceil(secondsLeft / 60)))
-    const done = Math.max(0, folder.bytes - pending.bytes)
     const details = keyed(
       `${version} ${state === 'paused'}`,
       html`<folder-details .folder=${folder} .action=${this.#action} .canChange=${this.canChange}></folder-details>`,
@@ -278,14 +286,7 @@ class SyncedFolders extends Room {
           ${this.only === undefined ? revealButton(directory, this.#action) : nothing} ${this.#changes(folder)}
         </div>
       </div>
-      ${
-        pending.files === 0
-          ? nothing
-          : html`<p>
-              <progress aria-label=${left} max=${done + pending.bytes || 1} value=${done}></progress>
-              ${left}${pace && ` · ${pace}`}
-            </p>`
-      }
+      ${pending.files === 0 ? nothing : progressOf(folder)}
       ${folder.only === undefined ? nothing : html`<p class="quiet">${t('This device holds only {0}.', list(folder.only))}</p>`}
       ${ROLE_NOTES[folder.role ?? 'owner'] && html`<p class="quiet">${ROLE_NOTES[folder.role!]}</p>`}
       ${reasonOf(folder)}
