@@ -16,6 +16,9 @@ const TIMEOUT_MS = 90_000
 const NO_FAULTS =
   /^(error: Failed to load resource: |warning: .*(GPU stall|fallback to software WebGL)|info: Web Bluetooth is experimental)/
 
+/** The sites and functions on the gateway are not our page, and the browser rightly refuses what some of them try. */
+const FOREIGN = /\.(ipfs|ipns|fn)\.localhost:|\/ipfs\//
+
 /** The errors in the console of any page since the last test. */
 const errors: string[] = []
 
@@ -37,7 +40,7 @@ export class Looking {
     page.setDefaultTimeout(TIMEOUT_MS)
     const hear = (line: string) => {
       this.said.push(line)
-      if (/^(error|thrown):/.test(line) && !NO_FAULTS.test(line)) errors.push(line)
+      if (/^(error|thrown):/.test(line) && !NO_FAULTS.test(line) && !FOREIGN.test(page.url())) errors.push(line)
     }
     page.on('console', (message) => hear(`${message.type()}: ${message.text()} ${message.location().url}`))
     page.on('pageerror', (error) => hear(`thrown: ${error.message}`))
