@@ -35,6 +35,7 @@ export async function buildPage() {
 /** @param beside - files that share the folder, and that the service worker does not keep */
 async function buildOne(build, source, folder, further = [], beside = []) {
   const { FEATURES } = await import('../../node/features.ts')
+  const styles = source === SOURCE ? [roomStyles(SOURCE, dirname(FIRST))] : []
   const { outputFiles, metafile } = await build({
     entryPoints: [
       ...['main.ts', 'page.css'].map((name) => ({ in: join(source, name), out: 'page' })),
@@ -51,12 +52,7 @@ async function buildOne(build, source, folder, further = [], beside = []) {
     legalComments: 'none',
     write: false,
     metafile: true,
-    plugins: [
-      withoutNode,
-      directImports,
-      withoutNodeGlobals,
-      ...(source === SOURCE ? [roomStyles(SOURCE, dirname(FIRST))] : []),
-    ],
+    plugins: [withoutNode, directImports, withoutNodeGlobals, ...styles],
     define: { DECLARED_ROOMS: JSON.stringify(FEATURES.flatMap(({ rooms = [] }) => rooms)) },
   })
   const made = [

@@ -93,7 +93,7 @@ describe('the page as a light node', function () {
 
   it('fetches a file by bitswap from who is left', async () => {
     await writeFile(mesh.stage.path('file'), FILE)
-    const cid = (await mesh.stage.did('alpha', ['add', '--pin', '-q', mesh.stage.path('file')])).trim()
+    const cid = (await mesh.stage.did('alpha', ['add', '--share', 'beta', '-q', mesh.stage.path('file')])).trim()
     await looking.page.getByLabel('CID of a file').fill(cid)
     const [saved] = await Promise.all([looking.page.waitForEvent('download'), press('Fetch')]).catch(async (error) => {
       throw new Error(`the panel says: ${await looking.page.locator('light-panel').innerText()}`, { cause: error })
