@@ -62,7 +62,7 @@ describe('the page of results', () => {
   })
 
   it('leaves out a second peer that did not run', () => {
-    const fetch = (who: string) => `two running nodes, ${who}: 64 MiB fetched and pinned`
+    const fetch = (who: string) => `${who}: pin 256 MiB`
     const content = reportOf('MiB/s', { [fetch('Kairos')]: 40, [fetch('Kubo')]: 80 })
     expect(updatedPage('', { content }, MONDAY))
       .to.include('Kubo: 80 MiB/s')

@@ -15,8 +15,8 @@ async function keepMemory(s: Scene): Promise<string[]> {
 const takeSnapshot = async (s: Scene): Promise<string> => JSON.parse(await s.did('memory', 'snapshot', '--json')).cid
 
 export const CASES: Cases = {
-  'journal ls': { says: /call|event|phase/, has: 'index' },
-  'journal tail': { says: /call|event|phase/, has: 'index', isEndless: true },
+  'journal ls': { says: /^ *\d+ +\d{4}-\S+Z +\S/m, has: 'index' },
+  'journal tail': { says: /^ *\d+ +\d{4}-\S+Z +\S/m, has: 'index', isEndless: true },
   'journal head': { says: /kairos\.mesh\//, has: 'checkpoint' },
   'journal order': { args: ['one#0', 'one#1'], says: /before|first/, has: 'order' },
   'journal prove': { args: async (s) => ['0', '-o', await s.file()], says: /\/n\d+/, has: 'file' },
