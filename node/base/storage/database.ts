@@ -219,6 +219,8 @@ class LevelDatabase implements Database {
   async compact({ name }: Sublevel, from: Uint8Array, to: Uint8Array): Promise<void> {
     const prefix = Buffer.from(`!${name}!`)
     await this.#level.compactRange(Buffer.concat([prefix, from]), Buffer.concat([prefix, to]))
+    // The old files stay if a read was using them, and only the next compaction removes them (workarounds.md).
+    await this.#level.compactRange(BOUNDS[0], BOUNDS[0])
   }
 
   /** One pass may leave deleted rows behind (workarounds.md). */
