@@ -96,7 +96,8 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   if (isHalted(facts))
     return stuck(problem, suggest`Run ${recoverWith([], { on: 'cells' })} on a full node of an operator.`)
   // A node that the command has just started again is alone until its peers have connected.
-  const outlook = request.isFollowUp && chain.problem?.code === 'E_SYNC_NOBODY' ? 'wait' : 'stuck'
+  // A node that has just started may ask for epochs before it knows its peers, or the recoveries that its cell has accepted.
+  const outlook = request.isFollowUp && /^E_SYNC_(NOBODY|PRUNED)$/.test(chain.problem?.code ?? '') ? 'wait' : 'stuck'
   if (chain.problem !== null)
     return stuck(problem, asSentence(adviceOf(chain.problem, 'look at the log of this node')), outlook)
   return isOperator ? motionsPlan(facts, request) : planOf({})

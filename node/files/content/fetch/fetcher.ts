@@ -15,7 +15,7 @@ import type { BlockStore } from '../blocks/index.ts'
 import { isDiskError } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
-import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
+import { ASK_CHECK_MS, BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
 import type { GetBlock, StoredRun } from '../dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
 import { Holders, type HolderFacts } from './holders.ts'
@@ -155,6 +155,7 @@ export class Fetcher {
     for (const key of keys) this.#runs.set(key, run)
     const { stored, failure } = await run
     if (failure === 'late') operation.hasSlowLine = true
+    if (failure === 'late' && client.silentMs(holder.peer) < 2 * ASK_CHECK_MS) operation.onBusy?.()
     if (failure === 'wrong') operation.holders.remove(holder.peer)
     if (stored.size > 0) operation.fetched()
     for (const bytes of stored.values()) onFetched?.(bytes)
