@@ -314,7 +314,7 @@ class SyncedFolders extends Room {
       // Resuming accepts whatever has paused the folder, so that must be what the person has read.
       const { folders } = await get<typeof listFolders>('/api/v1/folders', {})
       if (folders.some((now) => now.name === name && now.state === 'paused' && now.reason !== reason))
-        throw new ApiError('E_CHANGED', t('“{0}” has changed since it was shown, so nothing was done.', name))
+        throw new ApiError('E_PAGE_OUTDATED', t('“{0}” has changed since it was shown, so nothing was done.', name))
       await post(folderPath(name, 'resume'), {})
     }
     if (isPausedByHand(folder)) return this.#action.button(t('Resume syncing'), resume)

@@ -41,7 +41,7 @@ export function keepersOf({ claims = [], expires }: Pin): string {
 }
 
 const changed = (name: string): ApiError =>
-  new ApiError('E_CHANGED', t('“{0}” has changed since it was shown, so nothing was done.', name))
+  new ApiError('E_PAGE_OUTDATED', t('“{0}” has changed since it was shown, so nothing was done.', name))
 
 /** @throws {ApiError} if the pin is gone, or has other names than those that were shown */
 export async function unchanged(seen: Pin, name: string): Promise<PinDocument> {

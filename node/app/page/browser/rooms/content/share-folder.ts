@@ -144,7 +144,10 @@ export class ShareFolderDialog extends Dialog {
     const put = (dryRun: boolean) => post<typeof shareFolder>(this.#pathOf(peerId), { as, dryRun } as never, 'PUT')
     const work = async () => {
       if ((await put(true)).members.find((now) => now.peerId === peerId)?.role !== seen?.role)
-        throw new ApiError('E_CHANGED', t('“{0}” has changed since it was shown, so nothing was done.', this.#folder))
+        throw new ApiError(
+          'E_PAGE_OUTDATED',
+          t('“{0}” has changed since it was shown, so nothing was done.', this.#folder),
+        )
       return put(false)
     }
     const loss = seen && lossOf(seen, as)

@@ -83,7 +83,7 @@ const broken = (): ApiError =>
 function post<T>(path: string, type: string, body: Blob, { signal }: AbortController, sent: (share: number) => void) {
   const request = new XMLHttpRequest()
   return new Promise<void>((resolve, reject) => {
-    const cancel = () => (request.abort(), reject(new ApiError('E_CANCELLED', t('The upload was cancelled.'))))
+    const cancel = () => (request.abort(), reject(new ApiError('E_ABORTED', t('The upload was cancelled.'))))
     if (signal.aborted) return cancel()
     signal.onabort = cancel
     request.open('POST', addressOf(path))
