@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { get } from 'node:http'
-import { join } from 'node:path'
+import { availableParallelism } from 'node:os'
 import { text } from 'node:stream/consumers'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -23,7 +23,6 @@ const SIZES = [WHOLE_NODES, 100].filter((size) => size <= Number(process.env['BE
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 100)
 const COMMANDS = 7
 const PROFILE = ['--profile', 'test', '-q']
-const bin = process.env['BENCH_CHECKOUT'] === undefined ? BIN : join(process.env['BENCH_CHECKOUT'], 'node/bin.js')
 
 /** `query status --all` among 9 and 100 nodes. */
 export async function benchQuery(peers: ReadonlySet<Peer>): Promise<Report> {
@@ -34,7 +33,7 @@ export async function benchQuery(peers: ReadonlySet<Peer>): Promise<Report> {
 }
 
 async function ownFigures(): Promise<Figure[]> {
-  const stage = await Stage.open(bin === BIN ? undefined : bin)
+  const stage = await Stage.open()
   const [mesh, figures] = [new Mesh(stage), [] as Figure[]]
   try {
     await mesh.start()
@@ -53,7 +52,8 @@ async function ownFigures(): Promise<Figure[]> {
 async function serfFigures(): Promise<Figure[]> {
   const [serf, figures] = [new Serf(), [] as Figure[]]
   try {
-    for (const size of SIZES) {
+    // A hundred agents of Serf overload a small machine, and then miss each other.
+    for (const size of SIZES.filter((size) => size <= 12 * availableParallelism())) {
       await serf.growTo(size)
       figures.push(await timed(`Serf: ${size} nodes: the command`, COMMANDS, () => serf.query(size)))
     }
@@ -154,7 +154,7 @@ class Mesh {
   }
 
   async command(size: number): Promise<void> {
-    const table = await this.#stage.did('a', ['query', 'status', '--all'], { bin })
+    const table = await this.#stage.did('a', ['query', 'status', '--all'], { bin: BIN })
     if (table.split('\n').length <= size) throw new Error(`not all ${size} nodes are listed:\n${table}`)
   }
 
@@ -163,6 +163,6 @@ class Mesh {
   }
 
   #run(name: string, env: NodeJS.ProcessEnv = {}): ChildProcess {
-    return this.#stage.watch(startKairos(['--path', this.#stage.path(name), 'run'], { env, bin }), name).child
+    return this.#stage.watch(startKairos(['--path', this.#stage.path(name), 'run'], { env }), name).child
   }
 }
